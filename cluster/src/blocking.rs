@@ -11,7 +11,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 /// thread first.
 ///
 /// The calling task still waits, so it must not hold an ordinary lock that other tasks take.
-pub fn in_place<T>(work: impl FnOnce() -> T) -> T {
+pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
         // Simulations have one thread, and their disks never block.
@@ -30,6 +30,6 @@ impl<T> DiskMutex<T> {
 
     pub fn lock(&self) -> MutexGuard<'_, T> {
         let uncontended = self.0.try_lock();
-        uncontended.unwrap_or_else(|| in_place(|| self.0.lock()))
+        uncontended.unwrap_or_else(|| block_in_place(|| self.0.lock()))
     }
 }

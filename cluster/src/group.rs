@@ -157,7 +157,7 @@ pub(crate) struct GroupInner {
     /// applied this index.
     missed: AtomicU64,
     yielding: yielding::YieldState,
-    recovery: recovery::Recovery,
+    recovery: recovery::LogRecovery,
 }
 
 /// A shared handle to a group that is open on this node.
@@ -191,7 +191,7 @@ impl Group {
         contact: SharedContact,
     ) -> Group {
         let is_listening = AtomicBool::new(!settings.is_new);
-        let recovery = recovery::Recovery::new(&settings, log.latest_vote());
+        let recovery = recovery::LogRecovery::new(&settings, log.latest_vote());
         let inner = Arc::new(GroupInner {
             id,
             raft,

@@ -11,7 +11,7 @@ mod signals;
 mod state;
 
 use crate::convert::Unreadable;
-use crate::history::lower_bound::is_older_than;
+use crate::history::lower_bound::is_decision_older_than;
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot, Page, page};
@@ -212,7 +212,7 @@ impl<'a> TableReader<'a> {
             // Once the period has started, an older decision can still continue one of its
             // executions or emails: history may be imported at any time, and clocks are repaired.
             has_reached_period = has_reached_period
-                || !since.map_or(Ok(false), |since| is_older_than(decision, since))?;
+                || !since.map_or(Ok(false), |since| is_decision_older_than(decision, since))?;
             if !has_reached_period {
                 return Ok(());
             }

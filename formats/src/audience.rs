@@ -257,7 +257,7 @@ impl AudienceFile {
         }
 
         let mut consent = consent_reader(&self.table, &self.options);
-        consent.limit_to_topics(&topic_indexes(columns));
+        consent.mark_topic_columns(&topic_indexes(columns));
         self.table.for_each_row(|_, row| {
             if !row.is_shifted {
                 consent.observe(row.line, |column| row.cell(column));

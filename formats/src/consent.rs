@@ -276,7 +276,7 @@ impl ConsentReader {
             ))
         });
         let partial = self.columns.iter().filter_map(|column| column.partial_reading?.note(column));
-        events.chain(partial).chain(self.topics_only_note())
+        events.chain(partial).chain(self.topic_only_refusal_note())
     }
 
     pub fn row_verdict<'a>(&self, cell: impl Fn(usize) -> &'a str) -> ConsentVerdict {

@@ -19,13 +19,13 @@ pub use sliced::SlicedDraft;
 use crate::definition::Definition;
 use crate::log::Log;
 use crate::query::Query;
-use crate::report::fold::Folds;
+use crate::report::fold::SliceFoldState;
 use crate::report::step_names::StepNamer;
 use crate::report::{self, QueryScope, ReportError, Warning};
-use routes::Routes;
+use routes::ChosenRoutes;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
-use triggers::{ObservedNames, StepTriggers};
+use triggers::{ObservedActivityNames, StepTriggers};
 use write::DraftWriter;
 
 /// The events that a journey is generated from.
@@ -38,7 +38,7 @@ pub struct DraftSource<'a> {
     pub query: &'a Query,
     /// If the signals are a slice: their paths, and what the other slices have contributed.
     paths: Option<&'a Log>,
-    folds: Option<&'a Folds>,
+    folds: Option<&'a SliceFoldState>,
 }
 
 impl<'a> DraftSource<'a> {
@@ -54,7 +54,7 @@ impl<'a> DraftSource<'a> {
             }
             (None, None) => self.signals.clone(),
         };
-        report::first_times::mark_first_times(&paths, self.query).unwrap_or(paths)
+        report::first_times::with_first_time_flags_if_needed(&paths, self.query).unwrap_or(paths)
     }
 
     /// The scope in which to fold over the signals, or a log that is derived from them.
@@ -120,12 +120,12 @@ impl Draft {
         order: SignalOrder,
     ) -> Result<Draft, DraftError> {
         let paths = ObservedPaths::new(source)?;
-        let routes = Routes::choose(&paths, along)?.ok_or(DraftError::NoPaths)?;
+        let routes = ChosenRoutes::choose(&paths, along)?.ok_or(DraftError::NoPaths)?;
         let writer = DraftWriter::new(&paths, &routes, name, order)?;
         let text = writer.to_yaml(&paths.triggers);
         compile(&text)?;
 
-        let recorded = source.definition.map(replay::with_precomputed_conditions);
+        let recorded = source.definition.map(replay::definition_with_precomputed_conditions);
         let replayable = DraftSource { definition: recorded.as_ref(), ..source };
         let triggers = StepTriggers::new(replayable, &paths.names)?;
         let journey = compile(&writer.to_yaml(&triggers))?;
@@ -155,7 +155,7 @@ struct ObservedPaths<'a> {
     /// The numbers of their paths in every slice.
     all_count: u64,
     selected_count: u64,
-    names: ObservedNames,
+    names: ObservedActivityNames,
     query_warnings: Vec<Warning>,
     triggers: StepTriggers,
     goals: Vec<String>,
@@ -171,7 +171,7 @@ impl<'a> ObservedPaths<'a> {
         let selected = report::copy_filtered_log(scope)?.unwrap_or_else(|| all.clone());
 
         // These folds share a pass.
-        let names = ObservedNames::new(source, &by_activity, namer.as_ref());
+        let names = ObservedActivityNames::new(source, &by_activity, namer.as_ref());
         let all_steps = scope.with_namespace("all").fold_activity_names();
         let selected_steps = source.scope(&selected).fold_activity_names();
         let query_warnings = report::query_warnings(scope.with_namespace("warnings"));
@@ -229,7 +229,7 @@ impl<'a> ObservedPaths<'a> {
 
         let stages = self.source.definition.into_iter().flat_map(|definition| &definition.stages);
         let used = stages.filter(|stage| steps.contains(&stage.stage.as_str()));
-        warnings.extend(used.flat_map(triggers::translation_warnings));
+        warnings.extend(used.flat_map(triggers::stage_translation_warnings));
         warnings
     }
 }

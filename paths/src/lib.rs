@@ -33,7 +33,7 @@ pub use draft::Draft;
 pub use filter::Filter;
 pub use log::{
     Activity, Case, CaseId, CaseRows, END, EXPIRED_HISTORY_PROPERTY, Ending, Event, EventValue,
-    Log, LogBuilder, ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenTypes,
+    Log, LogBuilder, ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenSignalTypes,
 };
 pub use property::Property;
 pub use query::{

@@ -9,7 +9,7 @@ mod slices;
 pub use builder::LogBuilder;
 pub use rows::{CaseRows, EventValue};
 pub(crate) use slices::ActivityNames;
-pub use slices::SeenTypes;
+pub use slices::SeenSignalTypes;
 
 use crate::property::FIRST_TIME_KEY;
 use cases::{CaseColumns, Row};

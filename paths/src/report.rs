@@ -253,7 +253,7 @@ impl RequestedReports {
         unfinished: &mut Vec<&str>,
     ) -> Result<Map<String, Value>, ReportError> {
         let mut reports = Map::new();
-        let marked = first_times::mark_first_times(scope.log, scope.query);
+        let marked = first_times::with_first_time_flags_if_needed(scope.log, scope.query);
         let scope = scope.with_whole_log(marked.as_ref().unwrap_or(scope.log));
         let named = match StepNamer::new(scope) {
             Err(ReportError::NeedsPass) => return Ok(reports),
@@ -300,7 +300,7 @@ fn is_included_in_all(name: &str, query: &Query) -> bool {
 
 /// Returns the unfiltered log with the step names that reports and filters see.
 pub(crate) fn name_steps(scope: QueryScope<'_>, namer: Option<&StepNamer<'_>>) -> Log {
-    let named = namer.map_or_else(|| scope.log.clone(), |namer| namer.rename(scope.log));
+    let named = namer.map_or_else(|| scope.log.clone(), |namer| namer.rename_log_steps(scope.log));
     scope.disambiguate_names("ambiguous steps", named)
 }
 

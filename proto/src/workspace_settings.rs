@@ -7,7 +7,7 @@ use crate::v1::{Brand, Company, Origins, Workspace, WorkspaceSettings};
 
 /// Where a setting is managed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scope {
+pub enum SettingManagementScope {
     /// Only through the API, because it should not be copied to another workspace along with the
     /// journeys.
     Api,
@@ -19,7 +19,7 @@ pub enum Scope {
 }
 
 /// A field of [`WorkspaceSettings`], by type.
-pub enum Field<'a> {
+pub enum SettingFieldMut<'a> {
     Flag(&'a mut Option<bool>),
     Text(&'a mut Option<String>),
     Company(&'a mut Option<Company>),
@@ -46,15 +46,15 @@ macro_rules! settings {
                 }
             }
 
-            pub fn scope(self) -> Scope {
+            pub fn scope(self) -> SettingManagementScope {
                 match self {
-                    $(Setting::$setting => Scope::$scope,)+
+                    $(Setting::$setting => SettingManagementScope::$scope,)+
                 }
             }
 
-            pub fn field(self, settings: &mut WorkspaceSettings) -> Field<'_> {
+            pub fn field(self, settings: &mut WorkspaceSettings) -> SettingFieldMut<'_> {
                 match self {
-                    $(Setting::$setting => Field::$kind(&mut settings.$field),)+
+                    $(Setting::$setting => SettingFieldMut::$kind(&mut settings.$field),)+
                 }
             }
 
@@ -78,14 +78,14 @@ macro_rules! settings {
             }
 
             /// Reads the setting from a workspace.
-            pub fn load(self, from: &Workspace, to: &mut WorkspaceSettings) {
+            pub fn read_from_workspace(self, from: &Workspace, to: &mut WorkspaceSettings) {
                 match self {
-                    $(Setting::$setting => to.$field = Some(StoredAs::load(&from.$field)),)+
+                    $(Setting::$setting => to.$field = Some(StoredAs::from_stored(&from.$field)),)+
                 }
             }
 
             /// Writes the setting to a workspace, if it is present.
-            pub fn store(self, from: &WorkspaceSettings, to: &mut Workspace) {
+            pub fn write_to_workspace_if_present(self, from: &WorkspaceSettings, to: &mut Workspace) {
                 match self {
                     $(Setting::$setting => {
                         if let Some(value) = &from.$field {
@@ -114,18 +114,21 @@ settings! {
 impl Setting {
     /// The settings that belong in `workspace.yaml`.
     pub fn all_in_workspace_file() -> impl Iterator<Item = Setting> {
-        Setting::ALL.iter().copied().filter(|setting| setting.scope() != Scope::Api)
+        Setting::ALL
+            .iter()
+            .copied()
+            .filter(|setting| setting.scope() != SettingManagementScope::Api)
     }
 }
 
 /// A setting's value, which [`Workspace`] stores as a `T`.
 trait StoredAs<T> {
-    fn load(stored: &T) -> Self;
+    fn from_stored(stored: &T) -> Self;
     fn to_stored(&self) -> T;
 }
 
 impl<T: Clone> StoredAs<T> for T {
-    fn load(stored: &T) -> T {
+    fn from_stored(stored: &T) -> T {
         stored.clone()
     }
 
@@ -135,7 +138,7 @@ impl<T: Clone> StoredAs<T> for T {
 }
 
 impl StoredAs<Option<Company>> for Company {
-    fn load(stored: &Option<Company>) -> Company {
+    fn from_stored(stored: &Option<Company>) -> Company {
         stored.clone().unwrap_or_default()
     }
 
@@ -146,7 +149,7 @@ impl StoredAs<Option<Company>> for Company {
 
 /// An empty brand is not stored, so that earlier releases have the same record.
 impl StoredAs<Option<Brand>> for Brand {
-    fn load(stored: &Option<Brand>) -> Brand {
+    fn from_stored(stored: &Option<Brand>) -> Brand {
         stored.clone().unwrap_or_default()
     }
 
@@ -163,7 +166,7 @@ impl WorkspaceSettings {
 }
 
 impl StoredAs<Vec<String>> for Origins {
-    fn load(stored: &Vec<String>) -> Origins {
+    fn from_stored(stored: &Vec<String>) -> Origins {
         Origins { origins: stored.clone() }
     }
 

@@ -1,6 +1,6 @@
 //! The committed descriptors and the table of workspace settings agree with the schemas.
 
-use sojourn_proto::workspace_settings::{Scope, Setting};
+use sojourn_proto::workspace_settings::{Setting, SettingManagementScope};
 use std::collections::BTreeSet;
 
 #[test]
@@ -40,7 +40,7 @@ fn every_workspace_setting_has_a_row_in_the_table() {
 #[test]
 fn the_settings_whose_editor_is_recorded_never_change() {
     let recorded: BTreeSet<&str> = Setting::all_in_workspace_file()
-        .filter(|setting| setting.scope() == Scope::FileWithEditor)
+        .filter(|setting| setting.scope() == SettingManagementScope::FileWithEditor)
         .map(Setting::key)
         .collect();
 

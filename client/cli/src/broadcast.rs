@@ -58,7 +58,7 @@ pub struct SendArgs {
     #[arg(long)]
     draft: bool,
     #[command(flatten)]
-    content: content::ContentArgs,
+    content: content::BroadcastContentArgs,
     /// Send, unless the audience has more than this many members
     #[arg(long, value_name = "N")]
     at_most: Option<u64>,
@@ -173,7 +173,7 @@ pub(super) async fn run(
             client.reschedule_broadcast(request).await?
         }
         BroadcastCommand::Edit(EditArgs { broadcast, email }) => {
-            let text = content::read_email(&email)?;
+            let text = content::read_email_file(&email)?;
             client.edit_broadcast(&broadcast.name, &text, broadcast.who.name()).await?
         }
         BroadcastCommand::Pause(args) => {

@@ -32,7 +32,7 @@ pub enum ClusterCommand {
     /// Show what a restore has kept, what is still paused and what may have been lost
     Restored,
     /// Use the backup's version of hooks and endpoints that wait for a decision after a restore
-    AcceptRestored(changed::AcceptArgs),
+    AcceptRestored(changed::AcceptRestoredArgs),
     /// Release the timers and messages that `begin-restored --hold` is holding
     Release(restored::ReleaseArgs),
     /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is

@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 use std::sync::OnceLock;
 
 /// The most names that an error suggests.
-const MAX_SUGGESTIONS: usize = 12;
+const MAX_NAME_SUGGESTIONS: usize = 12;
 /// How similar two names must be, from 0 to 1, for one to count as a misspelling of the other.
 const MIN_SUGGESTION_SIMILARITY: f64 = 0.7;
 
@@ -74,7 +74,7 @@ impl Excerpt {
 #[derive(Debug)]
 pub struct Manual {
     sources: Vec<PageSource>,
-    index: OnceLock<search::Index>,
+    index: OnceLock<search::SearchIndex>,
 }
 
 impl Manual {
@@ -121,7 +121,7 @@ impl Manual {
         let anchors = Vec::from_iter(page.sections.iter().map(|one| one.anchor.clone()));
         let mut suggestions = similar_names(&anchor, &anchors);
         if suggestions.is_empty() {
-            suggestions.extend(anchors.iter().take(MAX_SUGGESTIONS).map(String::as_str));
+            suggestions.extend(anchors.iter().take(MAX_NAME_SUGGESTIONS).map(String::as_str));
         }
         Err(format!(
             "{} has no section `{}`; its sections include {}",
@@ -133,7 +133,7 @@ impl Manual {
 
     /// The sections that best match the words of `query`, best first.
     pub fn search(&self, query: &str, limit: usize) -> Vec<SearchResult> {
-        self.index.get_or_init(|| search::Index::new(&self.sources)).search(query, limit)
+        self.index.get_or_init(|| search::SearchIndex::new(&self.sources)).search(query, limit)
     }
 
     fn find_page(&self, given: &str) -> Result<&PageSource, String> {
@@ -142,7 +142,7 @@ impl Manual {
             return Ok(page);
         }
 
-        let is_match = |page: &&PageSource| without_folder(&page.name()) == wanted;
+        let is_match = |page: &&PageSource| last_path_segment(&page.name()) == wanted;
         match Vec::from_iter(self.sources.iter().filter(is_match)).as_slice() {
             [page] => Ok(*page),
             [] => Err(self.describe_unknown_page(&shorten(&wanted))),
@@ -174,16 +174,17 @@ fn page_name(path: &str) -> String {
     }
 }
 
-fn without_folder(name: &str) -> &str {
+fn last_path_segment(name: &str) -> &str {
     name.rsplit('/').next().unwrap_or(name)
 }
 
 /// The names that contain `wanted`, or that it could be a misspelling of.
 fn similar_names<'a>(wanted: &str, names: &'a [String]) -> Vec<&'a str> {
-    let last_part = shorten(without_folder(wanted));
+    let last_part = shorten(last_path_segment(wanted));
     let is_similar = |name: &&str| {
-        let similarity = strsim::normalized_damerau_levenshtein(without_folder(name), &last_part);
+        let similarity =
+            strsim::normalized_damerau_levenshtein(last_path_segment(name), &last_part);
         name.contains(wanted) || similarity >= MIN_SUGGESTION_SIMILARITY
     };
-    names.iter().map(String::as_str).filter(is_similar).take(MAX_SUGGESTIONS).collect()
+    names.iter().map(String::as_str).filter(is_similar).take(MAX_NAME_SUGGESTIONS).collect()
 }

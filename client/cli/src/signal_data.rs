@@ -10,7 +10,7 @@ pub(crate) fn parse(flag: Option<&str>) -> Result<Option<Value>, CliError> {
 }
 
 /// Prints a note for each of a journey's `fields` that `data` lacks, and returns those fields.
-pub(crate) fn report_missing_fields(
+pub(crate) fn warn_and_return_missing_fields(
     mut fields: Vec<String>,
     data: Option<&Value>,
     output: &mut Output,

@@ -6,9 +6,9 @@ use sojourn_formats::RowError;
 
 /// The skipped events, grouped by reason.
 #[derive(Default)]
-pub(crate) struct SkippedEvents(Vec<SkipReason>);
+pub(crate) struct SkippedEvents(Vec<SkippedEventGroup>);
 
-struct SkipReason {
+struct SkippedEventGroup {
     column: String,
     /// The message without the values that it quotes.
     cause: String,
@@ -20,10 +20,10 @@ struct SkipReason {
 impl SkippedEvents {
     pub fn add(&mut self, error: RowError, line: u64) {
         let cause = error_grouping_key(&error.message);
-        let is_same = |r: &&mut SkipReason| r.column == error.column && r.cause == cause;
+        let is_same = |r: &&mut SkippedEventGroup| r.column == error.column && r.cause == cause;
         match self.0.iter_mut().find(is_same) {
             Some(reason) => reason.events += 1,
-            None => self.0.push(SkipReason {
+            None => self.0.push(SkippedEventGroup {
                 example: error.to_string(),
                 column: error.column,
                 cause,
@@ -63,7 +63,7 @@ impl SkippedEvents {
 /// The first words of a message, without the value that it quotes and without numbers, so that rows
 /// which fail for the same reason have the same cause.
 fn error_grouping_key(message: &str) -> String {
-    const MAX_CAUSE_WORDS: usize = 6;
+    const MAX_GROUPING_KEY_WORDS: usize = 6;
     let mut rest = String::new();
     let mut quoted = false;
     let mut escaped = false;
@@ -76,5 +76,5 @@ fn error_grouping_key(message: &str) -> String {
             _ => {}
         }
     }
-    rest.split_whitespace().take(MAX_CAUSE_WORDS).collect::<Vec<_>>().join(" ")
+    rest.split_whitespace().take(MAX_GROUPING_KEY_WORDS).collect::<Vec<_>>().join(" ")
 }

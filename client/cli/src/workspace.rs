@@ -147,7 +147,7 @@ impl SettingsArgs {
             time_zone: self.time_zone,
             locale: self.locale,
             company: company_changed.then_some(company),
-            brand: self.brand.applied_to(current.brand.unwrap_or_default()),
+            brand: self.brand.apply_if_any_given(current.brand.unwrap_or_default()),
             allowed_origins,
             audit_reads: self.audit_reads,
             record_everything: self.record_everything,

@@ -51,7 +51,7 @@ pub enum LogTrust {
 }
 
 /// A replica's progress in confirming its log.
-pub(super) struct Recovery {
+pub(super) struct LogRecovery {
     /// `None` once the log is confirmed.
     inquiry: Mutex<Option<RecoveryInquiry>>,
     is_confirmed: watch::Sender<bool>,
@@ -60,15 +60,15 @@ pub(super) struct Recovery {
     has_lost_entries: AtomicBool,
 }
 
-impl Recovery {
-    pub(super) fn new(settings: &GroupSettings, stored_vote: Vote) -> Recovery {
+impl LogRecovery {
+    pub(super) fn new(settings: &GroupSettings, stored_vote: Vote) -> LogRecovery {
         let mut inquiry = RecoveryInquiry::new(settings.node, &settings.peers);
         if settings.is_log_truncated {
             inquiry.disable_peer_timeout();
         }
 
         let inquiry = (!settings.peers.is_empty()).then_some(inquiry);
-        Recovery {
+        LogRecovery {
             is_confirmed: watch::Sender::new(inquiry.is_none()),
             inquiry: Mutex::new(inquiry),
             stored_vote,
@@ -144,10 +144,10 @@ impl Group {
 impl GroupInner {
     /// Fails if openraft must not see a request with this vote yet, because the replica may have
     /// forgotten a promise to ignore it.
-    pub(super) fn check_may_follow(&self, vote: Vote) -> Result<(), String> {
+    pub(super) fn check_may_follow_leader(&self, vote: Vote) -> Result<(), String> {
         let own_vote = self.log.latest_vote();
         match &*self.recovery.inquiry.lock() {
-            Some(inquiry) if !inquiry.may_follow(own_vote.leader_id.max(vote.leader_id)) => {
+            Some(inquiry) if !inquiry.may_follow_leader(own_vote.leader_id.max(vote.leader_id)) => {
                 Err("it has restarted, and is asking its peers for their votes".to_owned())
             }
             _ => Ok(()),
@@ -277,7 +277,7 @@ pub(super) async fn run(group: &GroupInner) {
         group.adopt_vote(highest_vote).await;
 
         if inquiry_is_complete(group) {
-            return confirm_log(group).await;
+            return mark_log_confirmed(group).await;
         }
         tokio::time::sleep_until(align_to_tick(Instant::now() + PAUSE_BETWEEN_ROLL_CALLS)).await;
     }
@@ -290,7 +290,7 @@ fn inquiry_is_complete(group: &GroupInner) -> bool {
     inquiry.as_ref().is_none_or(|inquiry| inquiry.is_complete(own_vote, own_last))
 }
 
-async fn confirm_log(group: &GroupInner) {
+async fn mark_log_confirmed(group: &GroupInner) {
     // openraft answers only once the entries and the vote that it has accepted are on disk.
     drop(group.raft.with_raft_state(|_| ()).await);
 

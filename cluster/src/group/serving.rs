@@ -87,7 +87,7 @@ impl Group {
         frame: &proto::Append,
     ) -> Result<FrameBody, String> {
         let request = wire::decode_append(from, frame)?;
-        self.inner.check_may_follow(request.vote)?;
+        self.inner.check_may_follow_leader(request.vote)?;
         self.inner.check_log_against_leader(&request)?;
 
         let sent = Instant::now();
@@ -124,7 +124,7 @@ impl Group {
             return Ok(wire::encode_vote_response(&answer));
         }
 
-        self.inner.check_may_follow(request.vote)?;
+        self.inner.check_may_follow_leader(request.vote)?;
         if !self.inner.recovery.vote_condition(from).is_met_by(request.last_log_id) {
             return Err(
                 "it has restarted, and another node may have more than the candidate".to_owned()
@@ -199,8 +199,8 @@ impl Group {
     }
 
     /// Fails if this replica must not follow the leader with this vote yet.
-    pub(crate) fn check_may_follow(&self, vote: Vote) -> Result<(), String> {
-        self.inner.check_may_follow(vote)
+    pub(crate) fn check_may_follow_leader(&self, vote: Vote) -> Result<(), String> {
+        self.inner.check_may_follow_leader(vote)
     }
 
     /// Installs a received snapshot, and returns the highest vote that this node has seen.

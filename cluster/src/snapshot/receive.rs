@@ -60,7 +60,7 @@ async fn receive_all(
             begin.id.len()
         ));
     }
-    group.check_may_follow(vote)?;
+    group.check_may_follow_leader(vote)?;
 
     let replica = group.replica().clone();
     let _one = replica.try_lock_for_snapshot().ok_or("another snapshot is being received")?;

@@ -259,14 +259,14 @@ impl ClusterServices for ActionContext {
         erased::has_address(self, workspace, address)
     }
 
-    fn restores_erased_person(
+    fn would_recreate_erased_person(
         &self,
         workspace: &str,
         row: &Signal,
         record: Option<&Customer>,
     ) -> bool {
         let catalog = self.endpoints.catalog_state();
-        old_rows::restores_erased_person(&catalog, workspace, row, record)
+        old_rows::would_recreate_erased_person(&catalog, workspace, row, record)
     }
 
     fn opt_out_erased<'a>(

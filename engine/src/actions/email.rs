@@ -163,7 +163,8 @@ pub(super) async fn run(
     };
 
     let key = attempt.idempotency_key();
-    let Some((relay, mut turn)) = relay::wait_for_turn(current_relay, &key, attempt.priority).await
+    let Some((relay, mut turn)) =
+        relay::wait_for_send_permit(current_relay, &key, attempt.priority).await
     else {
         return skipped();
     };

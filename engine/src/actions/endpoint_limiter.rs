@@ -6,7 +6,7 @@
 
 use super::attempt::Attempt;
 use super::breaker::{Breaker, BreakerDecision, BreakerState, EndpointHealth, TokenBucket};
-use super::outage_log::{EndpointOutageLog, LogContext};
+use super::outage_log::{AttemptLogContext, EndpointOutageLog};
 use super::priority::{Priority, PriorityLanes};
 use super::throttle::Throttle;
 use crate::clock::micros;
@@ -123,7 +123,7 @@ pub struct AttemptPermit {
     webhook: u64,
     endpoint: v1::Endpoint,
     health: Option<EndpointHealth>,
-    log_context: LogContext,
+    log_context: AttemptLogContext,
 }
 
 /// A guard that counts an attempt in the endpoint's backlog while the attempt is still in its
@@ -312,7 +312,7 @@ impl QueueTicket {
             webhook: self.number,
             endpoint: endpoint.clone(),
             health: None,
-            log_context: LogContext::default(),
+            log_context: AttemptLogContext::default(),
         })
     }
 }
@@ -339,10 +339,10 @@ impl AttemptPermit {
 
     /// Names the attempt's shard and trace in any outage that its result starts or ends.
     pub(super) fn set_log_context(&mut self, attempt: &Attempt) {
-        self.log_context = LogContext::from_attempt(attempt);
+        self.log_context = AttemptLogContext::from_attempt(attempt);
     }
 
-    pub(super) fn log_context(&self) -> LogContext {
+    pub(super) fn log_context(&self) -> AttemptLogContext {
         self.log_context
     }
 

@@ -1,13 +1,13 @@
 //! `log`: a line in the server's log, under the target `sojourn::action`.
 
 use super::attempt::Attempt;
-use super::outage_log::LogContext;
+use super::outage_log::AttemptLogContext;
 use sojourn_journey::executions::decide::AttemptResult;
 
 /// Logs the idempotency key, which starts with the execution's ID, instead of the customer's
 /// identifier. Identifiers are often email addresses, and logs are widely shared.
 pub(super) fn run(attempt: &Attempt) -> AttemptResult {
-    let context = LogContext::from_attempt(attempt);
+    let context = AttemptLogContext::from_attempt(attempt);
     tracing::info!(
         target: "sojourn::action",
         journey = attempt.key.journey,

@@ -13,14 +13,14 @@ const FAILURES_BEFORE_LOGGING: u32 = 3;
 
 /// The shard and trace of the attempt that revealed a change.
 #[derive(Clone, Copy, Default)]
-pub(super) struct LogContext {
+pub(super) struct AttemptLogContext {
     pub shard: Option<u16>,
     trace: Option<TraceParent>,
 }
 
-impl LogContext {
-    pub fn from_attempt(attempt: &Attempt) -> LogContext {
-        LogContext {
+impl AttemptLogContext {
+    pub fn from_attempt(attempt: &Attempt) -> AttemptLogContext {
+        AttemptLogContext {
             shard: attempt.shard.as_ref().map(|context| context.shard),
             trace: attempt.action.trace.as_deref().copied(),
         }
@@ -43,7 +43,7 @@ impl EndpointOutageLog {
         EndpointOutageLog { workspace: workspace.to_owned(), is_failing: false }
     }
 
-    pub fn record_success(&mut self, endpoint: &str, context: LogContext) {
+    pub fn record_success(&mut self, endpoint: &str, context: AttemptLogContext) {
         if std::mem::take(&mut self.is_failing) {
             tracing::info!(
                 event = "endpoint_recovered",
@@ -57,7 +57,12 @@ impl EndpointOutageLog {
     }
 
     /// Call this once `breaker` has recorded an attempt that did not succeed.
-    pub fn record_failure(&mut self, endpoint: &str, breaker: &Breaker, context: LogContext) {
+    pub fn record_failure(
+        &mut self,
+        endpoint: &str,
+        breaker: &Breaker,
+        context: AttemptLogContext,
+    ) {
         let is_down = breaker.failures() >= FAILURES_BEFORE_LOGGING
             || breaker.state() != BreakerState::Closed;
         if is_down && !self.is_failing {
@@ -81,7 +86,7 @@ pub(super) struct RelayOutageLog {
 }
 
 impl RelayOutageLog {
-    pub fn record_success(&mut self, relay: &str, context: LogContext) {
+    pub fn record_success(&mut self, relay: &str, context: AttemptLogContext) {
         if std::mem::take(&mut self.consecutive_failures) >= FAILURES_BEFORE_LOGGING {
             tracing::info!(
                 event = "relay_recovered",
@@ -93,7 +98,7 @@ impl RelayOutageLog {
         }
     }
 
-    pub fn record_failure(&mut self, relay: &str, error: &str, context: LogContext) {
+    pub fn record_failure(&mut self, relay: &str, error: &str, context: AttemptLogContext) {
         self.consecutive_failures = self.consecutive_failures.saturating_add(1);
         if self.consecutive_failures == FAILURES_BEFORE_LOGGING {
             tracing::warn!(

@@ -43,7 +43,7 @@ pub trait SignalSender: Send + Sync {
 pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
     let to = recipient(attempt)?;
     let mut body = attempt.action.fields();
-    if let Some(attributes) = attempt.action.tag_attributes() {
+    if let Some(attributes) = attempt.action.tag_edit_signal_attributes() {
         body.insert("type".to_owned(), Value::String(TAGGED.to_owned()));
         body.insert("attributes".to_owned(), Value::Map(attributes));
     }

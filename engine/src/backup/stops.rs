@@ -12,7 +12,7 @@ mod restrictions;
 
 pub use definitions::carry_over_undecided_definitions;
 
-use crate::catalog::broadcasts::email::{recover_sent_email, without_sent_email};
+use crate::catalog::broadcasts::email::{copy_sent_email_from_earlier_record, without_sent_email};
 use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
@@ -79,7 +79,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
     };
 
     if Feature::ChangedDefinitions.is_available_at(state.cluster.level) {
-        restrictions::snapshot(state, &mut stops);
+        restrictions::record_in_stops(state, &mut stops);
         stops.fingerprints = fingerprints::from_catalog(state);
         stops.access.get_or_insert_default().logins = Some(access::logins(&state.access));
     }
@@ -91,7 +91,12 @@ pub fn snapshot(state: &CatalogState) -> Stops {
 pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     reapply_pauses(catalog, &stops, &mut info.carried);
     let backup = to_catalog_state(catalog);
-    restrictions::apply(catalog, &backup.workspace_names(), &stops, &mut info.carried);
+    restrictions::apply_to_restored_catalog(
+        catalog,
+        &backup.workspace_names(),
+        &stops,
+        &mut info.carried,
+    );
     for later in stops.broadcasts {
         let drafts = &mut catalog.broadcast_drafts;
         drafts.retain(|draft| draft.workspace != later.workspace || draft.journey != later.name);
@@ -125,7 +130,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     }
 
     // This comes last, so that a change which has been kept in full is not reported as lost.
-    definitions::list_changed(&to_catalog_state(catalog), &stops.fingerprints, info);
+    definitions::record_changed_definitions(&to_catalog_state(catalog), &stops.fingerprints, info);
     if !info.changed.is_empty() {
         catalog.level = catalog.level.max(Feature::ChangedDefinitions.min_level());
     }
@@ -226,7 +231,7 @@ fn upsert_broadcast(
     // nothing of later progress.
     let batch = known.map_or(0, |place| all[place].batch);
     if let Some(place) = known {
-        recover_sent_email(&mut later, all.remove(place));
+        copy_sent_email_from_earlier_record(&mut later, all.remove(place));
     }
     all.push(CatalogBroadcast {
         batch,

@@ -72,7 +72,7 @@ impl Broadcasts {
         let template = own_email_name(&broadcast.name);
         if broadcast.email_discarded {
             self.own_emails.remove(&(broadcast.workspace.clone(), template));
-        } else if let Some(own) = email::own_email(&broadcast)
+        } else if let Some(own) = email::own_email_as_template(&broadcast)
             && self.own_emails.get(&own.workspace, &template).is_none_or(|old| **old != own)
         {
             self.own_emails.put(own);
@@ -137,10 +137,11 @@ impl CatalogState {
     /// The name of an unfinished broadcast that sends a template, or whose own email has it as its
     /// layout.
     pub fn broadcast_using_template(&self, workspace: &str, template: &str) -> Option<&str> {
-        let found = self.broadcasts.unfinished(workspace).find(|b| match email::own_email(b) {
-            Some(own) => layout_name(&own) == Some(template),
-            None => email::template_name(b) == template,
-        });
+        let found =
+            self.broadcasts.unfinished(workspace).find(|b| match email::own_email_as_template(b) {
+                Some(own) => layout_name(&own) == Some(template),
+                None => email::template_name(b) == template,
+            });
         found.map(|broadcast| broadcast.name.as_str())
     }
 
@@ -152,7 +153,7 @@ impl CatalogState {
             self.broadcast_drafts.remove(&(workspace.clone(), broadcast.name.clone()));
             self.broadcasts.put(broadcast);
             if has_ended {
-                self.broadcasts.discard_oldest_emails(&workspace);
+                self.broadcasts.discard_oldest_emails_over_limit(&workspace);
             }
         }
         if let Some(batch) = change.batch {

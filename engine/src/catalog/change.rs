@@ -81,7 +81,7 @@ impl Catalog {
         Arc::new_cyclic(|catalog| {
             let empty = View {
                 console_url: console_url.to_owned(),
-                live_catalog: super::subscriptions::LiveCatalog(catalog.clone()),
+                live_catalog: super::subscriptions::LiveCatalogHandle(catalog.clone()),
                 ..View::default()
             };
             let view = Arc::new(View::build(&machine.state(), &empty));

@@ -5,7 +5,9 @@ use super::consent::CONTACT_POLICY_NAME;
 use super::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use super::{Catalog, CatalogState};
 use parking_lot::Mutex;
-use sojourn_journey::customers::audience::{Subscription, SubscriptionSource, Subscriptions};
+use sojourn_journey::customers::audience::{
+    SubscriptionSource, TopicSubscription, TopicSubscriptions,
+};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
@@ -17,17 +19,17 @@ pub const IMPORT_ACTOR: &str = "import";
 
 /// A view's link to the catalog that built it.
 #[derive(Clone, Debug, Default)]
-pub struct LiveCatalog(pub(super) Weak<Catalog>);
+pub struct LiveCatalogHandle(pub(super) Weak<Catalog>);
 
-impl LiveCatalog {
+impl LiveCatalogHandle {
     /// The newest state; `None` while the replica is out of touch, and could miss any choice.
     pub(crate) fn current_state(&self) -> Option<Arc<CatalogState>> {
         let catalog = self.0.upgrade()?;
         catalog.group().is_current().then(|| catalog.state())
     }
 
-    pub fn subscriptions_in(&self, workspace: &str) -> Arc<dyn SubscriptionSource> {
-        Arc::new(WorkspaceSubscriptions {
+    pub fn subscription_source_for(&self, workspace: &str) -> Arc<dyn SubscriptionSource> {
+        Arc::new(CatalogSubscriptionSource {
             catalog: self.clone(),
             workspace: workspace.to_owned(),
             policy: Mutex::default(),
@@ -36,14 +38,14 @@ impl LiveCatalog {
 }
 
 #[derive(Debug)]
-struct WorkspaceSubscriptions {
-    catalog: LiveCatalog,
+struct CatalogSubscriptionSource {
+    catalog: LiveCatalogHandle,
     workspace: String,
     /// The parsed contact policy, with its revision.
     policy: Mutex<(u64, Arc<ContactPolicy>)>,
 }
 
-impl WorkspaceSubscriptions {
+impl CatalogSubscriptionSource {
     fn policy(&self, state: &CatalogState) -> Option<Arc<ContactPolicy>> {
         let saved = state.contact_policies.get(&self.workspace, CONTACT_POLICY_NAME)?;
         let mut parsed = self.policy.lock();
@@ -54,8 +56,8 @@ impl WorkspaceSubscriptions {
     }
 }
 
-impl SubscriptionSource for WorkspaceSubscriptions {
-    fn subscriptions(&self, customer: &Customer) -> Option<Subscriptions> {
+impl SubscriptionSource for CatalogSubscriptionSource {
+    fn subscriptions(&self, customer: &Customer) -> Option<TopicSubscriptions> {
         let state = self.catalog.current_state()?;
         let policy = self.policy(&state).unwrap_or_default();
         let overall = state.describe_consent(&self.workspace, customer).state();
@@ -63,11 +65,11 @@ impl SubscriptionSource for WorkspaceSubscriptions {
 
         let who = Subscriber::from_customer(customer);
         let entries = state.suppression_entries_for(&self.workspace, &who);
-        let mut subscriptions = Subscriptions::new();
+        let mut subscriptions = TopicSubscriptions::new();
         for choice in state.topic_choices(&self.workspace, &policy, &who) {
             let is_subscribed = is_contactable && choice.subscribed;
             let chosen_at = latest_topic_choice_time(&entries, &choice.topic, is_subscribed);
-            subscriptions.insert(choice.topic, Subscription { is_subscribed, chosen_at });
+            subscriptions.insert(choice.topic, TopicSubscription { is_subscribed, chosen_at });
         }
         Some(subscriptions)
     }

@@ -29,18 +29,21 @@ pub fn is_same_definition(one: &ChangedDefinition, other: &ChangedDefinition) ->
 
 impl ClusterState {
     /// The definitions that wait for a decision.
-    pub fn undecided_definitions(&self) -> impl Iterator<Item = &ChangedDefinition> {
+    pub fn definitions_awaiting_restore_decision(
+        &self,
+    ) -> impl Iterator<Item = &ChangedDefinition> {
         self.restored.iter().flat_map(|restore| &restore.changed).filter(|entry| entry.waiting)
     }
 
-    pub fn is_undecided(&self, kind: &str, workspace: &str, name: &str) -> bool {
-        self.undecided_definitions().any(|entry| matches_definition(entry, kind, workspace, name))
+    pub fn awaits_restore_decision(&self, kind: &str, workspace: &str, name: &str) -> bool {
+        self.definitions_awaiting_restore_decision()
+            .any(|entry| matches_definition(entry, kind, workspace, name))
     }
 
     /// Says that an endpoint is disabled, and what to do. Saving an undecided one unchanged could
     /// send data to a receiver that was removed on purpose.
     pub fn explain_disabled_endpoint(&self, workspace: &str, name: &str) -> String {
-        if self.is_undecided(ENDPOINT_KIND, workspace, name) {
+        if self.awaits_restore_decision(ENDPOINT_KIND, workspace, name) {
             return format!(
                 "endpoint {name} was changed or deleted after the restored backup, and waits for a \
                  decision; see `sojourn cluster restored`"
@@ -50,7 +53,7 @@ impl ClusterState {
     }
 
     /// Ends the wait of the definitions that the log entry at `index` has decided.
-    pub(super) fn mark_decided(
+    pub(super) fn mark_restored_definitions_decided(
         &mut self,
         index: u64,
         is_decided: impl Fn(&ChangedDefinition) -> bool,

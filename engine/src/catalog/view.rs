@@ -15,7 +15,7 @@ use super::identities::settings_from_proto;
 use super::machine::CatalogState;
 use super::retention::{HISTORY_SETTING, RetentionPeriod};
 use super::sending::SendingPauses;
-use super::subscriptions::LiveCatalog;
+use super::subscriptions::LiveCatalogHandle;
 use super::undecided::ENDPOINT_KIND;
 use crate::batch::selection::Selection;
 use crate::event_stream::messages::subscribes_to_type_prefix;
@@ -40,7 +40,7 @@ use std::sync::{Arc, LazyLock};
 pub struct View {
     /// The console's URL on this node, for `execution.url`.
     pub console_url: String,
-    pub live_catalog: LiveCatalog,
+    pub live_catalog: LiveCatalogHandle,
     pub position: u64,
     /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is
     /// sent.
@@ -200,7 +200,7 @@ impl View {
         for ((workspace, name), endpoint) in &state.endpoints {
             match v1::Endpoint::decode(endpoint.endpoint.clone()) {
                 Ok(mut endpoint) => {
-                    if state.cluster.is_undecided(ENDPOINT_KIND, workspace, name) {
+                    if state.cluster.awaits_restore_decision(ENDPOINT_KIND, workspace, name) {
                         endpoint.disabled = Some(disabled_by_restore(state));
                     }
                     let to = self.workspaces.entry(workspace.clone()).or_default();

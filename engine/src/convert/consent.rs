@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The value for the field `consent` of a signal.
-pub fn signal_consent_field(kind: Kind) -> Option<Box<v1::ConsentStatement>> {
+pub fn consent_statement_for_signal(kind: Kind) -> Option<Box<v1::ConsentStatement>> {
     Some(Box::new(v1::ConsentStatement { kind: Some(kind) }))
 }
 

@@ -3,7 +3,7 @@
 use super::{Unreadable, require_field};
 use sojourn_journey::customers::audience::{
     ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships, QuietChange,
-    QuietTiming, Tally,
+    QuietChangeTiming, Tally,
 };
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
@@ -22,11 +22,11 @@ const STORED_CHANGE_CAUSES: [ChangeCause; 7] = [
 ];
 
 /// A timing is stored as its index in this list, so the order must not change.
-const STORED_QUIET_TIMINGS: [QuietTiming; 4] = [
-    QuietTiming::Settling,
-    QuietTiming::Settled,
-    QuietTiming::Redefined,
-    QuietTiming::SettledBeforeUpgrade,
+const STORED_QUIET_TIMINGS: [QuietChangeTiming; 4] = [
+    QuietChangeTiming::Settling,
+    QuietChangeTiming::Settled,
+    QuietChangeTiming::Redefined,
+    QuietChangeTiming::SettledBeforeUpgrade,
 ];
 
 fn quiet_change_to_proto(change: &QuietChange) -> stored::QuietChange {
@@ -216,7 +216,7 @@ mod tests {
             quiet_changes: STORED_QUIET_TIMINGS
                 .map(|timing| QuietChange {
                     key: AudienceKey(4),
-                    joined: timing == QuietTiming::Settled,
+                    joined: timing == QuietChangeTiming::Settled,
                     at: Time(NOW),
                     timing,
                     exempt_runs: vec![Time(NOW - 1)],

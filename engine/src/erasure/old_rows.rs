@@ -17,7 +17,7 @@ pub const ERASED_ROW_REASON: &str = "this customer was erased, or shares an addr
 ///
 /// The person has come back if the row is dated after the erasure, or if the record names them too.
 /// An unconfirmed sign-up does not count, because anyone can type an address into a form.
-pub fn restores_erased_person(
+pub fn would_recreate_erased_person(
     catalog: &CatalogState,
     workspace: &str,
     row: &Signal,
@@ -62,7 +62,7 @@ fn erasures_of_same_person(
 
     let mut found = Vec::new();
     for field in person {
-        let mut erasures = requested_erasures(catalog, workspace, field);
+        let mut erasures = requested_erasures_matching_field(catalog, workspace, field);
         if has_email && !field.is_identifier && !holds_customer_email(field) {
             erasures.retain(|erasure| !erased_person_had_email(erasure));
         }
@@ -91,7 +91,11 @@ fn erased_person_had_email(erasure: &Erasure) -> bool {
 
 /// The erasures that were requested for someone with this identifier, email address or phone
 /// number. Erasures for inactivity and of whole workspaces are left out.
-fn requested_erasures(catalog: &CatalogState, workspace: &str, field: &Field) -> Vec<Erasure> {
+fn requested_erasures_matching_field(
+    catalog: &CatalogState,
+    workspace: &str,
+    field: &Field,
+) -> Vec<Erasure> {
     let mut found = Vec::new();
     for address in customer_addresses_in(field) {
         let listed = catalog.normalize_for_suppression(workspace, &address).unwrap_or(address);
@@ -167,7 +171,7 @@ mod tests {
         ] {
             let record = has_record.then(|| Customer::new(user(id)));
             let row = row(id, email, time);
-            let found = restores_erased_person(&erasures, "shop", &row, record.as_ref());
+            let found = would_recreate_erased_person(&erasures, "shop", &row, record.as_ref());
             assert_eq!(found, is_refused, "{id} {email} {time:?} {has_record}");
         }
     }
@@ -186,12 +190,19 @@ mod tests {
             let value = Value::String(text.to_owned());
             let mut row = row("new", "new@example.org", None);
             row.attributes.insert(name.to_owned(), value.clone());
-            assert_eq!(restores_erased_person(&catalog, "shop", &row, None), is_refused, "{name}");
+            assert_eq!(
+                would_recreate_erased_person(&catalog, "shop", &row, None),
+                is_refused,
+                "{name}"
+            );
 
             let mut returned = Customer::new(user("new"));
             let attribute = Attribute { value, occurred: Time(ERASED_AT + 1) };
             returned.attributes.insert(name.to_owned(), attribute);
-            assert!(!restores_erased_person(&catalog, "shop", &row, Some(&returned)), "{name}");
+            assert!(
+                !would_recreate_erased_person(&catalog, "shop", &row, Some(&returned)),
+                "{name}"
+            );
         }
     }
 
@@ -212,17 +223,17 @@ mod tests {
 
             let mut row = row(id, email, None);
             row.attributes.insert("phone".to_owned(), Value::String("+447700900123".to_owned()));
-            let found = restores_erased_person(&catalog, "shop", &row, None);
+            let found = would_recreate_erased_person(&catalog, "shop", &row, None);
             assert_eq!(found, is_refused, "{id} {email} {erased_email:?}");
 
             row.identifiers.push(Identifier::new("phone", "+447700900123").unwrap());
-            assert!(restores_erased_person(&catalog, "shop", &row, None), "{id} {email}");
+            assert!(would_recreate_erased_person(&catalog, "shop", &row, None), "{id} {email}");
         }
     }
 
     #[test]
     fn an_imported_row_for_a_customer_erased_for_inactivity_is_accepted() {
         let row = row("ann", "ann@example.org", None);
-        assert!(!restores_erased_person(&erasure_of_ann(Some(1)), "shop", &row, None));
+        assert!(!would_recreate_erased_person(&erasure_of_ann(Some(1)), "shop", &row, None));
     }
 }

@@ -64,7 +64,7 @@ impl SignUpHistoryEntryKind {
 
 /// The request that removes a record, if only forms know it and its time to confirm has passed.
 /// The customer refuses the request if anything has reached the record since it was read. Blocks.
-pub(crate) fn removal_request(
+pub(crate) fn removal_request_if_due(
     replica: &impl Replica,
     record: &CustomerState,
     days_to_confirm: &BTreeMap<String, u32>,

@@ -7,7 +7,7 @@
 //! fjall holds its locks across syncs: the journal's while it persists, the list of keyspaces while
 //! it creates one, and a keyspace's list of tables after every flush and compaction. Even a read
 //! can therefore wait for several syncs, so every call that takes one of these locks goes through
-//! [`in_place`]. Advancing an iterator takes none.
+//! [`block_in_place`]. Advancing an iterator takes none.
 
 mod memory;
 
@@ -18,7 +18,7 @@ use fjall::{
     AbstractTree as _, Database, Keyspace, KvPair, PersistMode, Readable, Result, UserKey,
     UserValue,
 };
-use sojourn_cluster::blocking::in_place;
+use sojourn_cluster::blocking::block_in_place;
 use std::ops::RangeBounds;
 use std::sync::Arc;
 
@@ -60,7 +60,7 @@ impl Db {
         options: impl FnOnce() -> fjall::KeyspaceCreateOptions,
     ) -> Result<Space> {
         match self {
-            Db::Fjall(db) => in_place(|| db.keyspace(name, options)).map(Space::Fjall),
+            Db::Fjall(db) => block_in_place(|| db.keyspace(name, options)).map(Space::Fjall),
             Db::Memory(memory) => Ok(Space::Memory(memory.clone(), memory.space(name))),
         }
     }
@@ -68,7 +68,7 @@ impl Db {
     /// Deletes a keyspace durably.
     pub(super) fn drop_space(&self, space: Space) -> Result<()> {
         match (self, space) {
-            (Db::Fjall(db), Space::Fjall(space)) => in_place(|| db.delete_keyspace(space)),
+            (Db::Fjall(db), Space::Fjall(space)) => block_in_place(|| db.delete_keyspace(space)),
             (_, Space::Memory(memory, name)) => {
                 memory.drop_space(&name);
                 Ok(())
@@ -90,7 +90,7 @@ impl Db {
     pub(super) fn keyspace_names(&self) -> Vec<String> {
         match self {
             Db::Fjall(db) => {
-                let names = in_place(|| db.list_keyspace_names());
+                let names = block_in_place(|| db.list_keyspace_names());
                 names.iter().map(|name| name.to_string()).collect()
             }
             Db::Memory(memory) => memory.names(),
@@ -107,7 +107,7 @@ impl Db {
     /// Makes all committed batches durable.
     pub(super) fn sync(&self) -> Result<()> {
         match self {
-            Db::Fjall(db) => in_place(|| db.persist(PersistMode::SyncAll)),
+            Db::Fjall(db) => block_in_place(|| db.persist(PersistMode::SyncAll)),
             Db::Memory(memory) => memory.sync(),
         }
     }
@@ -121,7 +121,7 @@ impl Db {
 
     pub(super) fn disk_bytes(&self) -> Result<u64> {
         match self {
-            Db::Fjall(db) => in_place(|| db.disk_space()),
+            Db::Fjall(db) => block_in_place(|| db.disk_space()),
             Db::Memory(_) => Ok(0),
         }
     }
@@ -130,14 +130,14 @@ impl Db {
 impl Space {
     pub(super) fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<UserValue>> {
         match self {
-            Space::Fjall(space) => in_place(|| space.get(key)),
+            Space::Fjall(space) => block_in_place(|| space.get(key)),
             Space::Memory(memory, name) => Ok(memory::get(&memory.tables(), name, key.as_ref())),
         }
     }
 
     pub(super) fn range<K: AsRef<[u8]>, R: RangeBounds<K>>(&self, range: R) -> Rows {
         match self {
-            Space::Fjall(space) => Rows::Fjall(in_place(|| space.range(range))),
+            Space::Fjall(space) => Rows::Fjall(block_in_place(|| space.range(range))),
             Space::Memory(memory, name) => {
                 Rows::Memory(memory::range(&memory.tables(), name, &range))
             }
@@ -146,7 +146,7 @@ impl Space {
 
     pub(super) fn prefix(&self, prefix: impl AsRef<[u8]>) -> Rows {
         match self {
-            Space::Fjall(space) => Rows::Fjall(in_place(|| space.prefix(prefix))),
+            Space::Fjall(space) => Rows::Fjall(block_in_place(|| space.prefix(prefix))),
             Space::Memory(memory, name) => {
                 Rows::Memory(memory::prefix(&memory.tables(), name, prefix.as_ref()))
             }
@@ -155,7 +155,7 @@ impl Space {
 
     pub(super) fn iter(&self) -> Rows {
         match self {
-            Space::Fjall(space) => Rows::Fjall(in_place(|| space.iter())),
+            Space::Fjall(space) => Rows::Fjall(block_in_place(|| space.iter())),
             Space::Memory(memory, name) => {
                 Rows::Memory(memory::prefix(&memory.tables(), name, &[]))
             }
@@ -164,7 +164,7 @@ impl Space {
 
     pub(super) fn disk_bytes(&self) -> u64 {
         match self {
-            Space::Fjall(space) => in_place(|| space.disk_space()),
+            Space::Fjall(space) => block_in_place(|| space.disk_space()),
             Space::Memory(..) => 0,
         }
     }
@@ -172,7 +172,7 @@ impl Space {
     /// The approximate number of rows, found without reading them.
     pub(super) fn approximate_row_count(&self) -> usize {
         match self {
-            Space::Fjall(space) => in_place(|| space.approximate_len()),
+            Space::Fjall(space) => block_in_place(|| space.approximate_len()),
             Space::Memory(..) => self.iter().count(),
         }
     }
@@ -180,7 +180,7 @@ impl Space {
     /// Starts flushing the memtable.
     pub(super) fn start_flush(&self) -> Result<()> {
         match self {
-            Space::Fjall(space) => in_place(|| space.rotate_memtable()).map(drop),
+            Space::Fjall(space) => block_in_place(|| space.rotate_memtable()).map(drop),
             Space::Memory(..) => Ok(()),
         }
     }
@@ -239,7 +239,7 @@ impl Batch {
     /// Applies the batch. Batches become durable in commit order, by the next [`Db::sync`].
     pub(super) fn commit(self) -> Result<()> {
         match self {
-            Batch::Fjall(batch, db) => in_place(|| {
+            Batch::Fjall(batch, db) => block_in_place(|| {
                 batch.commit()?;
                 seal_full_memtables(&db)
             }),
@@ -274,7 +274,7 @@ impl Snapshot {
     pub(super) fn get(&self, of: &Space, key: impl AsRef<[u8]>) -> Result<Option<UserValue>> {
         match (self, of) {
             (Snapshot::Fjall(snapshot), Space::Fjall(space)) => {
-                in_place(|| snapshot.get(space, key))
+                block_in_place(|| snapshot.get(space, key))
             }
             (Snapshot::Memory(tables), Space::Memory(_, name)) => {
                 Ok(memory::get(tables, name, key.as_ref()))
@@ -290,7 +290,7 @@ impl Snapshot {
     ) -> Result<Rows> {
         match (self, of) {
             (Snapshot::Fjall(snapshot), Space::Fjall(space)) => {
-                Ok(Rows::Fjall(in_place(|| snapshot.range(space, range))))
+                Ok(Rows::Fjall(block_in_place(|| snapshot.range(space, range))))
             }
             (Snapshot::Memory(tables), Space::Memory(_, name)) => {
                 Ok(Rows::Memory(memory::range(tables, name, &range)))
@@ -302,7 +302,7 @@ impl Snapshot {
     pub(super) fn prefix(&self, of: &Space, prefix: impl AsRef<[u8]>) -> Result<Rows> {
         match (self, of) {
             (Snapshot::Fjall(snapshot), Space::Fjall(space)) => {
-                Ok(Rows::Fjall(in_place(|| snapshot.prefix(space, prefix))))
+                Ok(Rows::Fjall(block_in_place(|| snapshot.prefix(space, prefix))))
             }
             (Snapshot::Memory(tables), Space::Memory(_, name)) => {
                 Ok(Rows::Memory(memory::prefix(tables, name, prefix.as_ref())))

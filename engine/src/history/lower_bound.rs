@@ -33,7 +33,7 @@ const IMPORTED_AT_FIELD: u32 = 7;
 ///
 /// # Errors
 /// The decision is malformed.
-pub fn is_older_than(decision: &[u8], time: Time) -> Result<bool, Unreadable> {
+pub fn is_decision_older_than(decision: &[u8], time: Time) -> Result<bool, Unreadable> {
     for found in fields(decision) {
         let found = found?;
         let is_recent = match found.number {
@@ -79,9 +79,10 @@ pub(super) fn was_decided_before(decision: &[u8], time: Time) -> Result<bool, Un
     Ok(field(decision, DECIDED_AT_FIELD)?.value.cast_signed() < time.0)
 }
 
-/// The place in a customer's stored history before which every decision [`is_older_than`] a time.
+/// The place in a customer's stored history before which every decision [`is_decision_older_than`]
+/// a time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct PeriodStart {
+pub(crate) struct HistoryStartPosition {
     /// The log index of the first decision to read.
     pub index: u64,
     /// The log index in the key of the value that holds it.
@@ -99,13 +100,13 @@ impl Store {
         shard: u16,
         customer: u64,
         since: Time,
-    ) -> Result<Option<PeriodStart>, HistoryError> {
+    ) -> Result<Option<HistoryStartPosition>, HistoryError> {
         // The iterator is a snapshot. Open it first, so that it holds no repair that is written
         // after the check.
         let keys = record_key(shard, customer, 0)..=record_key(shard, customer, u64::MAX);
         let mut values = self.faults.run_read(ERROR_CONTEXT, || Ok(self.records.range(keys)))?;
         if !self.is_in_time_order(shard)? {
-            return Ok(Some(PeriodStart::default()));
+            return Ok(Some(HistoryStartPosition::default()));
         }
 
         let damaged = |error: Unreadable| self.damage_error(error.to_string());
@@ -117,8 +118,8 @@ impl Store {
             for record in self.records_in(&value)? {
                 let record = record?;
                 let key_index = oldest.get_or_insert(record).position.0;
-                if !is_older_than(record.decision, since).map_err(damaged)? {
-                    start = Some(PeriodStart { index: record.position.0, key_index });
+                if !is_decision_older_than(record.decision, since).map_err(damaged)? {
+                    start = Some(HistoryStartPosition { index: record.position.0, key_index });
                     break;
                 }
             }

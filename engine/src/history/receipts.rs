@@ -6,7 +6,7 @@ use super::engine::Space;
 use super::fault::HistoryError;
 use super::store::{RECEIPT_KEYSPACE_PREFIX, Store, options, read_u32_be, read_u64_be};
 use super::waiting::{Receipts, RecordPosition};
-use sojourn_cluster::blocking::in_place;
+use sojourn_cluster::blocking::block_in_place;
 use sojourn_journey::data::time::Time;
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
@@ -153,7 +153,7 @@ impl Store {
             return Ok(None);
         }
         // Leave the worker once for all days, instead of once for each.
-        in_place(|| self.find_receipt(days, shard, hash))
+        block_in_place(|| self.find_receipt(days, shard, hash))
     }
 
     fn find_receipt(

@@ -534,7 +534,7 @@ impl Store {
         let mut batch = self.db.batch();
         batch.insert(&self.marks, marker_key(shard, UNFINISHED_DELETION_TAG), [FORMAT]);
         batch.remove(&self.marks, shard.to_be_bytes());
-        batch.remove(&self.marks, super::time_order::ordered_up_to_key(shard));
+        batch.remove(&self.marks, super::time_order::time_order_mark_key(shard));
         batch.remove(&self.marks, marker_key(shard, UNFINISHED_TRANSFER_TAG));
         self.faults.run_write("deleting a shard", || {
             batch.commit()?;

@@ -271,7 +271,7 @@ impl Store {
         }
         let at = mark.meta.as_ref().map_or(0, |meta| meta.last_at);
         self.add_index_entries(&mut batch, shard, (at, has), taken);
-        self.store_time_order(&mut batch, shard, mark.up_to)?;
+        self.add_time_order_mark_if_ordered(&mut batch, shard, mark.up_to)?;
         batch.insert(&self.marks, shard.to_be_bytes(), mark.encode_to_vec());
 
         self.faults.run_write("writing records", || {

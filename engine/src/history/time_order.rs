@@ -13,7 +13,7 @@ use super::{HistoryError, Record, Store};
 use crate::wire::field;
 
 const ERROR_CONTEXT: &str = "reading records";
-const ORDERED_UP_TO_KEY_TAG: u8 = 5;
+const TIME_ORDER_MARK_KEY_TAG: u8 = 5;
 /// How many stored values one bounded read checks.
 const MAX_VALUES_CHECKED_PER_READ: usize = 1_024;
 
@@ -25,9 +25,9 @@ pub(super) enum TimeOrder {
     Repaired,
 }
 
-pub(super) fn ordered_up_to_key(shard: u16) -> [u8; 3] {
+pub(super) fn time_order_mark_key(shard: u16) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
-    [high, low, ORDERED_UP_TO_KEY_TAG]
+    [high, low, TIME_ORDER_MARK_KEY_TAG]
 }
 
 /// Whether an encoded `stored::Decision` has `change.rewind_to`.
@@ -63,14 +63,14 @@ impl Store {
     }
 
     /// Adds the note to a checkpoint's batch, which must already hold its records.
-    pub(super) fn store_time_order(
+    pub(super) fn add_time_order_mark_if_ordered(
         &self,
         batch: &mut Batch,
         shard: u16,
         up_to: u64,
     ) -> Result<(), HistoryError> {
         if self.time_order(shard)? == TimeOrder::Ordered {
-            batch.insert(&self.marks, ordered_up_to_key(shard), up_to.to_be_bytes());
+            batch.insert(&self.marks, time_order_mark_key(shard), up_to.to_be_bytes());
         }
         Ok(())
     }
@@ -82,7 +82,7 @@ impl Store {
         }
 
         let note =
-            self.faults.run_read("reading marks", || self.marks.get(ordered_up_to_key(shard)))?;
+            self.faults.run_read("reading marks", || self.marks.get(time_order_mark_key(shard)))?;
         let noted_index = note.map(|index| read_u64_be(&index));
         let stored_index = self.history_mark(shard)?.map(|mark| mark.up_to);
         let order = if noted_index == stored_index {

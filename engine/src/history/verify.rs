@@ -6,7 +6,7 @@
 use super::engine::Db;
 use super::{HistoryError, Store};
 use fjall::{AbstractTree as _, Database, Keyspace};
-use sojourn_cluster::blocking::in_place;
+use sojourn_cluster::blocking::block_in_place;
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, ErrorKind};
 use std::path::PathBuf;
@@ -52,7 +52,7 @@ impl Store {
         let Db::Fjall(db) = &self.db else {
             return Vec::new();
         };
-        in_place(|| table_files_of(db))
+        block_in_place(|| table_files_of(db))
     }
 
     /// Records an error of [`TableFile::verify`] as [damage](Store::damage), unless the file has

@@ -5,7 +5,7 @@ use super::Shard;
 use super::audiences::submit_all;
 use crate::actions::scheduler::turns;
 use crate::audience;
-use crate::erasure::unconfirmed::removal_request;
+use crate::erasure::unconfirmed::removal_request_if_due;
 use crate::request::{CustomerInput, CustomerKey};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
@@ -22,7 +22,7 @@ const BUCKETS_PER_PAGE: usize = 128;
 
 /// Each workspace's `days_to_confirm`.
 type ConfirmationDaysByWorkspace = BTreeMap<String, BTreeMap<String, u32>>;
-type Removals = Vec<(CustomerKey, CustomerInput)>;
+type RemovalRequests = Vec<(CustomerKey, CustomerInput)>;
 
 /// Scans the shard daily while this node owns it, and at once when a form's period changes.
 pub(super) async fn run(shard: &Shard) {
@@ -42,7 +42,7 @@ pub(super) async fn run(shard: &Shard) {
         if let Some(now) = context.env.clock.confirmed_now()
             && (periods != scanned_with || !quiet.contains(&now))
         {
-            let is_complete = remove_due_records(shard, now).await.unwrap_or_else(|error| {
+            let is_complete = remove_expired_sign_ups(shard, now).await.unwrap_or_else(|error| {
                 tracing::error!(shard = shard.number, error, "cannot search for old sign-ups");
                 false
             });
@@ -67,7 +67,7 @@ fn active_confirmation_periods(context: &ShardContext) -> ConfirmationDaysByWork
 }
 
 /// Scans every record once, and returns whether all due removals succeeded.
-async fn remove_due_records(shard: &Shard, now: Time) -> Result<bool, String> {
+async fn remove_expired_sign_ups(shard: &Shard, now: Time) -> Result<bool, String> {
     let context = &shard.context;
     let mut next = Some(0);
     let mut is_complete = true;
@@ -89,7 +89,7 @@ fn find_due_removals(
     context: &ShardContext,
     from: u64,
     now: Time,
-) -> Result<(Removals, Option<u64>), ReadError> {
+) -> Result<(RemovalRequests, Option<u64>), ReadError> {
     let periods = active_confirmation_periods(context);
     let mut removals = Vec::new();
     let next =
@@ -97,7 +97,7 @@ fn find_due_removals(
             let Some(days_to_confirm) = periods.get(&record.workspace) else {
                 return Ok(());
             };
-            match removal_request(context, record, days_to_confirm, now) {
+            match removal_request_if_due(context, record, days_to_confirm, now) {
                 Ok(Some(request)) => {
                     let input = CustomerInput::Erase(Box::new(request));
                     removals.push((CustomerKey::from_record(hash, record), input));

@@ -40,11 +40,16 @@ pub fn fill_history_for_query(
         // Simulations run blocking work on the runtime's own thread, where `block_on` is not
         // allowed.
         let Executor::Threads = &context.env.executor else { return Err(ReadError::Elsewhere) };
-        let read = read_merged_records(context, &record.workspace, &record.customer, &mut history);
+        let read = add_history_from_merged_records(
+            context,
+            &record.workspace,
+            &record.customer,
+            &mut history,
+        );
         let result = Handle::current().block_on(tokio::time::timeout(MERGED_READ_TIMEOUT, read));
         result.map_err(|_| ReadError::Elsewhere)??;
     }
-    read_own_record(context, hash, record, &mut history)?;
+    add_history_from_own_record(context, hash, record, &mut history)?;
     Ok(Some(history))
 }
 
@@ -81,7 +86,7 @@ fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bo
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn read_own_record(
+pub fn add_history_from_own_record(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
@@ -90,7 +95,7 @@ pub fn read_own_record(
     let mut next = Some(0);
     while let Some(from) = next {
         let page = page::read(context, hash, record, &page_request(history, from))?;
-        add_page(history, &record.workspace, &record.customer.key, &page)?;
+        add_page_to_history(history, &record.workspace, &record.customer.key, &page)?;
         next = page.next;
     }
     Ok(())
@@ -100,7 +105,7 @@ pub fn read_own_record(
 ///
 /// # Errors
 /// The owner of one of those records does not respond.
-pub async fn read_merged_records(
+pub async fn add_history_from_merged_records(
     context: &ShardContext,
     workspace: &str,
     customer: &Customer,
@@ -120,7 +125,7 @@ pub async fn read_merged_records(
             else {
                 return Err(ReadError::Elsewhere);
             };
-            add_page(history, workspace, &link.identifier, &page)?;
+            add_page_to_history(history, workspace, &link.identifier, &page)?;
             next = page.next;
         }
     }
@@ -131,7 +136,7 @@ fn page_request(history: &RecalledHistory, from: u64) -> PastRequest {
     PastRequest { decided_after: Some(history.window.decided_after.0), from, ..Default::default() }
 }
 
-fn add_page(
+fn add_page_to_history(
     history: &mut RecalledHistory,
     workspace: &str,
     key: &Identifier,

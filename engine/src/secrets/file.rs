@@ -15,9 +15,9 @@ const PIPE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) fn read_file(path: &Path) -> io::Result<String> {
     if std::fs::metadata(path)?.file_type().is_fifo() {
-        blocking::in_place(|| read_pipe(path, PIPE_WRITER_TIMEOUT))
+        blocking::block_in_place(|| read_pipe(path, PIPE_WRITER_TIMEOUT))
     } else {
-        read_text(&File::open(path)?)
+        read_text_up_to_limit(&File::open(path)?)
     }
 }
 
@@ -29,7 +29,7 @@ fn read_pipe(path: &Path, writer_timeout: Duration) -> io::Result<String> {
 
     let deadline = Instant::now() + writer_timeout;
     while Instant::now() < deadline {
-        let text = read_text(&pipe)?;
+        let text = read_text_up_to_limit(&pipe)?;
         if !text.is_empty() {
             return Ok(text);
         }
@@ -38,7 +38,7 @@ fn read_pipe(path: &Path, writer_timeout: Duration) -> io::Result<String> {
     Err(io::Error::new(io::ErrorKind::TimedOut, "it is a pipe, and nothing writes to it"))
 }
 
-fn read_text(file: &File) -> io::Result<String> {
+fn read_text_up_to_limit(file: &File) -> io::Result<String> {
     io::read_to_string(file.take(MAX_FILE_BYTES))
 }
 

@@ -14,13 +14,13 @@ const ITEM_NAME_FIELDS: [&str; 4] = ["name", "tag", "label", "title"];
 /// How often each of [`ITEM_SEPARATORS`] occurs in a column. A column has one separator, so that
 /// its items can contain the others.
 #[derive(Default)]
-pub(super) struct SeparatorEvidence {
+pub(super) struct SeparatorDetector {
     cell_counts: [usize; 3],
     /// The first cell with each separator, and its line.
     examples: [Option<(String, u64)>; 3],
 }
 
-impl SeparatorEvidence {
+impl SeparatorDetector {
     pub fn observe(&mut self, cell: &str, line: u64) {
         if !cell.contains(ITEM_SEPARATORS) || strip_brackets(cell).is_some() {
             return;
@@ -65,7 +65,7 @@ pub(super) fn parse_items(cell: &str, separator: char) -> Result<Vec<String>, St
     }
 
     let items = match (serde_json::from_str::<Value>(cell), strip_brackets(cell)) {
-        (Ok(Value::Array(values)), _) => values.iter().map(json_item).collect(),
+        (Ok(Value::Array(values)), _) => values.iter().map(item_text_from_json).collect(),
         (Ok(Value::Object(fields)), _) => fields.is_empty().then(Vec::new),
         (_, Some(inner)) if !inner.starts_with(['{', '[']) => {
             Some(split_items_at(inner, |c| c == ',', &['"', '\'']))
@@ -97,7 +97,7 @@ fn strip_brackets(cell: &str) -> Option<&str> {
     })
 }
 
-fn json_item(value: &Value) -> Option<String> {
+fn item_text_from_json(value: &Value) -> Option<String> {
     match value {
         Value::Null => Some(String::new()),
         Value::String(text) => Some(text.clone()),

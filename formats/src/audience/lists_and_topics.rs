@@ -3,7 +3,7 @@
 
 use crate::values::json_string;
 use serde_json::Value;
-use sojourn_journey::data::list::{TAGS_ATTRIBUTE, item_key};
+use sojourn_journey::data::list::{TAGS_ATTRIBUTE, item_comparison_key};
 use sojourn_proto::v1::{
     self, AudienceColumn, ColumnFormat, ColumnRole, ImportedAnswer, ImportedListItems,
     ImportedTopic,
@@ -71,7 +71,7 @@ impl ListsAndTopics {
     pub fn write_to(self, member: &mut v1::AudienceMember) {
         for ((usage, name), mut items) in self.lists {
             let mut seen = HashSet::new();
-            items.retain(|item| seen.insert(item_key(item)));
+            items.retain(|item| seen.insert(item_comparison_key(item)));
             match usage {
                 ListColumnMode::AddToAttribute if items.is_empty() => {}
                 ListColumnMode::AddToAttribute => {

@@ -1,7 +1,7 @@
 //! Summarises a column's values in constant memory, so that its format can be chosen from the whole
 //! file.
 
-use super::list_cell::SeparatorEvidence;
+use super::list_cell::SeparatorDetector;
 use super::members::parse_boolean;
 use super::{extract_email_address, truncate_sample};
 use crate::days::{self, DateOrderEvidence};
@@ -28,7 +28,7 @@ pub(super) struct ColumnProfile {
     /// Whether decimals follow a comma, according to the first value that shows it.
     pub decimal_comma: Option<bool>,
     pub orders: DateOrderEvidence,
-    pub separators: SeparatorEvidence,
+    pub separators: SeparatorDetector,
     /// The first number that looks like a code, such as `007` or one with many digits.
     pub first_code: Option<String>,
     /// The first amount that has a currency or a percent sign.

@@ -21,13 +21,13 @@ const SUBSCRIBER_STATUSES: [&str; 3] = ["active", "regular", "subscribed"];
 const KIT_HEADINGS: [&str; 8] =
     ["id", "firstname", "email", "emailaddress", "createdat", "status", "state", "tags"];
 /// Kit puts at least this many standard fields before any others.
-const KIT_LEADING_COLUMNS: usize = 5;
+const MIN_KIT_LEADING_STANDARD_COLUMNS: usize = 5;
 const MAX_VALUES_IN_NOTE: usize = 5;
 
 /// Whether the file comes from Kit, where "cancelled" means unsubscribed. In other files, it may
 /// well describe a paid plan.
 pub(super) fn is_kit_export(columns: &[Column]) -> bool {
-    let leading = columns.iter().take(KIT_LEADING_COLUMNS);
+    let leading = columns.iter().take(MIN_KIT_LEADING_STANDARD_COLUMNS);
     let headings = Vec::from_iter(leading.map(|column| squash(&fold(&column.name))));
     headings.iter().any(|heading| heading == "firstname")
         && headings.iter().all(|heading| KIT_HEADINGS.contains(&heading.as_str()))
@@ -35,13 +35,13 @@ pub(super) fn is_kit_export(columns: &[Column]) -> bool {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PartlyUnderstoodColumn {
-    content: ColumnContent,
+    content: RefusalColumnKind,
     /// Whether the refusals apply, rather than only being pointed out.
     pub is_applied: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum ColumnContent {
+enum RefusalColumnKind {
     /// Flags, dates or counts of bounces or complaints.
     DeliveryFailures(SuppressionReason),
     /// People's statuses. Next to those of a paid plan, "cancelled" is about that plan.
@@ -60,7 +60,7 @@ impl PartlyUnderstoodColumn {
         }
         let reading = match delivery_failure(&column.name, file) {
             Some((reason, is_applied)) => PartlyUnderstoodColumn {
-                content: ColumnContent::DeliveryFailures(reason),
+                content: RefusalColumnKind::DeliveryFailures(reason),
                 is_applied,
             },
             None if file == FileKind::Audience => {
@@ -86,7 +86,7 @@ impl PartlyUnderstoodColumn {
             StatusSubject::Person => is_mailing_list || (is_from_kit && has_cancellations),
             StatusSubject::Subscription => is_mailing_list,
         };
-        let content = ColumnContent::Statuses { has_paid_plans };
+        let content = RefusalColumnKind::Statuses { has_paid_plans };
         (is_applied || !has_paid_plans).then_some(PartlyUnderstoodColumn { content, is_applied })
     }
 
@@ -94,12 +94,12 @@ impl PartlyUnderstoodColumn {
     pub fn refusal(self, cell: &str) -> Option<ConsentStatement> {
         let meaning = Meaning::classify(cell);
         match self.content {
-            ColumnContent::DeliveryFailures(reason) => {
+            RefusalColumnKind::DeliveryFailures(reason) => {
                 let has_failed = matches!(meaning, Meaning::Yes | Meaning::Date)
                     || cell.parse::<u32>().is_ok_and(|count| count > 0);
                 has_failed.then_some(ConsentStatement::Flagged(reason))
             }
-            ColumnContent::Statuses { has_paid_plans } => {
+            RefusalColumnKind::Statuses { has_paid_plans } => {
                 match (meaning, squash(&fold(cell)).as_str()) {
                     (Meaning::Cancelled, _) if has_paid_plans => None,
                     (Meaning::Cancelled | Meaning::Refused, _) | (_, "removed" | "spammy") => {
@@ -126,9 +126,9 @@ impl PartlyUnderstoodColumn {
         let values = Vec::from_iter(refusals.iter().copied().map(excerpt_for_error)).join(" or ");
 
         let (meaning, answer) = match self.content {
-            ColumnContent::DeliveryFailures(Complaint) => ("a spam complaint", "complained"),
-            ColumnContent::DeliveryFailures(_) => ("a bounce", "bounced"),
-            ColumnContent::Statuses { .. } => ("a lack of consent", "unsubscribed"),
+            RefusalColumnKind::DeliveryFailures(Complaint) => ("a spam complaint", "complained"),
+            RefusalColumnKind::DeliveryFailures(_) => ("a bounce", "bounced"),
+            RefusalColumnKind::Statuses { .. } => ("a lack of consent", "unsubscribed"),
         };
         Some(if self.is_applied {
             format!(

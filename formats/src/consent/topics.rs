@@ -11,7 +11,7 @@ use sojourn_proto::v1::{ImportedAnswer, SuppressionReason};
 
 impl ConsentReader {
     /// Makes each of these columns apply to a topic only. Call before observing any row.
-    pub fn limit_to_topics(&mut self, indexes: &[usize]) {
+    pub fn mark_topic_columns(&mut self, indexes: &[usize]) {
         for index in indexes {
             let Some(column) = self.columns.get_mut(*index) else { continue };
             column.is_topic = true;
@@ -39,7 +39,7 @@ impl ConsentReader {
     }
 
     /// Warns if topics are all that the file says about consent.
-    pub(super) fn topics_only_note(&self) -> Option<String> {
+    pub(super) fn topic_only_refusal_note(&self) -> Option<String> {
         let refusing = self.columns.iter().filter(|column| {
             column.is_topic && !column.statements().all(ConsentStatement::permits_messages)
         });

@@ -1,7 +1,7 @@
 //! Parses a hook document: YAML whose values are expressions of the journey language.
 
 use super::decode::DECODERS;
-use super::delivery::{DeliveryRule, parse_suppress_after};
+use super::delivery::{DeliveryReportRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
 use super::person;
 use super::records::RecordRules;
@@ -118,7 +118,7 @@ pub struct Definition {
     pub(super) add: Vec<(String, FallbackExpressions)>,
     pub(super) attributes: Vec<(String, FallbackExpressions)>,
     pub(super) suppress: Vec<SuppressRule>,
-    pub(super) delivery: Option<DeliveryRule>,
+    pub(super) delivery: Option<DeliveryReportRule>,
     pub(super) suppress_after: Option<usize>,
     pub(super) common_signals: bool,
     pub(super) records: RecordRules,
@@ -182,7 +182,7 @@ impl Definition {
         let rules = root.optional("suppress", |rules| {
             rules.list().into_iter().map(|rule| parse_suppress_rule(&rule, has_rule_list)).collect()
         })?;
-        let delivery = root.optional("delivery", DeliveryRule::parse)?;
+        let delivery = root.optional("delivery", DeliveryReportRule::parse)?;
         let suppress_after = root
             .optional("suppress_after", |entry| parse_suppress_after(entry, delivery.as_ref()))?;
         let common_signals =

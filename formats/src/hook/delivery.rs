@@ -7,10 +7,10 @@ use super::reader::Evaluator;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 
 /// The highest value of `suppress_after`.
-const MAX_BOUNCES_IN_A_ROW: usize = 100;
+const MAX_SUPPRESS_AFTER_BOUNCES: usize = 100;
 
 #[derive(Debug)]
-pub(super) struct DeliveryRule {
+pub(super) struct DeliveryReportRule {
     failure: FallbackExpressions,
     note: FallbackExpressions,
     provider_id: FallbackExpressions,
@@ -18,11 +18,11 @@ pub(super) struct DeliveryRule {
     subject: FallbackExpressions,
 }
 
-impl DeliveryRule {
-    pub fn parse(entry: &DocumentValue<'_>) -> Result<DeliveryRule, String> {
+impl DeliveryReportRule {
+    pub fn parse(entry: &DocumentValue<'_>) -> Result<DeliveryReportRule, String> {
         entry.check_keys(&["failure", "note", "provider_id", "sent_at", "subject"])?;
         let item = Some(ITEM_VARIABLE);
-        Ok(DeliveryRule {
+        Ok(DeliveryReportRule {
             failure: entry.parse_alternatives("failure", item)?,
             note: entry.parse_alternatives("note", item)?,
             provider_id: entry.parse_alternatives("provider_id", item)?,
@@ -34,21 +34,21 @@ impl DeliveryRule {
 
 pub(super) fn parse_suppress_after(
     entry: &DocumentValue<'_>,
-    delivery: Option<&DeliveryRule>,
+    delivery: Option<&DeliveryReportRule>,
 ) -> Result<usize, String> {
     if delivery.is_none_or(|rule| rule.failure.is_empty()) {
         return Err(entry.error("it needs `delivery.failure`, which requires feature level 11"));
     }
     match entry.text()?.parse::<usize>() {
-        Ok(count @ 1..=MAX_BOUNCES_IN_A_ROW) => Ok(count),
-        _ => Err(entry.error(&format!("expected a number from 1 to {MAX_BOUNCES_IN_A_ROW}"))),
+        Ok(count @ 1..=MAX_SUPPRESS_AFTER_BOUNCES) => Ok(count),
+        _ => Err(entry.error(&format!("expected a number from 1 to {MAX_SUPPRESS_AFTER_BOUNCES}"))),
     }
 }
 
 impl Definition {
     /// Adds an event's delivery failure to its `reports`, unless they have a hard bounce, and tells
     /// all of them which message they are about. An error leaves the reports usable.
-    pub(super) fn apply_delivery_rule(
+    pub(super) fn apply_delivery_report_rule(
         &self,
         reader: &Evaluator<'_>,
         reports: &mut Vec<OptOut>,
@@ -57,7 +57,7 @@ impl Definition {
             return Ok(());
         };
         if reports.iter().all(|report| report.reason != Reason::HardBounce) {
-            reports.extend(self.evaluate_failure(rule, reader)?);
+            reports.extend(self.evaluate_delivery_failure(rule, reader)?);
         }
 
         for report in reports {
@@ -72,9 +72,9 @@ impl Definition {
         Ok(())
     }
 
-    fn evaluate_failure(
+    fn evaluate_delivery_failure(
         &self,
-        rule: &DeliveryRule,
+        rule: &DeliveryReportRule,
         reader: &Evaluator<'_>,
     ) -> Result<Option<OptOut>, String> {
         let Some(word) = reader.text("delivery.failure", &rule.failure)? else {

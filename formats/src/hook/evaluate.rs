@@ -236,7 +236,7 @@ impl Definition {
             }
 
             if !is_ignored
-                && let Err(why) = self.apply_delivery_rule(&signal, &mut opt_outs)
+                && let Err(why) = self.apply_delivery_report_rule(&signal, &mut opt_outs)
                 && let Ok(event) = &mut event
             {
                 event.notes.push(why);

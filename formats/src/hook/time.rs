@@ -7,7 +7,7 @@ use crate::RowError;
 use crate::mapping::Mapping;
 use jiff::tz::TimeZone;
 use sojourn_journey::data::reading::{
-    coerce_to_number, parse_early_unix_time, parse_zone_or_offset,
+    coerce_to_number, parse_pre_2001_unix_time, parse_zone_or_offset,
 };
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Expression;
@@ -17,7 +17,7 @@ const MICROS_PER_SECOND: i64 = 1_000_000;
 
 /// Reads a time as in a file, or as an early Unix time. Returns microseconds.
 pub(super) fn read_time(place: &str, text: &str, zone: Option<TimeZone>) -> Result<i64, RowError> {
-    if let Some(time) = parse_early_unix_time(text) {
+    if let Some(time) = parse_pre_2001_unix_time(text) {
         return Ok(time.0);
     }
     let mapping = Mapping { zone, ..Mapping::default() };
@@ -57,7 +57,7 @@ impl Definition {
         let Some(second) = time.filter(|time| time % MICROS_PER_SECOND == 0) else {
             return Ok((time, None));
         };
-        Ok(match self.evaluate_rank(reader) {
+        Ok(match self.evaluate_rank_within_second(reader) {
             Ok(rank) => (Some(second + rank), None),
             Err(why) => (time, Some(format!("{why}; the event was given rank 0"))),
         })
@@ -84,7 +84,7 @@ impl Definition {
         time
     }
 
-    fn evaluate_rank(&self, reader: &Evaluator<'_>) -> Result<i64, String> {
+    fn evaluate_rank_within_second(&self, reader: &Evaluator<'_>) -> Result<i64, String> {
         let Some(value) = reader.first_value("rank", &self.rank)? else {
             return Ok(0);
         };

@@ -24,7 +24,7 @@ pub(super) fn order_number_column<'a>(columns: &[&'a Column], time: &Column) -> 
 }
 
 /// The column that seems to name the activity, in a file without a heading such as `Activity`.
-pub(super) fn guess_column<'a>(
+pub(super) fn guess_activity_column<'a>(
     candidates: &[&'a Column],
     customer: Option<&Column>,
     is_order_list: bool,
@@ -64,7 +64,7 @@ fn holds_activity_names(column: &Column) -> bool {
 }
 
 /// An activity for the rows of a list. It has no date, so that each month's export gets the same.
-pub(super) fn name_from_file(file_name: &str) -> String {
+pub(super) fn activity_name_from_file_name(file_name: &str) -> String {
     let name = file_name.rsplit_once('.').map_or(file_name, |(name, _)| name);
     let stem = name.split('.').find(|part| part.contains(char::is_alphabetic));
     let words = stem.unwrap_or_default().split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());

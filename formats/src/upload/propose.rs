@@ -158,11 +158,13 @@ pub(super) fn fill_in_mapping(
             .copied()
             .filter(|c| c.name != mapping.customer && !is_time_of_day(c))
             .collect();
-        let guess = || activity::guess_column(&rest, customer, orders.is_some());
+        let guess = || activity::guess_activity_column(&rest, customer, orders.is_some());
         if !has_constant {
             match activity.or_else(guess) {
                 Some(column) => mapping.activity.clone_from(&column.name),
-                None => mapping.constant_activity = activity::name_from_file(file_name),
+                None => {
+                    mapping.constant_activity = activity::activity_name_from_file_name(file_name)
+                }
             }
         }
         if let Some(orders) = orders.filter(|_| mapping.activity.is_empty()) {

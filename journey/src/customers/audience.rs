@@ -35,7 +35,7 @@ pub use measure::{GapAssumption, Measure, Tally};
 pub use notice::{
     MAX_NOTICE_DELAY, NOTICE_SOURCE, joined_signal_type, left_signal_type, parse_notice_type,
 };
-pub use quiet::{QuietChange, QuietTiming};
+pub use quiet::{QuietChange, QuietChangeTiming};
 pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
-pub use subscriptions::{Subscription, SubscriptionSource, Subscriptions};
+pub use subscriptions::{SubscriptionSource, TopicSubscription, TopicSubscriptions};
 pub use update::is_recent;

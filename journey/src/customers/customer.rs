@@ -221,7 +221,7 @@ impl Customer {
             }
 
             let occurred = signal.address_time_of(name, occurred).unwrap_or(occurred);
-            let update = self.list_update(signal, name, value, occurred);
+            let update = self.list_update_for_signal(signal, name, value, occurred);
             let ListUpdate { attribute, times } = update.unwrap_or_else(|| ListUpdate {
                 attribute: self.newer_attribute(name, value, occurred),
                 times: ListItemEditTimes::default(),

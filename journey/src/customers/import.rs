@@ -1,7 +1,7 @@
 //! Predicts the effect of importing one customer, by planning the signal that the import would
 //! send.
 
-use crate::customers::contact::statement::SignalWithConsent;
+use crate::customers::contact::statement::SignalWithConsentStatement;
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, plan_with_consent};
 use crate::data::signal::Identifier;
@@ -30,7 +30,7 @@ pub fn predict_effect(
     catalog: &dyn Catalog,
     record: Option<&Arc<Customer>>,
     key: &Identifier,
-    signal: SignalWithConsent<'_>,
+    signal: SignalWithConsentStatement<'_>,
     now: Time,
 ) -> ImportEffect {
     let mut plan = plan_with_consent(catalog, record, key, signal, now);

@@ -24,7 +24,7 @@ pub const AUDIENCE_FIELD: &str = "audience";
 
 /// The signal that a list sends for each person.
 #[derive(Clone, Copy, Debug)]
-pub enum ListSignal<'a> {
+pub enum RecipientListSignal<'a> {
     /// One of the journey's entry signals.
     Entry,
     /// The signal that enrols a member of this audience.
@@ -33,12 +33,12 @@ pub enum ListSignal<'a> {
     ToEnrolled(&'a str),
 }
 
-impl ListSignal<'_> {
+impl RecipientListSignal<'_> {
     /// The data fields that the journey may read, and that the sender has to provide.
     pub fn fields(self, journey: &CompiledJourney) -> Vec<String> {
         let expressions = self.expressions(journey);
         let mut fields: BTreeSet<&str> = expressions.into_iter().flat_map(data_fields).collect();
-        if matches!(self, ListSignal::AudienceEntry(_)) {
+        if matches!(self, RecipientListSignal::AudienceEntry(_)) {
             fields.remove(AUDIENCE_FIELD);
         }
         fields.into_iter().map(str::to_owned).collect()
@@ -58,8 +58,8 @@ impl ListSignal<'_> {
     pub fn expressions(self, journey: &CompiledJourney) -> Vec<&Expression> {
         let of_rule = |rule| entry_rule_expressions(journey, rule);
         let mut all: Vec<&Expression> = match self {
-            ListSignal::Entry => journey.entry.iter().flat_map(of_rule).collect(),
-            ListSignal::AudienceEntry(audience) => {
+            RecipientListSignal::Entry => journey.entry.iter().flat_map(of_rule).collect(),
+            RecipientListSignal::AudienceEntry(audience) => {
                 let joined = joined_signal_type(audience);
                 if journey.starts_on(&joined) {
                     let rules = journey.entry.iter().filter(|rule| rule.on.contains(&joined));
@@ -68,20 +68,23 @@ impl ListSignal<'_> {
                     stage_enter_expressions(journey, 0).collect()
                 }
             }
-            ListSignal::ToEnrolled(kind) => transition_and_exit_expressions(journey, kind),
+            RecipientListSignal::ToEnrolled(kind) => transition_and_exit_expressions(journey, kind),
         };
 
-        let variables = journey.variables.iter().filter(|variable| self.may_set(journey, variable));
+        let variables =
+            journey.variables.iter().filter(|variable| self.may_set_variable(journey, variable));
         all.extend(variables.filter_map(|variable| variable.from.as_ref()));
         all.extend(&journey.instance_key);
         all
     }
 
-    fn may_set(self, journey: &CompiledJourney, variable: &Variable) -> bool {
+    fn may_set_variable(self, journey: &CompiledJourney, variable: &Variable) -> bool {
         let stands_for = |kind: &String| match self {
-            ListSignal::Entry => journey.starts_on(kind),
-            ListSignal::AudienceEntry(_) => journey.starts_on(kind) || kind == ENROLLED_SIGNAL_TYPE,
-            ListSignal::ToEnrolled(own) => kind == own,
+            RecipientListSignal::Entry => journey.starts_on(kind),
+            RecipientListSignal::AudienceEntry(_) => {
+                journey.starts_on(kind) || kind == ENROLLED_SIGNAL_TYPE
+            }
+            RecipientListSignal::ToEnrolled(own) => kind == own,
         };
         variable.on.is_empty() || variable.on.iter().any(stands_for)
     }
@@ -147,7 +150,7 @@ pub(crate) fn enrolment_sets_variable(
     signal: &Signal,
 ) -> bool {
     signal.kind == ENROLLED_SIGNAL_TYPE
-        && ListSignal::Entry.may_set(journey, variable)
+        && RecipientListSignal::Entry.may_set_variable(journey, variable)
         && variable.from.iter().flat_map(data_fields).any(|field| signal.data.contains_key(field))
 }
 

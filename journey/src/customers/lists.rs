@@ -6,7 +6,9 @@
 use crate::customers::address::ADDRESS_NAMES;
 use crate::customers::contact::consent::is_consent_attribute;
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
-use crate::data::list::{ListEdit, TAGS_ATTRIBUTE, has_item, item_key, items_of, split_items};
+use crate::data::list::{
+    ListEdit, TAGS_ATTRIBUTE, has_item, item_comparison_key, items_of, split_items,
+};
 use crate::data::signal::{IMPORT_SOURCE, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -17,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64;
 
 const ITEM_HASH_MASK: u64 = 0xffff_ffff;
-const NEVER: Time = Time(i64::MIN);
+const EARLIEST_TIME: Time = Time(i64::MIN);
 
 /// When the items of a customer's edited lists were last added or removed. A key's high half is a
 /// hash of the attribute's name. Its low half is a hash of the item, or 0 for the time at which the
@@ -30,7 +32,7 @@ fn list_hash(name: &str) -> u64 {
 }
 
 fn item_hash(name: &str, item: &str) -> u64 {
-    list_hash(name) | (xxh3_64(item_key(item).as_bytes()) & ITEM_HASH_MASK).max(1)
+    list_hash(name) | (xxh3_64(item_comparison_key(item).as_bytes()) & ITEM_HASH_MASK).max(1)
 }
 
 impl ListItemEditTimes {
@@ -60,7 +62,7 @@ impl ListItemEditTimes {
         self.0.range(first..=(first | ITEM_HASH_MASK)).map(|(_, time)| *time)
     }
 
-    fn has_list(&self, name: &str) -> bool {
+    fn has_times_for_list(&self, name: &str) -> bool {
         !self.is_empty() && self.item_times(name).next().is_some()
     }
 
@@ -88,7 +90,7 @@ impl Customer {
     }
 
     /// The effect of a signal's `value` for an attribute; `None` if no list edit is involved.
-    pub(crate) fn list_update(
+    pub(crate) fn list_update_for_signal(
         &self,
         signal: &Signal,
         name: &str,
@@ -96,7 +98,7 @@ impl Customer {
         occurred: Time,
     ) -> Option<ListUpdate> {
         let edit = signal.list_edit(value).filter(|_| !ADDRESS_NAMES.contains(&name));
-        if edit.is_none() && !self.list_times.has_list(name) {
+        if edit.is_none() && !self.list_times.has_times_for_list(name) {
             return None;
         }
         if occurred < self.list_replaced_at(name) {
@@ -121,7 +123,7 @@ impl Customer {
 
     /// A list without these edits, which are in event order; `None` if there is no list. The last
     /// edit of each item is taken to have changed it.
-    pub(crate) fn list_without_edits(
+    pub(crate) fn list_with_edits_undone(
         &self,
         name: &str,
         edits: impl Iterator<Item = ListEdit>,
@@ -146,7 +148,7 @@ impl Customer {
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
     pub(crate) fn merged_list(&self, other: &Customer, name: &str) -> Option<ListUpdate> {
-        if !self.list_times.has_list(name) && !other.list_times.has_list(name) {
+        if !self.list_times.has_times_for_list(name) && !other.list_times.has_times_for_list(name) {
             return None;
         }
         let mut times = ListItemEditTimes::default();
@@ -164,15 +166,16 @@ impl Customer {
     /// A list without the items that were removed from `other` after this customer got them.
     fn elements_not_removed_by(&self, other: &Customer, name: &str) -> Vec<Value> {
         let theirs = BTreeSet::from_iter(
-            other.list_elements(name).iter().map(|one| item_key(&one.to_text())),
+            other.list_elements(name).iter().map(|one| item_comparison_key(&one.to_text())),
         );
         let replaced_at = self.list_replaced_at(name);
 
         let mut elements = self.list_elements(name);
         elements.retain(|element| {
             let item = element.to_text();
-            let added_at = self.list_times.0.get(&item_hash(name, &item)).copied().unwrap_or(NEVER);
-            theirs.contains(&item_key(&item))
+            let added_at =
+                self.list_times.0.get(&item_hash(name, &item)).copied().unwrap_or(EARLIEST_TIME);
+            theirs.contains(&item_comparison_key(&item))
                 || !other.list_times.is_edited_after(name, &item, added_at.max(replaced_at))
         });
         elements
@@ -180,7 +183,7 @@ impl Customer {
 
     /// A receipt's remarks on the items that were added one by one, and that a whole value from an
     /// application replaces. People who replace a list have seen what it holds.
-    pub(crate) fn lost_item_remarks(
+    pub(crate) fn lost_list_item_remarks(
         &self,
         signal: &Signal,
         change: &CustomerChange,
@@ -194,9 +197,9 @@ impl Customer {
             signal.attributes.iter().filter(|(_, value)| signal.list_edit(value).is_none());
         let remarks = replaced.filter_map(|(name, _)| {
             let kept = items_of(&change.attributes.get(name)?.value);
-            let kept = BTreeSet::from_iter(kept.iter().map(|item| item_key(item)));
+            let kept = BTreeSet::from_iter(kept.iter().map(|item| item_comparison_key(item)));
             let mut lost = items_of(&self.attributes.get(name)?.value);
-            lost.retain(|item| self.list_times.is_edited_after(name, item, NEVER) && !kept.contains(&item_key(item)));
+            lost.retain(|item| self.list_times.is_edited_after(name, item, EARLIEST_TIME) && !kept.contains(&item_comparison_key(item)));
 
             let lost = shorten(&lost.join(", "));
             (!lost.is_empty()).then(|| format!("`{name}` was replaced and lost {lost}; to keep other items, send `$add` and `$remove` with `edit_lists`"))
@@ -240,7 +243,7 @@ impl Customer {
     }
 
     fn attribute_time(&self, name: &str) -> Time {
-        self.attributes.get(name).map_or(NEVER, |known| known.occurred)
+        self.attributes.get(name).map_or(EARLIEST_TIME, |known| known.occurred)
     }
 
     fn list_elements(&self, name: &str) -> Vec<Value> {
@@ -253,7 +256,7 @@ impl ListEdit {
     pub(crate) fn apply_to(&self, list: &Value) -> Value {
         let removed = self.removed_keys();
         let mut kept = elements_of(list);
-        kept.retain(|element| !removed.contains(&item_key(&element.to_text())));
+        kept.retain(|element| !removed.contains(&item_comparison_key(&element.to_text())));
         concat_distinct(kept, self.added_items().into_iter().map(Value::String))
     }
 
@@ -264,11 +267,15 @@ impl ListEdit {
     /// The items to add. If an edit both adds and removes an item, the removal wins.
     fn added_items(&self) -> Vec<String> {
         let removed = self.removed_keys();
-        self.add.iter().filter(|item| !removed.contains(&item_key(item))).cloned().collect()
+        self.add
+            .iter()
+            .filter(|item| !removed.contains(&item_comparison_key(item)))
+            .cloned()
+            .collect()
     }
 
     fn removed_keys(&self) -> BTreeSet<String> {
-        self.remove.iter().map(|item| item_key(item)).collect()
+        self.remove.iter().map(|item| item_comparison_key(item)).collect()
     }
 }
 
@@ -288,7 +295,7 @@ impl Signal {
 }
 
 /// A receipt's remarks on the values that look like list edits, but were stored as maps.
-pub(crate) fn unapplied_edit_remarks(signal: &Signal) -> Vec<String> {
+pub(crate) fn unapplied_list_edit_remarks(signal: &Signal) -> Vec<String> {
     if signal.edit_lists {
         return Vec::new();
     }
@@ -317,7 +324,7 @@ fn elements_of(value: &Value) -> Vec<Value> {
 fn concat_distinct(mut elements: Vec<Value>, more: impl IntoIterator<Item = Value>) -> Value {
     let mut seen = BTreeSet::new();
     elements.extend(more);
-    elements.retain(|element| seen.insert(item_key(&element.to_text())));
+    elements.retain(|element| seen.insert(item_comparison_key(&element.to_text())));
     Value::List(elements)
 }
 
@@ -325,7 +332,7 @@ fn concat_distinct(mut elements: Vec<Value>, more: impl IntoIterator<Item = Valu
 ///
 /// # Errors
 /// The name is blank, or the attribute holds an address or consent.
-pub fn check_list_attribute(name: &str) -> Result<(), String> {
+pub fn check_tag_attribute_name(name: &str) -> Result<(), String> {
     if name.trim().is_empty() || ADDRESS_NAMES.contains(&name) || is_consent_attribute(name) {
         return Err(format!("the attribute {:?} cannot hold tags; choose another", shorten(name)));
     }
@@ -334,7 +341,7 @@ pub fn check_list_attribute(name: &str) -> Result<(), String> {
 
 impl Action {
     /// The signal attributes that carry out `add_tags` or `remove_tags`; `None` for other kinds.
-    pub fn tag_attributes(&self) -> Option<BTreeMap<String, Value>> {
+    pub fn tag_edit_signal_attributes(&self) -> Option<BTreeMap<String, Value>> {
         let to_edit = self.kind.list_edit()?;
         let name = self
             .fields()
@@ -350,8 +357,9 @@ impl Action {
 
     /// Whether one action adds a tag that the other removes, so that they must not race.
     pub(crate) fn undoes_tags_of(&self, earlier: &Action) -> bool {
-        let keys =
-            |action: &Action| BTreeSet::from_iter(action.tags().iter().map(|tag| item_key(tag)));
+        let keys = |action: &Action| {
+            BTreeSet::from_iter(action.tags().iter().map(|tag| item_comparison_key(tag)))
+        };
         self.kind.changes_tags()
             && earlier.kind.changes_tags()
             && self.kind.word() != earlier.kind.word()

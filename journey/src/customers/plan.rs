@@ -4,7 +4,7 @@
 
 use crate::customers::activity::OccurrenceRange;
 use crate::customers::audience::{ChangeCause, is_recent};
-use crate::customers::contact::statement::{SignalWithConsent, record_consent};
+use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
 use crate::customers::contact::{consent, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
@@ -126,7 +126,7 @@ pub fn plan_with_consent(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
     key: &Identifier,
-    signal: SignalWithConsent<'_>,
+    signal: SignalWithConsentStatement<'_>,
     at: Time,
 ) -> Plan {
     plan_with_entry_caps(
@@ -147,7 +147,7 @@ pub fn plan_with_entry_caps(
     customer: Option<&Arc<Customer>>,
     exists: bool,
     key: &Identifier,
-    stated: SignalWithConsent<'_>,
+    stated: SignalWithConsentStatement<'_>,
     moment: Moment,
     is_full: IsCapFull<'_>,
 ) -> Plan {
@@ -179,7 +179,7 @@ pub fn plan_with_entry_caps(
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
 
-    let held_joins = catalog.audiences().held_joins(&customer);
+    let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
     let changes = change.is_visible_to_expressions(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
@@ -192,10 +192,15 @@ pub fn plan_with_entry_caps(
     }
 
     update_memberships(catalog, &mut customer, &mut change, signal, is_new, moment.at);
-    if !held_joins.is_empty() {
+    if !joins_awaiting_confirmation.is_empty() {
         let cause = cause_of_released_joins(signal, time, moment.at);
         let record = Arc::make_mut(&mut customer);
-        if catalog.audiences().release_held_joins(record, &held_joins, cause, moment.at) {
+        if catalog.audiences().release_held_joins(
+            record,
+            &joins_awaiting_confirmation,
+            cause,
+            moment.at,
+        ) {
             change.audiences = Some(record.audiences.clone());
         }
     }

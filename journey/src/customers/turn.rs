@@ -225,11 +225,11 @@ fn prepare_signal(
             signal,
             moment.occurred,
         ))
-        .chain(crate::customers::lists::unapplied_edit_remarks(signal))
+        .chain(crate::customers::lists::unapplied_list_edit_remarks(signal))
         .chain(linking_notes)
         .collect();
     if let Some(before) = &record {
-        let lost = before.lost_item_remarks(signal, &changes.change);
+        let lost = before.lost_list_item_remarks(signal, &changes.change);
         changes.notes.extend(lost);
     }
 

@@ -12,7 +12,7 @@ pub(crate) use queue::{
     PausedSignalQueue, due_time_without_pause, has_queued_move, is_for_later_stage,
 };
 pub use queue::{can_release, is_catching_up};
-pub(crate) use stale::EntryObstacle;
+pub(crate) use stale::QueuedEntryRefusal;
 pub use stale::StaleEntryStatus;
 
 use crate::customers::customer::Customer;

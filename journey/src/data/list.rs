@@ -66,7 +66,7 @@ pub fn is_named_like_tags(attribute: &str) -> bool {
 }
 
 /// The form in which items are compared, which ignores letter case and surrounding spaces.
-pub fn item_key(item: &str) -> String {
+pub fn item_comparison_key(item: &str) -> String {
     item.trim().to_uppercase().to_lowercase().nfc().collect()
 }
 
@@ -88,16 +88,16 @@ pub fn check_item(item: &str) -> Result<(), String> {
 /// The items of an attribute's value. Text such as `vip, newsletter` is [split](split_items).
 pub fn items_of(value: &Value) -> Vec<String> {
     match value {
-        Value::List(items) => without_blanks(items.iter().map(Value::to_text)),
+        Value::List(items) => trim_and_drop_blank_items(items.iter().map(Value::to_text)),
         Value::String(text) => split_items(text),
-        other => without_blanks([other.to_text()]),
+        other => trim_and_drop_blank_items([other.to_text()]),
     }
 }
 
 /// Whether an attribute's value has this whole item, in any letter case.
 pub fn has_item(value: &Value, item: &str) -> bool {
-    let wanted = item_key(item);
-    items_of(value).iter().any(|item| item_key(item) == wanted)
+    let wanted = item_comparison_key(item);
+    items_of(value).iter().any(|item| item_comparison_key(item) == wanted)
 }
 
 /// Splits an array, or text whose items are separated by commas, semicolons, `|` or line
@@ -108,14 +108,14 @@ pub fn split_items(text: &str) -> Vec<String> {
     {
         return items_of(&list);
     }
-    match inside_array_literal(text.trim()) {
+    match strip_array_brackets(text.trim()) {
         Some(items) => split_items_at(items, |c| c == ',', &['"', '\'']),
         None => split_items_at(text, is_separator, &['"']),
     }
 }
 
 /// The items of an array as Python or SQL writes it: `['a', 'b']` or `{a,b}`.
-fn inside_array_literal(text: &str) -> Option<&str> {
+fn strip_array_brackets(text: &str) -> Option<&str> {
     if text.starts_with("['") {
         return text.strip_prefix('[')?.strip_suffix(']');
     }
@@ -139,7 +139,7 @@ pub fn split_items_at(
         items.push(item);
         rest = after.trim_start();
     }
-    without_blanks(items)
+    trim_and_drop_blank_items(items)
 }
 
 /// Writes items as text that [`split_items`] reads back.
@@ -175,7 +175,7 @@ fn take_quoted_item<'a>(text: &'a str, quotes: &[char]) -> Option<(String, &'a s
     after.next().is_none_or(is_separator).then_some((item, after.as_str()))
 }
 
-fn without_blanks(items: impl IntoIterator<Item = String>) -> Vec<String> {
+fn trim_and_drop_blank_items(items: impl IntoIterator<Item = String>) -> Vec<String> {
     let trimmed = items.into_iter().map(|item| item.trim().to_owned());
     trimmed.filter(|item| !item.is_empty()).collect()
 }

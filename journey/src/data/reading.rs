@@ -14,8 +14,8 @@ use jiff::tz::TimeZone;
 
 pub use date::{DATE_FORMATS_ADVICE, DateError, StoredDate, parse_iso_time, parse_stored_date};
 pub use digits::{
-    NumericTime, is_compact_local_time, parse_compact_local_time, parse_early_unix_time,
-    parse_numeric_time,
+    NumericTime, is_compact_local_time, parse_compact_local_time, parse_numeric_time,
+    parse_pre_2001_unix_time,
 };
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, local_to_instant, parse_zone_name, parse_zone_or_offset,

@@ -21,13 +21,13 @@ mod timer_time;
 mod usage;
 mod window;
 
-pub use diagnosis::{MissedMove, explain_signals_before_visit};
+pub use diagnosis::{MissedMove, explain_unused_signals_before_visit};
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
 pub use recall::RecalledHistory;
 pub use staleness::Staleness;
 pub(crate) use timer_time::timer_event_time;
-pub(crate) use usage::is_progress;
+pub(crate) use usage::may_make_signals_usable;
 pub use window::{CatchUpWindow, ResendPeriod};
 
 use crate::data::signal::Signal;

@@ -41,7 +41,7 @@ use crate::data::value::Value;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::Migration;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
@@ -385,7 +385,7 @@ pub(crate) struct DecisionBuilder<'a> {
     by_timer: bool,
     /// See [`Moment::waited`].
     waited: bool,
-    quiet_end: Option<Box<membership::QuietEnd>>,
+    quiet_end: Option<Box<membership::QuietChangeEndSnapshot>>,
     /// Set for an entry and for an operator's move or retry, which go ahead even if the customer
     /// has quietly joined or left an audience.
     ignores_quiet_changes: bool,
@@ -435,7 +435,7 @@ impl<'a> DecisionBuilder<'a> {
             waited: moment.waited,
             quiet_end: None,
             ignores_quiet_changes: false,
-            order_context: &out_of_order::IN_ORDER,
+            order_context: &out_of_order::IN_ORDER_SIGNAL_CONTEXT,
             trace: moment.trace,
         };
         if moment.history {
@@ -452,7 +452,7 @@ impl<'a> DecisionBuilder<'a> {
     ) -> Result<(Vec<Event>, Execution), Refusal> {
         // A change of membership that settled during a hold goes before the overdue timers.
         if !self.waited && !matches!(input, ExecutionInput::Command(_)) {
-            self.take_quiet_transitions();
+            self.take_transitions_for_quiet_changes();
         }
         match input {
             ExecutionInput::Signal(signal) => self.handle_signal(signal),
@@ -524,7 +524,7 @@ impl<'a> DecisionBuilder<'a> {
     /// withdrawn.
     pub(crate) fn mark_actions_for_withdrawal(
         &mut self,
-        withdrawal: Withdrawal,
+        withdrawal: MessageWithdrawalReason,
         numbers: Range<u64>,
     ) {
         if let Some(note) = super::notes::withdrawal_event(&self.state, withdrawal, numbers) {

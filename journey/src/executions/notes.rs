@@ -10,7 +10,7 @@ use crate::data::value::Value;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Fact};
 use crate::executions::migration::MovedNote;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::place::Place;
 use std::ops::Range;
 
@@ -40,9 +40,10 @@ pub enum NoteKey<'a> {
     Wake,
     /// The arrival times of the queued signals that were sent without an event time.
     Untimed,
-    /// The event numbers of the actions with this mark: a list or, for [`Withdrawal::QueuedMove`],
-    /// the start of a range that ends at the note's own event.
-    Marked(Withdrawal),
+    /// The event numbers of the actions with this mark: a list or, for
+    /// [`MessageWithdrawalReason::QueuedMove`], the start of a range that ends at the note's own
+    /// event.
+    Marked(MessageWithdrawalReason),
     /// When the execution last followed a quiet change of membership with this notice type.
     Followed(&'a str),
     /// Whether a merge or a migration has left signals for the execution to catch up on.
@@ -69,11 +70,11 @@ impl<'a> NoteKey<'a> {
             Some(("move", "from")) => NoteKey::PreviousStage,
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
-            Some(("waiting", "answered")) => NoteKey::Marked(Withdrawal::QueuedMove),
+            Some(("waiting", "answered")) => NoteKey::Marked(MessageWithdrawalReason::QueuedMove),
             Some(("followed", kind)) => NoteKey::Followed(kind),
-            Some(("quiet", "messages")) => NoteKey::Marked(Withdrawal::QuietChange),
+            Some(("quiet", "messages")) => NoteKey::Marked(MessageWithdrawalReason::QuietChange),
             Some(("order", "pending")) => NoteKey::CatchUp,
-            Some(("order", "overtaken")) => NoteKey::Marked(Withdrawal::Overtaken),
+            Some(("order", "overtaken")) => NoteKey::Marked(MessageWithdrawalReason::Overtaken),
             Some(("start", "stated")) => NoteKey::StatedStart,
             Some(("start", "first")) => NoteKey::FirstRun,
             Some(("start", "form")) => NoteKey::FromForm,
@@ -89,11 +90,11 @@ impl<'a> NoteKey<'a> {
             NoteKey::PreviousStage => ("move/", "from"),
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
-            NoteKey::Marked(Withdrawal::QueuedMove) => ("waiting/", "answered"),
+            NoteKey::Marked(MessageWithdrawalReason::QueuedMove) => ("waiting/", "answered"),
             NoteKey::Followed(kind) => ("followed/", kind),
-            NoteKey::Marked(Withdrawal::QuietChange) => ("quiet/", "messages"),
+            NoteKey::Marked(MessageWithdrawalReason::QuietChange) => ("quiet/", "messages"),
             NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
-            NoteKey::Marked(Withdrawal::Overtaken) => ("order/", "overtaken"),
+            NoteKey::Marked(MessageWithdrawalReason::Overtaken) => ("order/", "overtaken"),
             NoteKey::StatedStart => ("start/", "stated"),
             NoteKey::FirstRun => ("start/", "first"),
             NoteKey::FromForm => ("start/", "form"),
@@ -216,14 +217,14 @@ pub(crate) fn untimed_signal_event(state: &Execution) -> Option<EventKind> {
 /// The event that marks the unfinished actions with these event numbers; `None` if there are none.
 pub(crate) fn withdrawal_event(
     state: &Execution,
-    withdrawal: Withdrawal,
+    withdrawal: MessageWithdrawalReason,
     new: Range<u64>,
 ) -> Option<EventKind> {
     let pending = state.owed.iter().map(|owed| &owed.number);
     let unfinished = pending.chain(state.failed.iter().map(|failed| &failed.number));
     unfinished.clone().find(|number| new.contains(*number))?;
 
-    let value = if withdrawal == Withdrawal::QueuedMove {
+    let value = if withdrawal == MessageWithdrawalReason::QueuedMove {
         encode_number(&new.start)
     } else {
         let marked = unfinished.filter(|number| {
@@ -305,7 +306,11 @@ impl Execution {
     }
 
     /// Whether the action with this event number has a mark.
-    pub(crate) fn has_withdrawal_mark(&self, action: u64, withdrawal: Withdrawal) -> bool {
+    pub(crate) fn has_withdrawal_mark(
+        &self,
+        action: u64,
+        withdrawal: MessageWithdrawalReason,
+    ) -> bool {
         self.note(NoteKey::Marked(withdrawal)).is_some_and(|note| match &note.value {
             Value::List(all) => all.contains(&encode_number(&action)),
             first => decode_number::<u64>(first)

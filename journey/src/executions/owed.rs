@@ -3,7 +3,7 @@
 
 use crate::data::time::Time;
 use crate::executions::execution::{Execution, PendingAction, Status, Timer};
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::action_kind::Destination;
 use crate::language::place::Place;
 use std::cell::LazyCell;
@@ -109,7 +109,7 @@ fn follows_passed_stage(state: &Execution, before: &PendingAction, owed: &Pendin
     before.action.kind.has_endpoint()
         && before.action.to == owed.action.to
         && before.next.is_none()
-        && state.has_withdrawal_mark(before.number, Withdrawal::Overtaken)
+        && state.has_withdrawal_mark(before.number, MessageWithdrawalReason::Overtaken)
 }
 
 /// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's

@@ -7,7 +7,7 @@ use crate::executions::execution::Execution;
 
 /// Why a decision has marked actions as out of date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Withdrawal {
+pub enum MessageWithdrawalReason {
     /// A timer fired while a signal that ends the stage was queued, such as a cart reminder when
     /// the purchase arrived during a pause.
     QueuedMove,
@@ -18,36 +18,44 @@ pub enum Withdrawal {
     Overtaken,
 }
 
-impl Withdrawal {
+impl MessageWithdrawalReason {
     /// Whether a marked message with these options is withdrawn.
     fn applies_to(self, options: &MessageOptions) -> bool {
         match self {
-            Withdrawal::QueuedMove => options.can_lapse(),
-            Withdrawal::QuietChange => !options.required,
-            Withdrawal::Overtaken => options.can_lapse() || options.lapses_if_overtaken,
+            MessageWithdrawalReason::QueuedMove => options.can_lapse(),
+            MessageWithdrawalReason::QuietChange => !options.required,
+            MessageWithdrawalReason::Overtaken => {
+                options.can_lapse() || options.lapses_if_overtaken
+            }
         }
     }
 
     pub(crate) fn reason(self) -> &'static str {
         match self {
-            Withdrawal::QueuedMove => "the customer moved on while its timer was paused",
-            Withdrawal::QuietChange => {
+            MessageWithdrawalReason::QueuedMove => {
+                "the customer moved on while its timer was paused"
+            }
+            MessageWithdrawalReason::QuietChange => {
                 "an import, a merge or a late change of membership moved the customer"
             }
-            Withdrawal::Overtaken => "overtaken by a signal that had already arrived",
+            MessageWithdrawalReason::Overtaken => "overtaken by a signal that had already arrived",
         }
     }
 }
 
 impl Execution {
     /// The mark, if any, that withdraws the message with this event number.
-    pub(crate) fn withdrawal_of(
+    pub(crate) fn message_withdrawal_reason(
         &self,
         message: u64,
         options: &MessageOptions,
-    ) -> Option<Withdrawal> {
-        [Withdrawal::QueuedMove, Withdrawal::QuietChange, Withdrawal::Overtaken]
-            .into_iter()
-            .find(|mark| mark.applies_to(options) && self.has_withdrawal_mark(message, *mark))
+    ) -> Option<MessageWithdrawalReason> {
+        [
+            MessageWithdrawalReason::QueuedMove,
+            MessageWithdrawalReason::QuietChange,
+            MessageWithdrawalReason::Overtaken,
+        ]
+        .into_iter()
+        .find(|mark| mark.applies_to(options) && self.has_withdrawal_mark(message, *mark))
     }
 }

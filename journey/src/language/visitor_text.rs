@@ -118,7 +118,7 @@ impl VisitorControlledFields {
         journey: &'a CompiledJourney,
         destination: Destination,
     ) -> Vec<(&'a Action, VisitorControlledPaths)> {
-        let stored = self.stored_paths(journey);
+        let stored = self.stored_visitor_text_paths(journey);
         let is_unconfirmed = self.stages_reachable_before_confirmation(journey);
 
         let mut found = Vec::new();
@@ -156,14 +156,15 @@ impl VisitorControlledFields {
         }
 
         let transitions = journey.stages.iter().flat_map(|stage| &stage.transitions);
-        let resubmissions = transitions
-            .filter(|way| trigger_types(way).iter().any(|kind| self.fields.contains_key(kind)));
+        let resubmissions = transitions.filter(|way| {
+            trigger_signal_types(way).iter().any(|kind| self.fields.contains_key(kind))
+        });
         open.extend(resubmissions.filter_map(|way| way.to));
         reachable_stages(journey, open, next_stages_without_confirmation)
     }
 
     /// The attributes, facts and variables in which an execution can find the text.
-    fn stored_paths(&self, journey: &CompiledJourney) -> VisitorControlledPaths {
+    fn stored_visitor_text_paths(&self, journey: &CompiledJourney) -> VisitorControlledPaths {
         let mut paths = VisitorControlledPaths::default();
         for name in &self.attributes {
             paths.add("customer", name);
@@ -211,7 +212,7 @@ impl VisitorControlledFields {
 impl VisitorControlledPaths {
     /// A path whose value a template may print. Testing a value does not count.
     pub fn path_printed_by(&self, template: &Template) -> Option<&FactPath> {
-        self.0.iter().find(|path| template.may_print(&|read| overlaps(path, read)))
+        self.0.iter().find(|path| template.may_print(&|read| paths_overlap(path, read)))
     }
 
     fn path_printed_by_body(&self, body: &Body) -> Option<&FactPath> {
@@ -224,7 +225,7 @@ impl VisitorControlledPaths {
     }
 
     fn is_returned_by(&self, expression: &Expression) -> bool {
-        expression.may_return(&|read| self.0.iter().any(|path| overlaps(path, read)))
+        expression.may_return(&|read| self.0.iter().any(|path| paths_overlap(path, read)))
     }
 
     /// The keys of a map whose values may contain the text.
@@ -249,11 +250,11 @@ impl VisitorControlledPaths {
 }
 
 /// Whether `read` names this path, a part of it, or a map that contains it.
-fn overlaps(path: &FactPath, read: &str) -> bool {
+fn paths_overlap(path: &FactPath, read: &str) -> bool {
     read.parse::<FactPath>().is_ok_and(|read| read.0.iter().zip(&path.0).all(|(a, b)| a == b))
 }
 
-fn trigger_types(transition: &Transition) -> &[String] {
+fn trigger_signal_types(transition: &Transition) -> &[String] {
     transition.trigger.firing_types()
 }
 
@@ -295,16 +296,24 @@ fn triggering_signal_types<'a>(
             };
             let entries = journey.entry.iter().filter(|rule| leads_here(rule.stage));
             let arrivals = all_transitions.filter(|way| way.to.is_some_and(leads_here));
-            entries.flat_map(|rule| &rule.on).chain(arrivals.flat_map(trigger_types)).collect()
+            entries
+                .flat_map(|rule| &rule.on)
+                .chain(arrivals.flat_map(trigger_signal_types))
+                .collect()
         }
         (Some(stage), Part::Leave) => {
             let exits = journey.exit.iter().flat_map(|exit| &exit.on);
-            journey.stages[stage].transitions.iter().flat_map(trigger_types).chain(exits).collect()
+            journey.stages[stage]
+                .transitions
+                .iter()
+                .flat_map(trigger_signal_types)
+                .chain(exits)
+                .collect()
         }
         (Some(stage), Part::Transition(number)) => {
-            trigger_types(&journey.stages[stage].transitions[number]).iter().collect()
+            trigger_signal_types(&journey.stages[stage].transitions[number]).iter().collect()
         }
-        (_, Part::OnMove) => all_transitions.flat_map(trigger_types).collect(),
+        (_, Part::OnMove) => all_transitions.flat_map(trigger_signal_types).collect(),
         _ => Vec::new(),
     }
 }

@@ -46,7 +46,7 @@ impl Settings {
 
     /// Whether the application that sends from `source` must leave the customer's address as it
     /// is. It may replace an account's address only if it supplied that address itself.
-    pub fn protects_address(
+    pub fn protects_address_from_source(
         &self,
         customer: &Customer,
         address_name: &str,

@@ -4,7 +4,7 @@
 //! which wait for [`Simulation::supply_result`], and for messages if there is an
 //! [outbox](Simulation::use_outbox). Changes of tags are carried out.
 
-use crate::customers::contact::statement::SignalWithConsent;
+use crate::customers::contact::statement::SignalWithConsentStatement;
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{SignalDelivery, TurnInput};
@@ -170,7 +170,7 @@ impl<'w> Simulation<'w> {
     /// Like [`Simulation::signal`], for a signal from one of the server's own routes, such as a form.
     pub fn send_signal_with_consent(
         &mut self,
-        (signal, consent): SignalWithConsent<'_>,
+        (signal, consent): SignalWithConsentStatement<'_>,
     ) -> SignalOutcome {
         self.advance_to_input(signal.time);
         let outcome = self.route((signal, consent));
@@ -181,7 +181,10 @@ impl<'w> Simulation<'w> {
     /// Links a signal's identifiers and delivers it to their customer. If the customer or a merged
     /// record that leads to them has already processed the signal, returns the original result as a
     /// duplicate. Returns `None` if the signal has no usable identifier.
-    fn route(&mut self, (signal, consent): SignalWithConsent<'_>) -> Option<SignalOutcome> {
+    fn route(
+        &mut self,
+        (signal, consent): SignalWithConsentStatement<'_>,
+    ) -> Option<SignalOutcome> {
         let route = self.identity().map(|s| s.route(&signal.identifiers));
         let mut key = signal.identifiers.first()?.clone();
         let mut conflicts = None;

@@ -208,7 +208,8 @@ stages:
 }
 
 #[test]
-fn a_late_signals_superseded_value_sends_no_message_and_is_not_mixed_with_newer_values() {
+fn a_late_signals_superseded_value_sends_no_message_and_is_not_combined_with_newer_values_in_a_condition()
+ {
     let demand = "do: [{ email: { MAIL demand } }]";
     for (rule, path) in [
         (format!("on: $failed, when: $status == 'failed', {demand}"), "open"),

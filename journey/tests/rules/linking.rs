@@ -76,7 +76,8 @@ fn customers_are_separate_accounts_only_if_a_stronger_personal_identifier_differ
 #[test]
 fn an_accounts_address_is_protected_unless_the_application_supplied_it() {
     let settings = settings_with_accounts();
-    let is_protected = |who: &Customer| settings.protects_address(who, "email", "crm", "hook-crm");
+    let is_protected =
+        |who: &Customer| settings.protects_address_from_source(who, "email", "crm", "hook-crm");
     assert!(!is_protected(&customer("email=a@x crm=1")));
     assert!(!is_protected(&customer("user=1 crm=1")));
 

@@ -4,7 +4,7 @@
 use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, DateEntries, MembershipRecord, QuietTiming, SavedAudience,
+    Audience, Audiences, DateEntries, MembershipRecord, QuietChangeTiming, SavedAudience,
 };
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
@@ -179,7 +179,7 @@ fn leaving_an_audience_before_level_11_fires_no_transition_but_keeps_a_pending_e
         world.step("3d1h", LATE_UPGRADE);
         let mut customer = world.simulation.customer(&key()).expect("a record").clone();
         let mut record = customer.audiences.record().clone();
-        record.quiet_changes[0].timing = QuietTiming::Settled;
+        record.quiet_changes[0].timing = QuietChangeTiming::Settled;
         customer.audiences = MembershipRecord { tracks_joins: false, due: None, ..record }.into();
 
         let after = decide_at_level(&world, journey, &Arc::new(customer), 11, "a.viewed");
@@ -196,7 +196,7 @@ fn an_audience_leave_from_before_the_upgrade_ends_a_run_without_transition_actio
     world.step("3d1h", LATE_UPGRADE);
     let mut customer = world.simulation.customer(&key()).expect("a record").clone();
     let mut record = customer.audiences.record().clone();
-    record.quiet_changes[0].timing = QuietTiming::SettledBeforeUpgrade;
+    record.quiet_changes[0].timing = QuietChangeTiming::SettledBeforeUpgrade;
     customer.audiences = MembershipRecord { due: None, ..record }.into();
 
     let after = decide_at_level(&world, &journey, &Arc::new(customer), 11, "a.viewed");

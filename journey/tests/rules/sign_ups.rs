@@ -100,7 +100,7 @@ impl History {
 
     fn import(&mut self, overall: ConsentState) {
         let is_new = self.world.simulation.customer(&ann()).is_none_or(is_unconfirmed);
-        let stops = overall == OptedOut || (is_new && overall.is_undecided());
+        let stops = overall == OptedOut || (is_new && overall.is_blank_or_pending());
         let attributes = if stops { r#"{"unsubscribed":true}"# } else { "{}" };
         let answers = ConsentStatement::Answers(ConsentAnswers { overall, ..Default::default() });
         self.send(&format!("customer.imported attributes={attributes}"), Some(&answers));

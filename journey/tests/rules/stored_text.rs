@@ -5,7 +5,7 @@ use crate::helper::World;
 use crate::time::stage;
 use sojourn_journey::data::reason::{Reason, is_not_linked};
 use sojourn_journey::executions::notes::NoteKey;
-use sojourn_journey::executions::withdrawal::Withdrawal;
+use sojourn_journey::executions::withdrawal::MessageWithdrawalReason;
 use sojourn_journey::language::place::{Item, Part, Place};
 
 #[test]
@@ -53,11 +53,11 @@ fn note_paths_are_distinguished_from_fact_paths() {
         ("vars.start/stated", NoteKey::StatedStart),
         ("vars.start/first", NoteKey::FirstRun),
         ("vars.order/pending", NoteKey::CatchUp),
-        ("vars.order/overtaken", NoteKey::Marked(Withdrawal::Overtaken)),
-        ("vars.waiting/answered", NoteKey::Marked(Withdrawal::QueuedMove)),
+        ("vars.order/overtaken", NoteKey::Marked(MessageWithdrawalReason::Overtaken)),
+        ("vars.waiting/answered", NoteKey::Marked(MessageWithdrawalReason::QueuedMove)),
         ("vars.history/wake", NoteKey::Wake),
         ("vars.followed/customer.a.joined", NoteKey::Followed("customer.a.joined")),
-        ("vars.quiet/messages", NoteKey::Marked(Withdrawal::QuietChange)),
+        ("vars.quiet/messages", NoteKey::Marked(MessageWithdrawalReason::QuietChange)),
         ("vars.stage/a/remind/0", NoteKey::Progress("stage/a/remind/0")),
     ] {
         assert_eq!(NoteKey::from_path(path), Some(key));

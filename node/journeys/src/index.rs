@@ -10,8 +10,8 @@ pub(crate) mod job;
 mod packed;
 mod table;
 
-pub(crate) use broadcasts::{BroadcastSummary, RecipientGroup};
-pub(crate) use packed::{Layouts, Row, RowValues};
+pub(crate) use broadcasts::{EndedBroadcastSummary, RecipientGroup};
+pub(crate) use packed::{ExecutionIndexRow, RowLayouts, RowValues};
 pub(crate) use table::{Block, Table};
 
 use crate::customers::texts::{self, TextBlock};
@@ -59,7 +59,7 @@ pub(crate) struct Indexes {
 pub(crate) struct Tables {
     pub executions: Table<ExecutionBlock>,
     /// The ended executions of broadcasts, which have no rows in `executions`.
-    pub broadcasts: BroadcastSummary,
+    pub broadcasts: EndedBroadcastSummary,
     pub customers: Table<TextBlock>,
     /// Indexed by [`IndexPart`]. `Running` is never behind `Executions`, so it never replaces a
     /// complete set of rows.

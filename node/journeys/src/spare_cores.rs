@@ -15,15 +15,15 @@ pub(crate) fn thread_count() -> usize {
 }
 
 /// Runs `work` on a low-priority thread. Threads that it starts inherit the priority.
-pub(crate) async fn run<T: Send + 'static>(
+pub(crate) async fn run_at_low_priority<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
-    run_blocking_read(move || run_at_low_priority(work)).await
+    run_blocking_read(move || run_at_low_priority_blocking(work)).await
 }
 
 /// Runs `worker` on one low-priority thread for each core. This blocks.
 pub(crate) fn run_on_each_core(worker: &(dyn Fn() + Sync)) -> Result<(), Status> {
-    run_at_low_priority(|| {
+    run_at_low_priority_blocking(|| {
         std::thread::scope(|scope| {
             for _ in 1..thread_count() {
                 // If a thread cannot be started, the others do its share.
@@ -45,7 +45,7 @@ fn with_callers_context<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     })
 }
 
-fn run_at_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Status> {
+fn run_at_low_priority_blocking<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Status> {
     background::run(with_callers_context(work))
         .map_err(|error| Status::internal(format!("cannot start a thread: {error}")))
 }

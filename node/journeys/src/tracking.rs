@@ -23,7 +23,7 @@ const ENABLE_TRACKING_ADVICE: &str =
     "turn on tracking under Settings → Email sending, or with `email.tracking`";
 
 /// Whether the emails that a workspace sends now are tracked.
-pub(crate) fn is_enabled(api: &ApiContext, space: &str) -> bool {
+pub(crate) fn is_email_tracking_enabled(api: &ApiContext, space: &str) -> bool {
     api.actions.relay_for(space).is_some_and(|relay| relay.is_tracking_enabled())
 }
 
@@ -34,13 +34,16 @@ pub(crate) fn has_html_part(email: &Action) -> bool {
 
 /// Whether a broadcast is known to have started without tracking. Records say so only from feature
 /// level 10, which is also when `corrected` was set.
-pub(crate) fn started_without_tracking(state: &CatalogState, broadcast: &CatalogBroadcast) -> bool {
+pub(crate) fn broadcast_started_without_tracking(
+    state: &CatalogState,
+    broadcast: &CatalogBroadcast,
+) -> bool {
     let is_recorded = state.corrected.iter().any(|upgrade| upgrade.at <= broadcast.starts_at);
     is_recorded && broadcast.batch != 0 && !broadcast.tracked
 }
 
 /// Whether another system, such as the email provider, sends signals of this type.
-fn is_sent_by_another_system(api: &ApiContext, space: &str, kind: &str) -> bool {
+fn has_external_signals_of_type(api: &ApiContext, space: &str, kind: &str) -> bool {
     let types = api.shards.signal_types.types(space).types;
     types.iter().any(|one| one.r#type == kind && one.last_seen.is_some() && one.source != "sojourn")
 }
@@ -60,7 +63,8 @@ fn untracked_signal_warning(
 ) -> Option<(String, String)> {
     let (_, noun, participle) = TRACKED_SIGNALS.into_iter().find(|(own, ..)| *own == kind)?;
     // Only Sojourn's own signals say which journey sent the email.
-    if !condition.contains("signal.data.journey") && is_sent_by_another_system(api, space, kind) {
+    if !condition.contains("signal.data.journey") && has_external_signals_of_type(api, space, kind)
+    {
         return None;
     }
 
@@ -68,7 +72,8 @@ fn untracked_signal_warning(
     let mut named = Vec::new();
     for broadcast in state.broadcasts.in_workspace(space) {
         let is_named = contains_quoted_name(condition, &journey_name(&broadcast.name));
-        if started_without_tracking(&state, broadcast) && (is_named || covers(broadcast)) {
+        if broadcast_started_without_tracking(&state, broadcast) && (is_named || covers(broadcast))
+        {
             let name = &broadcast.name;
             return Some((
                 format!(
@@ -82,7 +87,7 @@ fn untracked_signal_warning(
 
     // Emails keep reporting after tracking is turned off.
     let names_only_tracked = !named.is_empty() && named.iter().all(|broadcast| broadcast.tracked);
-    (!names_only_tracked && !is_enabled(api, space)).then(|| {
+    (!names_only_tracked && !is_email_tracking_enabled(api, space)).then(|| {
         let message = format!("{noun} are not tracked, so no new email counts as {participle}");
         (message, ENABLE_TRACKING_ADVICE.to_owned())
     })

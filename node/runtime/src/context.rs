@@ -65,7 +65,7 @@ pub struct ApiContext {
     /// The customers that this node has recently listed for each caller.
     pub listings: crate::audit::downloads::RecentListings,
     /// The floods and refusals that public forms have recently had on this node.
-    pub form_problems: crate::form_problems::FormProblems,
+    pub form_problems: crate::form_problems::RecentFormProblems,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::CatchUpState,
     /// Cancelled when the listeners close. Streams then stop reading, send their remaining

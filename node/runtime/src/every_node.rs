@@ -42,7 +42,7 @@ pub(crate) fn other_members(topology: &Topology) -> Vec<NodeId> {
 }
 
 /// Runs `request` for all the nodes at once. A node that exceeds the timeout has no response.
-pub(crate) async fn ask<T, F: Future<Output = Option<T>>>(
+pub(crate) async fn request_concurrently<T, F: Future<Output = Option<T>>>(
     nodes: &[NodeId],
     timeout: Option<Duration>,
     request: impl Fn(NodeId) -> F,
@@ -73,13 +73,13 @@ pub async fn forward<R: Rpc<Shape = Unary>>(
     timeout: Option<Duration>,
 ) -> Vec<R::Response> {
     let send = |node| async move { api.owners.forward(node, call, request, method).await.ok() };
-    let responses = ask(&peers.select(api), timeout, send).await;
+    let responses = request_concurrently(&peers.select(api), timeout, send).await;
     responses.into_iter().filter_map(|(_, response)| response).collect()
 }
 
 /// Like [`forward`] to the reachable members, for a caller that must know who did not respond.
 /// Returns an entry for every other member.
-pub async fn poll_members<R: Rpc<Shape = Unary>>(
+pub async fn forward_to_members_noting_failures<R: Rpc<Shape = Unary>>(
     api: &ApiContext,
     call: &CallContext,
     request: &R::Request,
@@ -94,5 +94,5 @@ pub async fn poll_members<R: Rpc<Shape = Unary>>(
         }
         api.owners.forward(node, call, request, method).await.ok()
     };
-    ask(&members, Some(timeout), send).await
+    request_concurrently(&members, Some(timeout), send).await
 }

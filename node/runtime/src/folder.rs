@@ -181,8 +181,8 @@ impl Folder {
         }
 
         let writing = |e: std::io::Error| fail(write_error_message(&e));
-        permissions::create_private(dir).map_err(writing)?;
-        if let Some(why) = permissions::ownership_problem(dir) {
+        permissions::create_private_dir(dir).map_err(writing)?;
+        if let Some(why) = permissions::describe_file_ownership_problem(dir) {
             return Err(fail(why));
         }
 

@@ -72,9 +72,9 @@ pub struct FormWithProblem {
 
 /// How many submissions each problem has affected, and when it last occurred.
 #[derive(Default)]
-pub struct FormProblems(Mutex<BTreeMap<FormWithProblem, (u64, Instant)>>);
+pub struct RecentFormProblems(Mutex<BTreeMap<FormWithProblem, (u64, Instant)>>);
 
-impl FormProblems {
+impl RecentFormProblems {
     /// Counts a submission, and logs the problem if it is new.
     pub fn record(&self, workspace: &str, form: &str, problem: FormProblem) {
         let key =

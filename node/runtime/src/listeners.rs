@@ -17,7 +17,7 @@ use crate::config::{ClientTls, Config, Listen};
 use crate::connections::Connections;
 use crate::node_error::NodeError;
 use axum::http::HeaderValue;
-use exposure::Exposure;
+use exposure::ApiExposure;
 use port::AcceptedConnection;
 use sojourn_cluster::transport::pem::TlsFigures;
 use std::net::SocketAddr;
@@ -37,7 +37,7 @@ struct PortSecurity {
     hsts: Option<HeaderValue>,
     /// Learns of proxies from the requests. The public port has none, because it has no API to
     /// expose.
-    exposure: Option<Arc<Exposure>>,
+    exposure: Option<Arc<ApiExposure>>,
 }
 
 impl PortSecurity {
@@ -52,7 +52,7 @@ impl PortSecurity {
         }
     }
 
-    fn with_exposure(mut self, exposure: &Arc<Exposure>) -> PortSecurity {
+    fn with_exposure(mut self, exposure: &Arc<ApiExposure>) -> PortSecurity {
         self.exposure = Some(exposure.clone());
         self
     }
@@ -86,7 +86,7 @@ pub struct Listeners {
     /// Each set of files once, although ports may share one.
     keys: Vec<ServerKeys>,
     is_exposed: bool,
-    exposure: Arc<Exposure>,
+    exposure: Arc<ApiExposure>,
     obstacles: Vec<String>,
 }
 
@@ -114,7 +114,7 @@ impl Listeners {
             PortSecurity::new(keys, listen.public_allows_plain(), &proxies)
                 .with_hsts(listen, listen.public_url.as_deref())
         });
-        let exposure = Arc::new(Exposure::new(config));
+        let exposure = Arc::new(ApiExposure::new(config));
 
         Ok(Listeners {
             grpc: PortSecurity::new(keys.clone(), listen.plain, &proxies).with_exposure(&exposure),

@@ -13,7 +13,7 @@ use tonic::Status;
 
 /// Identifies a text in the catalog.
 #[derive(Clone, Copy)]
-pub struct TextId<'a> {
+pub struct CatalogTextId<'a> {
     pub kind: TextKind,
     pub workspace: &'a str,
     pub name: &'a str,
@@ -30,7 +30,7 @@ pub enum TextEdit {
 }
 
 /// The result of a [`TextEdit`].
-pub struct EditOutcome {
+pub struct TextEditOutcome {
     pub conflict: bool,
     pub deleted: bool,
     /// The text as it is stored afterwards.
@@ -46,9 +46,9 @@ pub async fn commit_text_edit(
     api: &ApiContext,
     call: &CallContext,
     actor: &str,
-    id: TextId<'_>,
+    id: CatalogTextId<'_>,
     decide: impl FnOnce(&SavedTexts, u64) -> Result<TextEdit, String>,
-) -> Result<EditOutcome, Status> {
+) -> Result<TextEditOutcome, Status> {
     let mut conflict = false;
     let mut deleted = false;
     let prepare = |all: &SavedTexts| {
@@ -75,7 +75,7 @@ pub async fn commit_text_edit(
         .change_texts(id.kind, actor, call.time_left(), prepare)
         .await
         .map_err(errors::catalog_change_status)?;
-    Ok(EditOutcome { conflict, deleted, current: all.get(id.workspace, id.name).cloned() })
+    Ok(TextEditOutcome { conflict, deleted, current: all.get(id.workspace, id.name).cloned() })
 }
 
 /// Deletes a text if it exists. Any revision other than `expected`, if that is given, is a
@@ -87,9 +87,9 @@ pub async fn delete_text(
     api: &ApiContext,
     call: &CallContext,
     actor: &str,
-    id: TextId<'_>,
+    id: CatalogTextId<'_>,
     expected: Option<u64>,
-) -> Result<EditOutcome, Status> {
+) -> Result<TextEditOutcome, Status> {
     let decide = |all: &SavedTexts, revision: u64| {
         Ok(match all.get(id.workspace, id.name) {
             None => TextEdit::Unchanged,

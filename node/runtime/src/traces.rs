@@ -35,23 +35,23 @@ pub(crate) struct NodeIdentity<'a> {
 }
 
 /// A node's tracing, while it is on.
-pub(crate) struct Traces {
+pub(crate) struct NodeTracing {
     pub tracer: Tracer,
     queue: Arc<SpanQueue>,
     thread: ExportThread,
 }
 
-impl Traces {
+impl NodeTracing {
     /// Starts exporting, if the environment asks for it. The variables are often set for a whole
     /// machine, so one that is unusable only leaves tracing off.
-    pub(crate) async fn start(node: NodeIdentity<'_>) -> Option<Traces> {
-        Traces::try_start(node).await.unwrap_or_else(|why| {
+    pub(crate) async fn start(node: NodeIdentity<'_>) -> Option<NodeTracing> {
+        NodeTracing::try_start(node).await.unwrap_or_else(|why| {
             tracing::warn!("tracing is off: {why}");
             None
         })
     }
 
-    async fn try_start(node: NodeIdentity<'_>) -> Result<Option<Traces>, String> {
+    async fn try_start(node: NodeIdentity<'_>) -> Result<Option<NodeTracing>, String> {
         let variable = |name: &str| Some(std::env::var_os(name)?.to_string_lossy().into_owned());
         let Some(settings) = Settings::read(&variable)? else {
             return Ok(None);
@@ -65,14 +65,14 @@ impl Traces {
         tracing::info!(collector = origin, ?protocol, "exporting traces");
 
         let backend = OtlpSpanBackend { sampler: settings.sampler, queue: queue.clone() };
-        Ok(Some(Traces { tracer: Tracer::new(Arc::new(backend)), queue, thread }))
+        Ok(Some(NodeTracing { tracer: Tracer::new(Arc::new(backend)), queue, thread }))
     }
 
     /// Adds the metric, and the last export before the node stops.
-    pub(crate) fn register_metrics_and_flush(self, registry: &mut Registry<'_>) {
-        let Traces { queue, thread, .. } = self;
+    pub(crate) fn register_metrics_and_shutdown_flush(self, registry: &mut Registry<'_>) {
+        let NodeTracing { queue, thread, .. } = self;
         registry.add_metrics(move |scrape| {
-            for (outcome, count) in queue.counts() {
+            for (outcome, count) in queue.counts_by_outcome() {
                 let sample = ("sojourn_trace_spans_total", "Spans, by what became of them", count);
                 scrape.add(&[("outcome", outcome)], &[sample]);
             }

@@ -12,7 +12,7 @@ use super::ServerExit;
 use super::stop_signal::StopSignal;
 use api::KubernetesApi;
 use nodes::{NodesClient, PodAddresses};
-use plan::Step;
+use plan::ScaleDownStep;
 use sojourn_proto::v1::ChangeState;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -32,11 +32,11 @@ pub struct KubernetesArgs {
     #[arg(long, value_name = "DIR")]
     peer_tls: PathBuf,
     #[command(subcommand)]
-    task: Task,
+    task: JobCommand,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Task {
+enum JobCommand {
     /// Create a cluster, unless the StatefulSet has ever had one
     Init,
     /// Change the number of pods, draining nodes before their pods stop
@@ -66,7 +66,7 @@ pub async fn run(args: KubernetesArgs) -> ServerExit {
     };
     let addresses = PodAddresses { stateful_set: args.stateful_set, domain: args.peer_domain };
     let nodes = NodesClient { addresses, certificate_dir: args.peer_tls };
-    let mut job = Job { kubernetes, nodes, own_change: None };
+    let mut job = HelmJob { kubernetes, nodes, own_change: None };
 
     tokio::select! {
         exit = Box::pin(job.run_to_end(&args.task)) => exit,
@@ -77,20 +77,20 @@ pub async fn run(args: KubernetesArgs) -> ServerExit {
     }
 }
 
-struct Job {
+struct HelmJob {
     kubernetes: KubernetesApi,
     nodes: NodesClient,
     /// The ID of the last membership change that this job started.
     own_change: Option<String>,
 }
 
-impl Job {
-    async fn run_to_end(&mut self, task: &Task) -> ServerExit {
+impl HelmJob {
+    async fn run_to_end(&mut self, task: &JobCommand) -> ServerExit {
         let mut last_line = String::new();
         loop {
             let progress = match task {
-                Task::Init => self.create_cluster_if_never_created().await,
-                Task::Scale { pods } => self.take_scaling_step(*pods).await,
+                JobCommand::Init => self.create_cluster_if_never_created().await,
+                JobCommand::Scale { pods } => self.take_scaling_step(*pods).await,
             };
             let line = match progress {
                 Ok(StepOutcome::Continuing(line)) => line,
@@ -158,16 +158,19 @@ impl Job {
         let step = plan::next_step(target, &set, &status, &self.nodes.addresses);
         let line = step.to_string();
         match step {
-            Step::Wait(_) => {}
-            Step::BeginShrinking => {
+            ScaleDownStep::Wait(_) => {}
+            ScaleDownStep::BeginShrinking => {
                 kubernetes.annotate_shrinking_from(&set, Some(set.replicas)).await?
             }
-            Step::SetReplicas(replicas) => kubernetes.set_replicas(&set, replicas).await?,
-            Step::CancelDrain(id) => self.nodes.cancel_change(&status, id, target).await?,
-            Step::ChangeNodes(wishes) => {
-                self.own_change = self.nodes.start_change(&status, wishes, target).await?;
+            ScaleDownStep::SetReplicas(replicas) => kubernetes.set_replicas(&set, replicas).await?,
+            ScaleDownStep::CancelDrain(id) => {
+                self.nodes.cancel_membership_change(&status, id, target).await?
             }
-            Step::DeleteClaimsAndFinish(pods) => {
+            ScaleDownStep::ChangeNodes(wishes) => {
+                self.own_change =
+                    self.nodes.start_membership_change(&status, wishes, target).await?;
+            }
+            ScaleDownStep::DeleteClaimsAndFinish(pods) => {
                 // Such a claim could hold the last copy of an earlier cluster.
                 if pods.is_empty() && kubernetes.has_volume_claim(target).await? {
                     eprintln!(

@@ -70,12 +70,12 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     let has_peers = !addresses.is_empty() && !args.truncate;
 
     let (folder, mut findings) = findings::inspect(dir, &peers_file, note, has_peers)?;
-    if has_peers && findings.needs_peers() {
+    if has_peers && findings.has_damage_outside_checkpoints() {
         let copies = peers::check_copies(config, &addresses, &findings).await?;
         findings.mendable = copies.healthy || findings.is_repairable_by_truncation();
         findings.peers = Some(copies);
     }
-    if args.apply && args.truncate && findings.mendable && truncation::is_marked(dir) {
+    if args.apply && args.truncate && findings.mendable && truncation::has_marker(dir) {
         truncation::remove_marker(dir)
             .map_err(|error| io_error("deleting the marker of a truncated log", dir, &error))?;
         findings.applied.push(
@@ -136,7 +136,8 @@ fn truncate_until_peers_return(dir: &Path, findings: &Findings) -> Result<Vec<St
     truncation::write_marker(dir)
         .map_err(|error| io_error("marking the log as truncated", dir, &error))?;
     let done = repair_locally(dir, findings)?;
-    damage::clear(dir).map_err(|error| io_error("deleting the note of damage", dir, &error))?;
+    damage::remove_note(dir)
+        .map_err(|error| io_error("deleting the note of damage", dir, &error))?;
     Ok(done)
 }
 

@@ -3,7 +3,7 @@
 use crate::report::merge::Merge;
 
 /// Fractions are counted in units of one over this.
-const FRACTION_SCALE: f64 = (1_u64 << 62) as f64;
+const FRACTION_UNITS_PER_WHOLE: f64 = (1_u64 << 62) as f64;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct ExactSum {
@@ -16,11 +16,11 @@ impl ExactSum {
     pub fn add(&mut self, number: f64) {
         let whole = number.trunc();
         self.whole += whole;
-        self.fractions += i128::from(((number - whole) * FRACTION_SCALE) as i64);
+        self.fractions += i128::from(((number - whole) * FRACTION_UNITS_PER_WHOLE) as i64);
     }
 
     pub fn total(self) -> f64 {
-        self.whole + self.fractions as f64 / FRACTION_SCALE
+        self.whole + self.fractions as f64 / FRACTION_UNITS_PER_WHOLE
     }
 }
 

@@ -17,7 +17,7 @@ use sojourn_journey::data::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The journey waits until this share of those who continue have done so.
-const WAIT_PERCENTILE: u64 = 80;
+const WAIT_BEFORE_EMAIL_PERCENTILE: u64 = 80;
 /// The shortest wait, which gives delayed signals time to arrive.
 const MIN_WAIT_MICROS: i64 = HOUR_MICROS;
 /// The experiment counts goals for as long as this share of the real ones took.
@@ -26,7 +26,7 @@ const MIN_CONVERSION_WINDOW_MICROS: i64 = 7 * DAY_MICROS;
 /// A step that is reported later than this starts no nudge.
 const MAX_ENTRY_SIGNAL_AGE_MICROS: i64 = 2 * DAY_MICROS;
 /// A type that more of the customers send shortly before the step does not prove that they continued.
-const MAX_PRECEDING_SHARE_PERCENT: u64 = 20;
+const USUALLY_PRECEDING_THRESHOLD_PERCENT: u64 = 20;
 
 /// Keeps a condition within the size limit of expressions.
 const MAX_TYPES_PER_CONDITION: usize = 20;
@@ -96,7 +96,8 @@ impl Nudge {
         let measurement =
             percentile(&mut to_goal, CONVERSION_WINDOW_PERCENTILE).map_or(0, round_up_duration);
         // A wait of zero comes from dates without a time of day, and says only "the same day".
-        let usual_wait = percentile(&mut waits, WAIT_PERCENTILE).filter(|micros| *micros > 0);
+        let usual_wait =
+            percentile(&mut waits, WAIT_BEFORE_EMAIL_PERCENTILE).filter(|micros| *micros > 0);
         let wait = usual_wait.map_or(DAY_MICROS, round_up_duration).max(MIN_WAIT_MICROS);
 
         let count_in_time = || waits_to_continue().iter().filter(|taken| **taken < wait).count();
@@ -195,7 +196,7 @@ impl<'a> NudgeWriter<'a> {
 
     fn waiting_stages(&self) -> Vec<String> {
         let mut lines = vec![stage_header_lines("waiting", "Wait for the next step")];
-        lines.extend(self.transitions(Some("continued")));
+        lines.extend(self.goal_and_continuation_transitions(Some("continued")));
         lines.extend(self.already_continued_transitions(MAX_ENTRY_SIGNAL_AGE_MICROS));
         lines.push(format!("      - {{ to: checking, after: {} }}", Span(self.wait_micros)));
 
@@ -230,14 +231,14 @@ impl<'a> NudgeWriter<'a> {
             format!("    enter:\n      - email: {{ {recipient}, {content}, only_in_stage: true }}"),
         ];
         let without_goal = self.goals.is_empty().then_some("converted");
-        lines.extend(self.transitions(without_goal.or(Some("watching"))));
+        lines.extend(self.goal_and_continuation_transitions(without_goal.or(Some("watching"))));
         lines.push(stage_header_lines("watching", "Wait for the goal"));
-        lines.extend(self.transitions(without_goal));
+        lines.extend(self.goal_and_continuation_transitions(without_goal));
         lines
     }
 
     /// A stage's transitions on the goals and, if it has a stage for them, on the other later steps.
-    fn transitions(&self, after_continuing: Option<&str>) -> Vec<String> {
+    fn goal_and_continuation_transitions(&self, after_continuing: Option<&str>) -> Vec<String> {
         let mut lines = vec!["    transitions:".to_owned()];
         lines.extend(self.goals.iter().map(|goal| goal.to_transition_line("converted")));
         let Some(stage) = after_continuing else {
@@ -297,7 +298,7 @@ fn later_steps<'a>(
     later.extend(paths.goals.iter().map(String::as_str));
 
     let scope = paths.source.scope(&paths.all);
-    let taken = scope.fold("later steps", || visible_steps_from(scope, step))?;
+    let taken = scope.fold("later steps", || visible_steps_taken_since(scope, step))?;
     let log = &paths.all_steps;
     later.extend(log.names().iter().map(|name| &**name).filter(|name| taken.contains(*name)));
 
@@ -312,7 +313,7 @@ fn later_steps<'a>(
 }
 
 /// The visible steps that anyone took from `step` onwards.
-fn visible_steps_from(scope: QueryScope<'_>, step: &str) -> BTreeSet<String> {
+fn visible_steps_taken_since(scope: QueryScope<'_>, step: &str) -> BTreeSet<String> {
     let log = scope.log;
     let is_visible = filter::visible_activities(log, scope.query);
     let mut taken = BTreeSet::new();
@@ -350,7 +351,7 @@ fn usually_preceding_types(
 ) -> Result<BTreeSet<String>, ReportError> {
     let count = || count_preceding_types(signals.log, entry_types, period_micros);
     let (customers, mut counts) = signals.fold("preceding types", count)?;
-    counts.retain(|_, count| *count * 100 > customers * MAX_PRECEDING_SHARE_PERCENT);
+    counts.retain(|_, count| *count * 100 > customers * USUALLY_PRECEDING_THRESHOLD_PERCENT);
     Ok(counts.into_keys().collect())
 }
 

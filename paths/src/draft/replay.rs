@@ -1,6 +1,6 @@
 //! Runs customers' recorded signals through a draft, and compares the result with their paths.
 
-use super::routes::{Routes, route_of};
+use super::routes::{ChosenRoutes, route_of};
 use super::triggers::signal_type;
 use super::yaml::TIMEOUT_STAGE;
 use super::{DraftSource, ObservedPaths};
@@ -60,7 +60,7 @@ struct SampledPath<'a> {
 
 /// A log records which conditions a signal met, but not the data that they read. This returns a
 /// definition whose conditions read those results from [`recorded_signals`].
-pub(super) fn with_precomputed_conditions(definition: &Definition) -> Definition {
+pub(super) fn definition_with_precomputed_conditions(definition: &Definition) -> Definition {
     let mut recorded = definition.clone();
     for (index, stage) in recorded.stages.iter_mut().enumerate() {
         if let Some(condition) = &mut stage.where_ {
@@ -72,7 +72,7 @@ pub(super) fn with_precomputed_conditions(definition: &Definition) -> Definition
 
 pub(super) fn replay_sample(
     paths: &ObservedPaths<'_>,
-    routes: &Routes<'_>,
+    routes: &ChosenRoutes<'_>,
     stages: &BTreeMap<&str, String>,
     journey: CompiledJourney,
 ) -> Result<ReplayResult, ReportError> {
@@ -143,7 +143,7 @@ fn replay(
 /// The paths to replay, by their customer's name and key.
 fn sample_paths<'a>(
     paths: &'a ObservedPaths<'_>,
-    routes: &Routes<'_>,
+    routes: &ChosenRoutes<'_>,
     conversions: u64,
 ) -> HashMap<(String, u64), Vec<SampledPath<'a>>> {
     let log = &paths.selected;
@@ -192,7 +192,7 @@ fn recorded_signals<'a>(
         let mut data = BTreeMap::new();
         if let (Some(Property::Event(field)), Some(column)) = (&query.step_name, naming_column) {
             let value = customer.value(event, column).uninherited_value();
-            data = data_with_field(field, values[value as usize]);
+            data = signal_data_with_field(field, values[value as usize]);
         }
         for index in activity.split(CONDITION_SEPARATOR).skip(1) {
             data.insert(format!("meets_condition_{index}"), Value::Bool(true));
@@ -203,9 +203,9 @@ fn recorded_signals<'a>(
     events.filter(|event| period.contains(&customer.times[*event])).map(to_signal).collect()
 }
 
-fn data_with_field(field: &str, text: &str) -> BTreeMap<String, Value> {
+fn signal_data_with_field(field: &str, text: &str) -> BTreeMap<String, Value> {
     let (key, value) = match field.split_once('.') {
-        Some((key, inner)) => (key, Value::Map(data_with_field(inner, text))),
+        Some((key, inner)) => (key, Value::Map(signal_data_with_field(inner, text))),
         None => (field, Value::String(text.to_owned())),
     };
     BTreeMap::from([(key.to_owned(), value)])

@@ -14,19 +14,19 @@ const MIN_ROUTE_SHARE_PERCENT: u64 = 1;
 type RouteWithCount<'a> = (Vec<&'a str>, u64);
 
 /// The routes of a draft.
-pub(super) struct Routes<'a> {
+pub(super) struct ChosenRoutes<'a> {
     /// The most frequent comes first.
     pub chosen: Vec<RouteWithCount<'a>>,
     /// Their steps in order of first appearance, followed by the goals.
     pub steps: Vec<&'a str>,
 }
 
-impl<'a> Routes<'a> {
+impl<'a> ChosenRoutes<'a> {
     /// Returns `None` if nobody took the selected paths.
     pub fn choose(
         paths: &'a ObservedPaths<'_>,
         along: &PathSelection,
-    ) -> Result<Option<Routes<'a>>, ReportError> {
+    ) -> Result<Option<ChosenRoutes<'a>>, ReportError> {
         let count = || PathCounts::new(&paths.selected);
         let select = |counts| select_routes(paths, counts, along);
         let selected =
@@ -40,7 +40,7 @@ impl<'a> Routes<'a> {
         let mut steps = Vec::from_iter(chosen.iter().flat_map(|(route, _)| route).copied());
         steps.retain(|step| !paths.is_goal(step) && seen.insert(*step));
         steps.extend(paths.goals.iter().map(String::as_str));
-        Ok((!chosen.is_empty()).then_some(Routes { chosen, steps }))
+        Ok((!chosen.is_empty()).then_some(ChosenRoutes { chosen, steps }))
     }
 
     pub fn customer_count(&self) -> u64 {

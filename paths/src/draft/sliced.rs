@@ -5,7 +5,7 @@ use crate::definition::Definition;
 use crate::log::Log;
 use crate::query::Query;
 use crate::report::ReportError;
-use crate::report::fold::Folds;
+use crate::report::fold::SliceFoldState;
 
 /// Calls [`super::Draft::new`] or [`super::Nudge::new`], always with the same options.
 type DraftGenerator<'a, T> = &'a dyn Fn(DraftSource<'_>) -> Result<T, DraftError>;
@@ -14,7 +14,7 @@ type DraftGenerator<'a, T> = &'a dyn Fn(DraftSource<'_>) -> Result<T, DraftError
 pub struct SlicedDraft {
     definition: Option<Definition>,
     query: Query,
-    folds: Folds,
+    folds: SliceFoldState,
 }
 
 impl SlicedDraft {
@@ -22,7 +22,7 @@ impl SlicedDraft {
         SlicedDraft {
             definition: definition.cloned(),
             query: query.clone(),
-            folds: Folds::default(),
+            folds: SliceFoldState::default(),
         }
     }
 
@@ -50,7 +50,7 @@ impl SlicedDraft {
     ) -> Result<Option<T>, DraftError> {
         let empty = self.folds.finish_pass();
         let generated = self.try_generate(&empty, &empty, generate)?;
-        Ok(generated.filter(|_| !self.folds.has_unconfirmed_facts()))
+        Ok(generated.filter(|_| !self.folds.has_unconfirmed_assumptions()))
     }
 
     fn try_generate<T>(

@@ -64,7 +64,7 @@ fn merge_triggers(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
 type StepActivities = BTreeMap<String, Option<String>>;
 
 /// The names that occur in any slice. Its logs have no cases.
-pub(super) struct ObservedNames {
+pub(super) struct ObservedActivityNames {
     pub signals: Log,
     /// The paths' activities, before their steps are named by a property.
     activities: Log,
@@ -72,26 +72,29 @@ pub(super) struct ObservedNames {
     renamed: BTreeSet<(String, String)>,
 }
 
-impl ObservedNames {
+impl ObservedActivityNames {
     pub fn new(
         source: DraftSource<'_>,
         paths: &Log,
         namer: Option<&StepNamer<'_>>,
-    ) -> Result<ObservedNames, ReportError> {
+    ) -> Result<ObservedActivityNames, ReportError> {
         let signals = source.scope(source.signals).with_namespace("signals").fold_activity_names();
         let scope = source.scope(paths).with_namespace("activities");
         let activities = scope.fold_activity_names();
-        let renamed = scope.fold("renamed", || namer.map(|namer| renamed_steps(paths, namer)))?;
+        let renamed = scope
+            .fold("renamed", || namer.map(|namer| renamed_step_activity_pairs(paths, namer)))?;
         let renamed = renamed.unwrap_or_default();
-        Ok(ObservedNames { signals: signals?, activities: activities?, renamed })
+        Ok(ObservedActivityNames { signals: signals?, activities: activities?, renamed })
     }
 }
 
-fn renamed_steps(paths: &Log, namer: &StepNamer<'_>) -> BTreeSet<(String, String)> {
+fn renamed_step_activity_pairs(paths: &Log, namer: &StepNamer<'_>) -> BTreeSet<(String, String)> {
     let mut renamed = BTreeSet::new();
     paths.for_each_case(|case| {
         for (event, activity) in case.activities.iter().enumerate() {
-            renamed.extend(namer.name(case, event).map(|step| (step, paths.name(*activity))));
+            renamed.extend(
+                namer.step_name_for_event(case, event).map(|step| (step, paths.name(*activity))),
+            );
         }
     });
     renamed.into_iter().map(|(step, activity)| (step.to_owned(), activity.to_owned())).collect()
@@ -104,7 +107,10 @@ pub(super) struct StepTriggers {
 }
 
 impl StepTriggers {
-    pub fn new(source: DraftSource<'_>, names: &ObservedNames) -> Result<StepTriggers, DraftError> {
+    pub fn new(
+        source: DraftSource<'_>,
+        names: &ObservedActivityNames,
+    ) -> Result<StepTriggers, DraftError> {
         let paths = &names.activities;
         let mut origins = activities_of_named_steps(source, names)?;
         let stages = source.definition.map_or(&[][..], |definition| &definition.stages[..]);
@@ -114,7 +120,7 @@ impl StepTriggers {
 
         let mut by_activity = BTreeMap::new();
         for (index, stage) in stages.iter().enumerate() {
-            let triggers = stage_triggers(stage, &stages[..index], &known_types);
+            let triggers = triggers_to_reach_stage(stage, &stages[..index], &known_types);
             by_activity.insert(stage.stage.clone(), triggers);
         }
 
@@ -127,7 +133,7 @@ impl StepTriggers {
             Some((paths.name(activity), *kind))
         });
         for (activity, kind) in seen.chain(unseen_goals.map(|goal| (&**goal, &**goal))) {
-            let triggers = Vec::from_iter(trigger_for_unmatched_signals(kind, stages));
+            let triggers = Vec::from_iter(trigger_for_signals_no_stage_matches(kind, stages));
             by_activity.entry(activity.to_owned()).or_insert(triggers);
         }
         by_activity.retain(|_, triggers| !triggers.is_empty());
@@ -181,7 +187,7 @@ impl StepTriggers {
 /// The origins of the steps into which the query's `step_name` divides activities.
 fn activities_of_named_steps(
     source: DraftSource<'_>,
-    names: &ObservedNames,
+    names: &ObservedActivityNames,
 ) -> Result<BTreeMap<String, StepActivities>, DraftError> {
     let mut origins: BTreeMap<String, StepActivities> = BTreeMap::new();
     let Some(property) = &source.query.step_name else {
@@ -216,7 +222,11 @@ fn field_text_expression(field: &str) -> String {
 
 /// A journey's own `all` and `sequence` forget their progress at every move and cannot start an
 /// execution, so such a stage is reached by its last signal once the others have happened.
-fn stage_triggers(stage: &Stage, earlier: &[Stage], known_types: &BTreeSet<&str>) -> Vec<Trigger> {
+fn triggers_to_reach_stage(
+    stage: &Stage,
+    earlier: &[Stage],
+    known_types: &BTreeSet<&str>,
+) -> Vec<Trigger> {
     let parts = stage.signal_types().iter().map(|pattern| matching_types(pattern, known_types));
     let parts = Vec::from_iter(parts);
     let first_completing_part = stage.sequence.len().saturating_sub(1);
@@ -228,7 +238,7 @@ fn stage_triggers(stage: &Stage, earlier: &[Stage], known_types: &BTreeSet<&str>
             required.map(|other| any_happened_condition(&parts[other], stage.within)),
         );
         for mut trigger in
-            types.iter().filter_map(|kind| trigger_for_unmatched_signals(kind, earlier))
+            types.iter().filter_map(|kind| trigger_for_signals_no_stage_matches(kind, earlier))
         {
             trigger.where_.extend(stage.where_.clone());
             trigger.when.clone_from(&when);
@@ -239,7 +249,7 @@ fn stage_triggers(stage: &Stage, earlier: &[Stage], known_types: &BTreeSet<&str>
 }
 
 /// How a stage's triggers can differ from its definition.
-pub(super) fn translation_warnings(stage: &Stage) -> Vec<String> {
+pub(super) fn stage_translation_warnings(stage: &Stage) -> Vec<String> {
     let differences = [
         (
             stage.on.is_empty(),
@@ -267,7 +277,7 @@ fn matching_types<'a>(pattern: &'a str, known_types: &BTreeSet<&'a str>) -> Vec<
 }
 
 /// The signals of a type that none of these stages takes, or `None` if one takes them all.
-fn trigger_for_unmatched_signals(kind: &str, stages: &[Stage]) -> Option<Trigger> {
+fn trigger_for_signals_no_stage_matches(kind: &str, stages: &[Stage]) -> Option<Trigger> {
     let mut trigger = Trigger { types: BTreeSet::from([kind.to_owned()]), ..Trigger::default() };
     for stage in stages {
         if stage.on.iter().any(|pattern| matches_pattern(pattern, kind)) {

@@ -3,13 +3,14 @@
 //! A draft with a goal keeps every conversion that follows its entry, because every stage leads to
 //! the goal, and the only other end is a deadline that outlasts the slowest conversion.
 
-use super::routes::Routes;
+use super::routes::ChosenRoutes;
 use super::triggers::StepTriggers;
 use super::yaml::{
-    DAY_MICROS, SECOND_MICROS, TIMEOUT_STAGE, quote_if_needed, round_up_duration, stage_names,
+    DAY_MICROS, SECOND_MICROS, TIMEOUT_STAGE, quote_if_needed, round_up_duration,
+    unique_stage_names_by_step,
 };
 use super::{ObservedPaths, SignalOrder};
-use crate::report::merge::Extremes;
+use crate::report::merge::MinMax;
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{self, ReportError, types};
 use sojourn_journey::data::time::Span;
@@ -20,7 +21,7 @@ const MIN_DEADLINE_MICROS: i64 = 30 * DAY_MICROS;
 
 pub(super) struct DraftWriter<'a> {
     paths: &'a ObservedPaths<'a>,
-    routes: &'a Routes<'a>,
+    routes: &'a ChosenRoutes<'a>,
     name: &'a str,
     order: SignalOrder,
     edges: Vec<types::Edge>,
@@ -32,7 +33,7 @@ pub(super) struct DraftWriter<'a> {
 impl<'a> DraftWriter<'a> {
     pub fn new(
         paths: &'a ObservedPaths<'a>,
-        routes: &'a Routes<'a>,
+        routes: &'a ChosenRoutes<'a>,
         name: &'a str,
         order: SignalOrder,
     ) -> Result<DraftWriter<'a>, ReportError> {
@@ -47,7 +48,7 @@ impl<'a> DraftWriter<'a> {
             order,
             edges: edges?,
             slowest_conversion_micros: times.max().unwrap_or_default(),
-            stages: stage_names(&routes.steps),
+            stages: unique_stage_names_by_step(&routes.steps),
         })
     }
 
@@ -68,7 +69,8 @@ impl<'a> DraftWriter<'a> {
 
         lines.push("stages:".to_owned());
         lines.extend(steps.iter().flat_map(|step| self.stage_lines(step, triggers)));
-        if self.has_goal() || steps.iter().any(|step| self.timeout(step).is_some()) {
+        if self.has_goal() || steps.iter().any(|step| self.timeout_where_route_ends(step).is_some())
+        {
             lines.push(format!("  - {{ stage: {TIMEOUT_STAGE}, end: {TIMEOUT_STAGE} }}"));
         }
         lines.join("\n") + "\n"
@@ -138,14 +140,14 @@ impl<'a> DraftWriter<'a> {
                 lines.push(format!("{} # {times}", trigger.to_transition_line(&self.stages[to])));
             }
         }
-        if let Some(wait) = self.timeout(step) {
+        if let Some(wait) = self.timeout_where_route_ends(step) {
             lines.push(format!("      - {{ to: {TIMEOUT_STAGE}, after: {wait} }}"));
         }
         lines
     }
 
     /// Without a goal to wait for, customers stop where routes end, once most would have moved on.
-    fn timeout(&self, step: &str) -> Option<Span> {
+    fn timeout_where_route_ends(&self, step: &str) -> Option<Span> {
         self.stall_threshold(step).filter(|_| !self.has_goal() && self.routes.any_ends_at(step))
     }
 
@@ -161,9 +163,9 @@ impl<'a> DraftWriter<'a> {
 
 /// The range of times from an entry to the next goal. An execution outlives the end of a path, so
 /// this follows each customer across their paths.
-fn conversion_time_range(paths: &ObservedPaths<'_>, routes: &Routes<'_>) -> Extremes<i64> {
+fn conversion_time_range(paths: &ObservedPaths<'_>, routes: &ChosenRoutes<'_>) -> MinMax<i64> {
     let log = &paths.all;
-    let mut times = Extremes::default();
+    let mut times = MinMax::default();
     let mut entered: Option<i64> = None;
     log.for_each_case(|case| {
         if case.path == 1 {

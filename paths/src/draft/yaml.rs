@@ -41,7 +41,7 @@ pub(super) fn round_up_duration(micros: i64) -> i64 {
 }
 
 /// Derives a unique, valid stage name for each step from the part of its name after the last dot.
-pub(super) fn stage_names<'a>(steps: &[&'a str]) -> BTreeMap<&'a str, String> {
+pub(super) fn unique_stage_names_by_step<'a>(steps: &[&'a str]) -> BTreeMap<&'a str, String> {
     let mut taken = BTreeSet::from([TIMEOUT_STAGE.to_owned()]);
     let mut names = BTreeMap::new();
     for step in steps {

@@ -12,7 +12,7 @@ use crate::report::axis::{Axis, AxisCodeMatcher};
 use crate::report::cohorts::CohortTracker;
 use crate::report::counter::{CountedEvent, EventCounter};
 use crate::report::funnel::{
-    AttemptState, FunnelMatcher, is_grouped_per_funnel_entry, resolve_split_at,
+    AttemptState, FunnelMatcher, is_grouped_per_funnel_entry, resolve_breakdown_step,
 };
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{QueryScope, ReportError};
@@ -386,7 +386,7 @@ impl Depth {
         let matcher = RefCell::new(FunnelMatcher::new(scope, &funnel, mode)?);
 
         let axes = axis_matchers(scope, &self.at, &scope.query.zone(), Counts::Events)?;
-        let split_steps = self.at.iter().map(|(by, _)| resolve_split_at(scope, &funnel, by));
+        let split_steps = self.at.iter().map(|(by, _)| resolve_breakdown_step(scope, &funnel, by));
         let axes = Vec::from_iter(axes.into_iter().zip(split_steps));
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|DurationBin { from_s, to_s }| {

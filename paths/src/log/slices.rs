@@ -58,12 +58,12 @@ impl Log {
 /// The signal types in the slices so far. A title is ignored if it is ambiguous among all types,
 /// which one slice alone cannot tell.
 #[derive(Default)]
-pub struct SeenTypes(ActivityInterner);
+pub struct SeenSignalTypes(ActivityInterner);
 
-impl SeenTypes {
+impl SeenSignalTypes {
     /// Records a slice's types, and returns the slice with knowledge of all types so far. Call it
     /// before [`Log::with_titles`]. The events are shared rather than copied.
-    pub fn record_and_extend_slice(&mut self, slice: &Log) -> Log {
+    pub fn record_slice_and_add_seen_types(&mut self, slice: &Log) -> Log {
         let mut activities = slice.activities.clone();
         self.0.intern_all(&activities);
         activities.intern_all(&self.0);

@@ -23,7 +23,7 @@ pub fn is_unknown_name_warning(warning_kind: &str) -> bool {
 impl Query {
     /// In a log with a case for each customer, the time before which events can be left out
     /// without changing the result. `None` means that all history is needed.
-    pub fn earliest_needed_event(&self) -> Option<i64> {
+    pub fn earliest_needed_event_time(&self) -> Option<i64> {
         let accounted_for = Query {
             when: self.when,
             during: self.during,
@@ -32,7 +32,7 @@ impl Query {
             currency: self.currency.clone(),
             funnel: self.funnel.clone(),
             attribution: self.attribution.clone(),
-            ..self.with_only_keys_both_bounds_allow()
+            ..self.with_only_keys_safe_for_truncated_history()
         };
         let ignores_earlier_events = |property: &Property| {
             matches!(property, Property::Event(_) | Property::Customer(_) | Property::Group { .. })
@@ -48,14 +48,16 @@ impl Query {
         }
 
         match (&self.pivot, &self.funnel, &self.attribution) {
-            (None, None, Some(attribution)) => self.earliest_touch(attribution),
+            (None, None, Some(attribution)) => {
+                self.earliest_event_time_needed_by_attribution(attribution)
+            }
             // Paths are cut to `during` before these reports see them.
             (Some(_), None, None) | (None, Some(_), None) if self.during.from.is_some() => {
-                self.start_of(self.during)
+                self.span_start_micros(self.during)
             }
-            (Some(pivot), None, None) => self.earliest_counted_event(pivot),
+            (Some(pivot), None, None) => self.earliest_event_time_needed_by_pivot(pivot),
             (None, Some(funnel), None) if !funnel.by.iter().any(reads_start_of_path) => {
-                self.start_of(self.when)
+                self.span_start_micros(self.when)
             }
             _ => None,
         }
@@ -63,13 +65,13 @@ impl Query {
 
     /// In a log with a case for each execution, the time such that executions that started before
     /// it can be left out without changing the result. `None` means that all are needed.
-    pub fn earliest_needed_entry(&self) -> Option<i64> {
+    pub fn earliest_needed_execution_start(&self) -> Option<i64> {
         let begun = self.filter.first()?.begun;
         let accounted_for = Query {
             filter: vec![Filter { begun, ..Filter::default() }],
             variables: self.variables.clone(),
             details: self.details,
-            ..self.with_only_keys_both_bounds_allow()
+            ..self.with_only_keys_safe_for_truncated_history()
         };
         // Sums are not accounted for, because several executions can share one signal's amount.
         let ranks_by_sum = self.pivot.as_ref()?.rank.iter().any(|rank| rank.measure.is_some());
@@ -80,11 +82,11 @@ impl Query {
         {
             return None;
         }
-        self.start_of(begun)
+        self.span_start_micros(begun)
     }
 
     /// A copy with the keys that both rules account for.
-    fn with_only_keys_both_bounds_allow(&self) -> Query {
+    fn with_only_keys_safe_for_truncated_history(&self) -> Query {
         Query {
             time_zone: self.time_zone.clone(),
             as_of: self.as_of,
@@ -102,22 +104,22 @@ impl Query {
         self.pivot.iter().flat_map(|pivot| &pivot.activities).any(|name| name.ends_with('*'))
     }
 
-    fn earliest_counted_event(&self, pivot: &Pivot) -> Option<i64> {
+    fn earliest_event_time_needed_by_pivot(&self, pivot: &Pivot) -> Option<i64> {
         let reads_whole_paths = pivot.timings != Some(false)
             || !self.goals.is_empty()
             || self.pivot_axes().any(reads_start_of_path);
         if reads_whole_paths {
             return None;
         }
-        self.start_of(pivot.after.as_ref().map_or(self.when, |after| after.at))
+        self.span_start_micros(pivot.after.as_ref().map_or(self.when, |after| after.at))
     }
 
-    fn earliest_touch(&self, attribution: &Attribution) -> Option<i64> {
+    fn earliest_event_time_needed_by_attribution(&self, attribution: &Attribution) -> Option<i64> {
         let window = seconds_to_micros(attribution.window_s?).max(0);
-        self.start_of(self.during)?.checked_sub(window)
+        self.span_start_micros(self.during)?.checked_sub(window)
     }
 
-    fn start_of(&self, span: Span) -> Option<i64> {
+    fn span_start_micros(&self, span: Span) -> Option<i64> {
         span.from.map(|from| from.to_epoch_micros(&self.zone()))
     }
 }

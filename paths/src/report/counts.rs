@@ -2,7 +2,7 @@
 
 use super::durations::Durations;
 use super::edges::{ActivityPairMap, collect_edges};
-use super::merge::{Extremes, merge_fields};
+use super::merge::{MinMax, merge_fields};
 use super::statistics::{format_timestamp, share};
 use super::types::{ActivityCounts, PairCount, Rework, Summary};
 use super::variants::count_by_path_hash;
@@ -20,8 +20,8 @@ struct SummaryCounts {
     cases: u64,
     events: u64,
     ties: u64,
-    times: Extremes<i64>,
-    lengths: Extremes<u64>,
+    times: MinMax<i64>,
+    lengths: MinMax<u64>,
     names: BTreeSet<Box<str>>,
     paths: HashMap<u128, u64>,
     edges: BTreeSet<(String, String)>,

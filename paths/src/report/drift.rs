@@ -14,8 +14,8 @@ use super::types::{self, StepDifference};
 use super::{QueryScope, ReportError};
 use crate::log::Log;
 use crate::query::Drift;
-use periods::Periods;
-use stalls::{Stalls, UsualWait};
+use periods::ComparedPeriods;
+use stalls::{ActivityStallCounts, UsualWait};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ struct PeriodSteps {
 }
 
 pub(super) fn report(scope: QueryScope<'_>, options: &Drift) -> Result<types::Drift, ReportError> {
-    let periods = Periods::find(scope, options)?;
+    let periods = ComparedPeriods::find(scope, options)?;
     let steps = scope.fold_and_finish(
         "steps",
         || (scope.case_count() > 0, count_steps(scope.log, periods)),
@@ -42,7 +42,7 @@ pub(super) fn report(scope: QueryScope<'_>, options: &Drift) -> Result<types::Dr
     Ok(compare_periods(periods, Arc::unwrap_or_clone(steps), stalls))
 }
 
-fn count_steps(log: &Log, periods: Periods) -> BTreeMap<String, OutgoingEdges> {
+fn count_steps(log: &Log, periods: ComparedPeriods) -> BTreeMap<String, OutgoingEdges> {
     let mut steps = EdgeCounter::new(log);
     log.for_each_case(|case| {
         steps.next_case();
@@ -55,7 +55,11 @@ fn count_steps(log: &Log, periods: Periods) -> BTreeMap<String, OutgoingEdges> {
     steps.into_edges_by_activity(log)
 }
 
-fn compare_periods(periods: Periods, steps: PeriodSteps, stalls: Vec<Stalls>) -> types::Drift {
+fn compare_periods(
+    periods: ComparedPeriods,
+    steps: PeriodSteps,
+    stalls: Vec<ActivityStallCounts>,
+) -> types::Drift {
     let mut tests = SignificanceTests::default();
     let mut totals: CountPerSide = [0; 2];
     let mut too_few_steps = Vec::new();

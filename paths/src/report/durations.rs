@@ -1,6 +1,6 @@
 //! Collects durations for their mean and percentiles, in bounded memory when slices are merged.
 
-use super::merge::{Extremes, Merge};
+use super::merge::{Merge, MinMax};
 use super::statistics::{self, seconds_to_micros};
 use super::types::{Spread, Timings};
 use sojourn_journey::reports::tally::{Distribution as _, Sketch};
@@ -23,7 +23,7 @@ struct SketchedDurations {
     negative: Sketch,
     others: Sketch,
     sum: i128,
-    extremes: Extremes<i64>,
+    extremes: MinMax<i64>,
 }
 
 impl SketchedDurations {
@@ -121,7 +121,7 @@ impl Durations {
     }
 
     /// A sketch of the durations that are not negative.
-    pub fn to_sketch(&self) -> Sketch {
+    pub fn sketch_of_non_negative(&self) -> Sketch {
         std::mem::take(&mut self.clone().switch_to_sketch().others)
     }
 

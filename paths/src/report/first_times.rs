@@ -17,13 +17,15 @@ struct EarliestEvent {
 
 /// Returns the log with the property `first_time`, if the query uses it. Apply it before any
 /// period or filter, which would make later events look like first ones.
-pub(crate) fn mark_first_times(log: &Log, query: &Query) -> Option<Log> {
-    query.uses_first_times().then(|| log.with_event_flag(FIRST_TIME_KEY, &find_first_times(log)))
+pub(crate) fn with_first_time_flags_if_needed(log: &Log, query: &Query) -> Option<Log> {
+    query
+        .uses_first_times()
+        .then(|| log.with_event_flag(FIRST_TIME_KEY, &compute_first_time_flags(log)))
 }
 
 /// For each event, whether it is a first time. Of events with the same time, the one that comes
 /// first in the log is.
-fn find_first_times(log: &Log) -> Vec<bool> {
+fn compute_first_time_flags(log: &Log) -> Vec<bool> {
     let mut is_first = Vec::with_capacity(log.event_count() as usize);
     let mut earliest_by_activity = vec![EarliestEvent::default(); log.names().len()];
     let mut customers = CustomerNumbering::default();

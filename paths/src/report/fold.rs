@@ -19,17 +19,22 @@ use std::sync::Arc;
 #[derive(Default)]
 struct LabelledValues(RefCell<HashMap<u64, Box<dyn Any + Send>>>);
 
-const LABEL_TYPE_PANIC_MESSAGE: &str = "a label is always used with the same type";
+const TYPE_MISMATCH_PANIC_MESSAGE: &str = "a label is always used with the same type";
 
 impl LabelledValues {
     fn get<T: Clone + 'static>(&self, key: u64) -> Option<T> {
         Some(
-            self.0.borrow().get(&key)?.downcast_ref::<T>().expect(LABEL_TYPE_PANIC_MESSAGE).clone(),
+            self.0
+                .borrow()
+                .get(&key)?
+                .downcast_ref::<T>()
+                .expect(TYPE_MISMATCH_PANIC_MESSAGE)
+                .clone(),
         )
     }
 
     fn remove<T: 'static>(&self, key: u64) -> Option<T> {
-        Some(*self.0.borrow_mut().remove(&key)?.downcast().expect(LABEL_TYPE_PANIC_MESSAGE))
+        Some(*self.0.borrow_mut().remove(&key)?.downcast().expect(TYPE_MISMATCH_PANIC_MESSAGE))
     }
 
     fn insert(&self, key: u64, value: Box<dyn Any + Send>) {
@@ -39,7 +44,7 @@ impl LabelledValues {
 
 /// What the folds over one sliced log have found so far.
 #[derive(Default)]
-pub(crate) struct Folds {
+pub(crate) struct SliceFoldState {
     /// The results of this pass's folds, for the slices so far.
     partial: LabelledValues,
     /// The results of earlier passes, before and after they are finished.
@@ -63,7 +68,7 @@ pub(crate) struct Folds {
     empty_slice: Option<Log>,
 }
 
-impl Folds {
+impl SliceFoldState {
     /// Call this before running reports on a slice.
     pub fn start_slice(&mut self, slice: &Log) {
         self.reached.get_mut().clear();
@@ -95,12 +100,12 @@ impl Folds {
     }
 
     /// Whether a report has used a fact that no complete pass has confirmed.
-    pub fn has_unconfirmed_facts(&self) -> bool {
+    pub fn has_unconfirmed_assumptions(&self) -> bool {
         !self.assumed_facts.0.borrow().is_empty()
     }
 
     /// The time of the newest event in any slice. It is assumed like a [`QueryScope::fold_speculatively`].
-    pub fn last_time(&self) -> Option<i64> {
+    pub fn assumed_last_time(&self) -> Option<i64> {
         self.is_last_time_used.set(true);
         self.last_time
     }

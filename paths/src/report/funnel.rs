@@ -15,16 +15,16 @@ use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::query::{Counts, Funnel, FunnelMode};
 use breakdown::Breakdown;
-pub(crate) use breakdown::{is_grouped_per_funnel_entry, resolve_split_at};
+pub(crate) use breakdown::{is_grouped_per_funnel_entry, resolve_breakdown_step};
 use histogram::{Bins, ConversionTimes};
 pub(crate) use matcher::{AttemptState, FunnelMatcher};
-use step_counts::StepCounts;
+use step_counts::FurthestStepCounts;
 
 /// The whole funnel, in which each case counts once.
 #[derive(Clone, Default)]
 struct FunnelTotals {
     cases: u64,
-    counts: StepCounts,
+    counts: FurthestStepCounts,
     /// For each step, the times since the previous step and since the first.
     waits: Vec<[Durations; 2]>,
     conversion_times: ConversionTimes,
@@ -55,7 +55,7 @@ fn compute_for_mode(
 ) -> Result<types::Funnel, ReportError> {
     let mut matcher = FunnelMatcher::new(scope, options, mode)?;
     let bins = Bins::new(options.histogram.as_ref())?;
-    let breakdown = Breakdown::lay_out(scope, options, &mut matcher)?;
+    let breakdown = Breakdown::choose_rows(scope, options, &mut matcher)?;
     let (totals, breakdown_counts) = scope.fold("counts", || {
         let totals = count_totals(scope, options, &mut matcher, bins.as_ref());
         (totals, breakdown.count(scope, &mut matcher))
@@ -86,7 +86,7 @@ fn count_totals(
     let step_count = options.steps.len();
     let mut totals = FunnelTotals {
         cases: scope.case_count(),
-        counts: StepCounts::new(step_count),
+        counts: FurthestStepCounts::new(step_count),
         waits: vec![Default::default(); step_count],
         conversion_times: ConversionTimes::default(),
     };
@@ -108,7 +108,7 @@ fn count_totals(
 
 fn to_funnel_steps(
     options: &Funnel,
-    counts: &StepCounts,
+    counts: &FurthestStepCounts,
     waits: Vec<[Durations; 2]>,
     with_progress: bool,
 ) -> Vec<FunnelStep> {
@@ -165,7 +165,7 @@ pub(super) fn count_cases_grouped_after_entry(
         return Ok(0);
     };
     let axis = Axis::new(scope, by, &scope.query.zone(), Counts::Events);
-    let split_at = resolve_split_at(scope, options, by);
+    let split_at = resolve_breakdown_step(scope, options, by);
     if !axis.is_varying_property() || is_grouped_per_funnel_entry(&axis, split_at) {
         return Ok(0);
     }

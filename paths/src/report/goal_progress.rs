@@ -12,7 +12,7 @@ const MAX_GOAL_SUGGESTIONS: usize = 100;
 
 /// Words in a step's name that suggest how it went, the most decisive first, each with its score.
 /// A trailing `*` matches any ending.
-const OUTCOME_WORDS: [(i8, &str); 4] = [
+const OUTCOME_WORDS_BY_SCORE: [(i8, &str); 4] = [
     (
         -2,
         "abandon* bounce* cancel* churn* declin* delet* error expir* fail* lost not refund* refus* reject* return* unsubscrib* withdr*",
@@ -137,6 +137,7 @@ fn outcome_score_from_step_name(step: &str) -> i8 {
     let is_in_name = |pattern: &str| {
         name.split(|c: char| !c.is_alphanumeric()).any(|word| super::matches_pattern(pattern, word))
     };
-    let found = OUTCOME_WORDS.iter().find(|(_, patterns)| patterns.split(' ').any(is_in_name));
+    let found =
+        OUTCOME_WORDS_BY_SCORE.iter().find(|(_, patterns)| patterns.split(' ').any(is_in_name));
     found.map_or(0, |(score, _)| *score)
 }

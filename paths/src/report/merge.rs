@@ -44,9 +44,9 @@ impl Merge for bool {
 
 /// The least and the greatest of some values.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Extremes<T>(pub Option<(T, T)>);
+pub(crate) struct MinMax<T>(pub Option<(T, T)>);
 
-impl<T: Ord + Copy> Extremes<T> {
+impl<T: Ord + Copy> MinMax<T> {
     pub fn add(&mut self, value: T) {
         let (min, max) = self.0.unwrap_or((value, value));
         self.0 = Some((min.min(value), max.max(value)));
@@ -61,7 +61,7 @@ impl<T: Ord + Copy> Extremes<T> {
     }
 }
 
-impl<T: Ord + Copy + Default> Merge for Extremes<T> {
+impl<T: Ord + Copy + Default> Merge for MinMax<T> {
     fn merge(&mut self, other: Self) {
         if let Some((min, max)) = other.0 {
             self.add(min);

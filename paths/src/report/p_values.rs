@@ -85,7 +85,7 @@ fn kolmogorov_tail_probability(distance: f64, sizes: [f64; 2]) -> f64 {
 
 /// Which of these p-values are significant at `level`, after Holm's correction for multiple
 /// comparisons.
-pub(super) fn holm_correction(tests: &[f64], level: f64) -> Vec<bool> {
+pub(super) fn significant_after_holm_correction(tests: &[f64], level: f64) -> Vec<bool> {
     let mut order: Vec<usize> = (0..tests.len()).collect();
     order.sort_by(|a, b| tests[*a].total_cmp(&tests[*b]));
     let mut counts = vec![false; tests.len()];
@@ -176,8 +176,11 @@ mod tests {
     #[test]
     fn the_holm_correction_discounts_small_p_values_among_many_tests() {
         let tests = [0.001, 0.2, 0.004, 0.0051];
-        assert_eq!(holm_correction(&tests, 0.01), [true, false, false, false]);
-        assert_eq!(holm_correction(&[0.001, 0.2, 0.0033, 0.0049], 0.01), [true, false, true, true]);
-        assert!(holm_correction(&[], 0.01).is_empty());
+        assert_eq!(significant_after_holm_correction(&tests, 0.01), [true, false, false, false]);
+        assert_eq!(
+            significant_after_holm_correction(&[0.001, 0.2, 0.0033, 0.0049], 0.01),
+            [true, false, true, true]
+        );
+        assert!(significant_after_holm_correction(&[], 0.01).is_empty());
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn report(scope: QueryScope<'_>, options: &Pivot) -> Result<types::Pi
         let row_finder = rows.entry_finder(&row_axis, scope.log);
         let column_finder =
             shape.column_axis.map(|axis| (axis, columns.entry_finder(axis, scope.log)));
-        shape.count(scope, &counter, metrics, |case, event| {
+        shape.count_cells(scope, &counter, metrics, |case, event| {
             let column = match &column_finder {
                 Some((axis, finder)) => finder.entry_index(axis.group_code(case, event))?,
                 None => 0,
@@ -113,7 +113,7 @@ fn lay_out_axis_by_metric(
             let code = axis.group_code(case, event) as usize;
             Some((codes.binary_search(&code).ok()?, 0))
         };
-        let grid = shape.count(scope, &counter, metrics, locate);
+        let grid = shape.count_cells(scope, &counter, metrics, locate);
 
         let texts = axis.keys_by_code(scope.log);
         let keys = codes.iter().map(|code| Box::<str>::from(texts[*code]));

@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One in this many of a slice's cases is a landmark, by which the middle case is located.
-const CASES_PER_LANDMARK: usize = 64;
+const CASES_PER_LANDMARK_SORT_KEY: usize = 64;
 
 /// A case's name, key and path number, by which logs are sorted.
 pub(super) type CaseSortKey = (String, u64, u32);
@@ -42,7 +42,7 @@ impl SampleCaseLocator {
         };
         let mut most_events = 0;
         log.for_each_case(|case| {
-            if survey.cases.is_multiple_of(CASES_PER_LANDMARK) {
+            if survey.cases.is_multiple_of(CASES_PER_LANDMARK_SORT_KEY) {
                 survey.landmarks.insert(case_sort_key(case));
             }
             survey.cases += 1;
@@ -59,7 +59,7 @@ impl SampleCaseLocator {
     fn middle_case(&self, scope: QueryScope<'_>) -> Result<Option<CaseSortKey>, ReportError> {
         let middle = self.cases / 2;
         let mut landmarks = self.landmarks.iter();
-        let from = landmarks.nth(middle / CASES_PER_LANDMARK);
+        let from = landmarks.nth(middle / CASES_PER_LANDMARK_SORT_KEY);
         let to = landmarks.nth(self.slices);
 
         let (earlier, candidates) = scope.fold("middle", || {

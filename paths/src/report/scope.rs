@@ -1,7 +1,7 @@
 //! What reports and filters both derive from a query: its cases, the goals, the present time and
 //! where paths end.
 
-use super::fold::Folds;
+use super::fold::SliceFoldState;
 use super::{matching_activity_mask, named_activity_mask};
 use crate::filter::{self, Condition};
 use crate::log::{Activity, Case, Ending, Log};
@@ -19,7 +19,7 @@ pub(crate) struct QueryScope<'a> {
     pub whole: &'a Log,
     pub query: &'a Query,
     /// What the other slices have contributed; `None` if the log is not sliced.
-    pub(super) folds: Option<&'a Folds>,
+    pub(super) folds: Option<&'a SliceFoldState>,
     /// Separates the labels of one report's folds from those of others.
     pub(super) namespace: u64,
 }
@@ -31,7 +31,11 @@ impl<'a> QueryScope<'a> {
     }
 
     /// `log` is a slice, before any filter. Without `folds`, it is the only one.
-    pub fn for_slice(log: &'a Log, query: &'a Query, folds: Option<&'a Folds>) -> QueryScope<'a> {
+    pub fn for_slice(
+        log: &'a Log,
+        query: &'a Query,
+        folds: Option<&'a SliceFoldState>,
+    ) -> QueryScope<'a> {
         QueryScope { log, selected: None, whole: log, query, folds, namespace: 0 }
     }
 
@@ -41,7 +45,10 @@ impl<'a> QueryScope<'a> {
         let zone = self.query.zone();
         let as_of = match self.query.as_of {
             Some(time) => time.to_epoch_micros(&zone),
-            None => self.folds.map_or(self.whole.last_time(), Folds::last_time).unwrap_or_default(),
+            None => self
+                .folds
+                .map_or(self.whole.last_time(), SliceFoldState::assumed_last_time)
+                .unwrap_or_default(),
         };
         as_of.min(self.query.during.to_micros_range(&zone).end)
     }

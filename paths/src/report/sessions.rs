@@ -1,7 +1,7 @@
 //! Splits cases into sessions.
 
 use super::durations::Durations;
-use super::merge::{Extremes, merge_fields};
+use super::merge::{MinMax, merge_fields};
 use super::statistics::share;
 use super::types::Sessions;
 use super::{QueryScope, ReportError};
@@ -11,8 +11,8 @@ use crate::log::Log;
 struct SessionCounts {
     events: u64,
     durations: Durations,
-    events_per_session: Extremes<u64>,
-    sessions_per_case: Extremes<u64>,
+    events_per_session: MinMax<u64>,
+    sessions_per_case: MinMax<u64>,
 }
 merge_fields!(SessionCounts { events, durations, events_per_session, sessions_per_case });
 

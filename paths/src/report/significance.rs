@@ -20,7 +20,7 @@ const MIN_DURATION_RATIO: f64 = 1.2;
 pub(super) type CountPerSide = [u64; 2];
 
 /// The p-values of a report's tests. Adding a test returns its index, for looking up the result in
-/// [`TestResults`].
+/// [`SignificanceResults`].
 #[derive(Default)]
 pub(super) struct SignificanceTests(Vec<f64>);
 
@@ -28,22 +28,29 @@ impl SignificanceTests {
     /// Tests whether the share `part / whole` differs between the two groups.
     pub fn compare_shares(&mut self, part: CountPerSide, whole: CountPerSide) -> Option<usize> {
         let rest = [whole[0] - part[0], whole[1] - part[1]];
-        self.add(whole, || p_values::g_test(&[part, rest]))
+        self.run_if_enough_cases(whole, || p_values::g_test(&[part, rest]))
     }
 
     pub fn compare_durations(&mut self, durations: &mut [Durations; 2]) -> Option<usize> {
         let [a, b] = durations;
-        self.add([a.count(), b.count()], || {
+        self.run_if_enough_cases([a.count(), b.count()], || {
             if let Some((a, b)) = a.sorted_if_exact().zip(b.sorted_if_exact()) {
                 return p_values::kolmogorov_smirnov(a, b);
             }
-            p_values::kolmogorov_smirnov_of_sketches(&[a.to_sketch(), b.to_sketch()])
+            p_values::kolmogorov_smirnov_of_sketches(&[
+                a.sketch_of_non_negative(),
+                b.sketch_of_non_negative(),
+            ])
         })
     }
 
     /// Runs a test and returns its index, or returns `None` if either group is smaller than
     /// [`MIN_SAMPLE_SIZE`].
-    pub fn add(&mut self, cases: CountPerSide, test: impl FnOnce() -> f64) -> Option<usize> {
+    pub fn run_if_enough_cases(
+        &mut self,
+        cases: CountPerSide,
+        test: impl FnOnce() -> f64,
+    ) -> Option<usize> {
         if cases.iter().any(|cases| *cases < MIN_SAMPLE_SIZE) {
             return None;
         }
@@ -52,21 +59,21 @@ impl SignificanceTests {
     }
 
     /// Applies Holm's correction once all tests have been added.
-    pub fn apply_correction(self) -> TestResults {
-        TestResults {
-            significant: p_values::holm_correction(&self.0, SIGNIFICANCE_LEVEL),
+    pub fn apply_correction(self) -> SignificanceResults {
+        SignificanceResults {
+            significant: p_values::significant_after_holm_correction(&self.0, SIGNIFICANCE_LEVEL),
             p_values: self.0,
         }
     }
 }
 
 /// Each test's p-value, and whether it is significant after correcting for multiple comparisons.
-pub(super) struct TestResults {
+pub(super) struct SignificanceResults {
     p_values: Vec<f64>,
     significant: Vec<bool>,
 }
 
-impl TestResults {
+impl SignificanceResults {
     /// The number of tests for which there were enough cases.
     pub fn test_count(&self) -> usize {
         self.p_values.len()

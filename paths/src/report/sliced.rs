@@ -1,6 +1,6 @@
 //! Computes reports on a log that is too large for memory, one slice of customers at a time.
 
-use super::fold::Folds;
+use super::fold::SliceFoldState;
 use super::{ReportError, RequestedReports, Warning, key};
 use crate::definition::Definition;
 use crate::log::Log;
@@ -32,16 +32,16 @@ use serde_json::{Map, Value, json};
 pub struct SlicedReports {
     request: RequestedReports,
     query: Query,
-    views: Vec<ViewReports>,
+    views: Vec<ReportsSharingLogView>,
 }
 
 /// The reports that share one view of the log.
-struct ViewReports {
+struct ReportsSharingLogView {
     definition: Option<Definition>,
     names: Vec<&'static str>,
     unfinished: Vec<&'static str>,
     finished: Map<String, Value>,
-    folds: Folds,
+    folds: SliceFoldState,
 }
 
 impl SlicedReports {
@@ -56,12 +56,12 @@ impl SlicedReports {
         query: &Query,
     ) -> Result<SlicedReports, ReportError> {
         let request = RequestedReports::new(names, query)?;
-        let to_view = |definition, names: Vec<&'static str>| ViewReports {
+        let to_view = |definition, names: Vec<&'static str>| ReportsSharingLogView {
             definition,
             unfinished: names.clone(),
             names,
             finished: Map::new(),
-            folds: Folds::default(),
+            folds: SliceFoldState::default(),
         };
         let views = match definition {
             None => vec![to_view(None, request.names.clone())],
@@ -102,7 +102,7 @@ impl SlicedReports {
             let scope = super::QueryScope::for_slice(&empty, &self.query, Some(&reports.folds));
             let mut unfinished = reports.unfinished.clone();
             let finished = self.request.advance(scope, &reports.names, &mut unfinished)?;
-            if !reports.folds.has_unconfirmed_facts() {
+            if !reports.folds.has_unconfirmed_assumptions() {
                 reports.finished.extend(finished);
                 reports.unfinished = unfinished;
             }

@@ -4,22 +4,22 @@ use super::durations::Durations;
 use super::edges::EdgeIndex;
 use super::merge::merge_fields;
 use super::p_values;
-use super::significance::{CountPerSide, SignificanceTests, TestResults, medians, shares};
+use super::significance::{CountPerSide, SignificanceResults, SignificanceTests, medians, shares};
 use super::types::StepDifference;
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
 
 /// A directly-follows pair's counts and waits on both sides of a comparison.
 #[derive(Clone, Default)]
-pub(super) struct EdgeStats {
+pub(super) struct EdgeStatsPerSide {
     pub times: CountPerSide,
     pub cases: CountPerSide,
     pub waits: [Durations; 2],
 }
-merge_fields!(EdgeStats { times, cases, waits });
+merge_fields!(EdgeStatsPerSide { times, cases, waits });
 
 /// The steps that start at one activity, by the name of the next.
-pub(super) type OutgoingEdges = BTreeMap<String, EdgeStats>;
+pub(super) type OutgoingEdges = BTreeMap<String, EdgeStatsPerSide>;
 
 /// Counts the steps of one slice.
 pub(super) struct EdgeCounter {
@@ -33,7 +33,7 @@ struct CountedEdge {
     to: Activity,
     /// The case that was counted last on each side.
     last_case: CountPerSide,
-    stats: EdgeStats,
+    stats: EdgeStatsPerSide,
 }
 
 impl EdgeCounter {
@@ -54,7 +54,7 @@ impl EdgeCounter {
                 from,
                 to,
                 last_case: [0; 2],
-                stats: EdgeStats::default(),
+                stats: EdgeStatsPerSide::default(),
             });
         }
 
@@ -85,7 +85,7 @@ pub(super) fn count_departures(outgoing: &OutgoingEdges) -> CountPerSide {
 pub(super) struct TestedEdge {
     from: String,
     to: String,
-    pub stats: EdgeStats,
+    pub stats: EdgeStatsPerSide,
     departures: CountPerSide,
     share_test: Option<usize>,
     wait_test: Option<usize>,
@@ -101,7 +101,7 @@ pub(super) fn test_outgoing_edges(
 ) -> Vec<TestedEdge> {
     let departures = count_departures(&outgoing);
     let times: Vec<CountPerSide> = outgoing.values().map(|step| step.times).collect();
-    let share_test = tests.add(sample_sizes, || p_values::g_test(&times));
+    let share_test = tests.run_if_enough_cases(sample_sizes, || p_values::g_test(&times));
     let tested = outgoing.into_iter().map(|(to, mut stats)| {
         let wait_test = tests.compare_durations(&mut stats.waits);
         TestedEdge { from: from.to_owned(), to, stats, departures, share_test, wait_test }
@@ -110,7 +110,7 @@ pub(super) fn test_outgoing_edges(
 }
 
 impl TestedEdge {
-    pub fn into_difference(mut self, results: &TestResults) -> StepDifference {
+    pub fn into_difference(mut self, results: &SignificanceResults) -> StepDifference {
         let times = self.stats.times;
         let median = medians(&mut self.stats.waits);
         StepDifference {

@@ -41,12 +41,12 @@ impl<'a> StepNamer<'a> {
     }
 
     /// Returns a copy of the log with its steps named.
-    pub fn rename(&self, log: &Log) -> Log {
-        log.with_renamed_events(|case, event| self.name(case, event))
+    pub fn rename_log_steps(&self, log: &Log) -> Log {
+        log.with_renamed_events(|case, event| self.step_name_for_event(case, event))
     }
 
     /// An event's step, or `None` if it goes by its activity.
-    pub fn name(&self, case: &Case<'_>, event: usize) -> Option<&'a str> {
+    pub fn step_name_for_event(&self, case: &Case<'_>, event: usize) -> Option<&'a str> {
         let value = self.property.read(case, event);
         let keeps_name = value == 0 || self.keeps_name[case.activities[event] as usize];
         (!keeps_name).then(|| self.steps[value as usize])

@@ -3,7 +3,7 @@
 use super::amounts::{Amount, Sum};
 use super::counter::EventCounter;
 use super::durations::Durations;
-use super::merge::{Extremes, Merge, merge_fields};
+use super::merge::{Merge, MinMax, merge_fields};
 use super::statistics::{from_millionths, share};
 use super::types::{TotalAmounts, Totals};
 use super::{QueryScope, ReportError};
@@ -18,7 +18,7 @@ struct TotalCounts {
     merged: u64,
     durations: Durations,
     sum: Sum,
-    amounts: Extremes<i128>,
+    amounts: MinMax<i128>,
     not_numeric: u64,
 }
 merge_fields!(TotalCounts {

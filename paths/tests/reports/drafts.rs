@@ -128,7 +128,7 @@ proptest! {
 }
 
 #[test]
-fn a_draft_leaves_out_rare_paths_but_keeps_their_conversions() {
+fn a_draft_leaves_out_rare_paths_but_keeps_their_conversions_if_they_enter_the_journey() {
     let mut paths = vec!["lead"; 150];
     paths.extend(["lead won review", "lead won", "lead call won", "won lead"]);
     let draft = draft_of(&hourly_log(&paths), None, json!({ "goals": "won" })).unwrap();
@@ -180,7 +180,8 @@ fn repeated_steps_merge_when_the_step_between_them_is_hidden() {
 }
 
 #[test]
-fn the_suggested_goal_is_a_step_with_a_successful_name_even_if_more_paths_end_in_failure() {
+fn the_suggested_goal_is_a_step_with_a_name_that_suggests_success_even_if_more_paths_end_in_failure()
+ {
     let log = hourly_log(&["cart payment.failed", "cart payment.failed", "cart order.paid review"]);
     let progress = report::compute("goal_progress", &log, &Query::default()).unwrap();
 

@@ -97,7 +97,7 @@ fn events_before_a_querys_lower_bound_change_neither_its_report_nor_its_warnings
 
     let outcome =
         runner.run(&(arbitrary_events(), arbitrary_queries()), |(events, (name, config))| {
-            let Some(since) = query(config.clone()).earliest_needed_event() else {
+            let Some(since) = query(config.clone()).earliest_needed_event_time() else {
                 return Ok(());
             };
             let bounded = report_since(since, &events, name, &config);
@@ -126,7 +126,7 @@ fn a_querys_lower_bound_allows_for_the_attribution_window_and_is_absent_for_firs
         (json!({ "cohorts": { "started": period() } }), None),
     ] {
         assert_eq!(
-            query(config.clone()).earliest_needed_event(),
+            query(config.clone()).earliest_needed_event_time(),
             first_day.map(january_day_micros),
             "{config}"
         );
@@ -136,7 +136,10 @@ fn a_querys_lower_bound_allows_for_the_attribution_window_and_is_absent_for_firs
 #[test]
 fn executions_started_before_the_period_are_skipped_only_if_the_query_just_counts_entries() {
     let entries = json!({ "filter": { "begun": period() }, "pivot": { "rows": "activity" } });
-    assert_eq!(query(entries.clone()).earliest_needed_entry(), Some(january_day_micros(15)));
+    assert_eq!(
+        query(entries.clone()).earliest_needed_execution_start(),
+        Some(january_day_micros(15))
+    );
 
     for (key, value) in [
         ("hide", json!("waiting")),
@@ -146,6 +149,6 @@ fn executions_started_before_the_period_are_skipped_only_if_the_query_just_count
     ] {
         let mut config = entries.clone();
         config[key] = value;
-        assert_eq!(query(config).earliest_needed_entry(), None, "{key}");
+        assert_eq!(query(config).earliest_needed_execution_start(), None, "{key}");
     }
 }

@@ -7,7 +7,8 @@ use sojourn_paths::draft::{
 };
 use sojourn_paths::report::{self, SlicedReports};
 use sojourn_paths::{
-    CaseId, CaseRows, Definition, Draft, Ending, Event, Log, LogBuilder, Query, SeenTypes, Step,
+    CaseId, CaseRows, Definition, Draft, Ending, Event, Log, LogBuilder, Query, SeenSignalTypes,
+    Step,
 };
 use std::collections::BTreeSet;
 
@@ -225,11 +226,11 @@ fn compute_in_slices(
 
 /// Gives the slices their titles once all types are known, as a server does if any is ambiguous.
 fn with_titles(slices: &[Log], show: bool) -> Vec<Log> {
-    let mut seen = SeenTypes::default();
-    slices.iter().for_each(|slice| drop(seen.record_and_extend_slice(slice)));
+    let mut seen = SeenSignalTypes::default();
+    slices.iter().for_each(|slice| drop(seen.record_slice_and_add_seen_types(slice)));
     slices
         .iter()
-        .map(|slice| seen.record_and_extend_slice(slice).with_titles(TITLES, show))
+        .map(|slice| seen.record_slice_and_add_seen_types(slice).with_titles(TITLES, show))
         .collect()
 }
 
@@ -378,10 +379,10 @@ fn duration_histograms_and_stall_counts_are_exact_in_sliced_reports() {
 
 #[test]
 fn a_title_shared_by_signal_types_in_different_slices_is_detected_as_ambiguous() {
-    let mut seen = SeenTypes::default();
-    seen.record_and_extend_slice(&super::shops::log("ann mail 01-01"));
+    let mut seen = SeenSignalTypes::default();
+    seen.record_slice_and_add_seen_types(&super::shops::log("ann mail 01-01"));
     assert!(!seen.has_ambiguous_names(TITLES));
-    seen.record_and_extend_slice(&super::shops::log("bob ad 01-01"));
+    seen.record_slice_and_add_seen_types(&super::shops::log("bob ad 01-01"));
     assert!(seen.has_ambiguous_names(TITLES));
 }
 

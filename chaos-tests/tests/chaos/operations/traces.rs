@@ -249,7 +249,7 @@ async fn all_live_signal_sources_are_traced_and_public_callers_cannot_set_the_tr
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_unsampled_context_reaches_the_endpoint_unchanged() -> Result<()> {
+async fn an_unsampled_context_reaches_the_endpoint_unchanged_only_if_tracing_is_on() -> Result<()> {
     let Some(receiver) = Receiver::start().await? else { return Ok(()) };
     let unsampled = "00-0af7651916cd43dd8448eb211c80319c-00f067aa0ba902b7-00";
     // Hooks read the header only while tracing is on.

@@ -10,7 +10,7 @@ use sojourn_proto::v1::{FormConfirmation, PublicForm};
 pub(super) fn read_form(node: Node) -> Parsed<PublicForm> {
     Fields::read(node, |fields| {
         let hosted: bool = fields.or_default("hosted", parse_boolean)?;
-        let confirmation = fields.optional("confirmation", read_confirmation)?.flatten();
+        let confirmation = fields.optional("confirmation", read_confirmation_settings)?.flatten();
         let redirect = if hosted || confirmation.is_some() {
             fields.or_default("redirect", parse_text)?
         } else {
@@ -39,7 +39,7 @@ pub(super) fn read_form(node: Node) -> Parsed<PublicForm> {
 }
 
 /// Reads the email's settings, or `true` for the defaults.
-fn read_confirmation(node: Node) -> Parsed<Option<FormConfirmation>> {
+fn read_confirmation_settings(node: Node) -> Parsed<Option<FormConfirmation>> {
     if !matches!(node.kind, NodeKind::Map(_)) {
         return Ok(parse_boolean(node)?.then(FormConfirmation::default));
     }
@@ -84,7 +84,7 @@ pub(super) fn write_form(form: &PublicForm) -> Yaml {
         .with("wording", wording)
         .with("button", button)
         .with("redirect", redirect)
-        .with_some("confirmation", confirmation.as_ref().map(write_confirmation))
+        .with_some("confirmation", confirmation.as_ref().map(write_confirmation_settings))
         .with("topics", topics)
         .with_unless_default("record_ip", *record_ip)
         .with_unless_default("trap", *trap)
@@ -94,7 +94,7 @@ pub(super) fn write_form(form: &PublicForm) -> Yaml {
         .with_unless_default("remove_after_days", *remove_after_days)
 }
 
-fn write_confirmation(confirmation: &FormConfirmation) -> Yaml {
+fn write_confirmation_settings(confirmation: &FormConfirmation) -> Yaml {
     if *confirmation == FormConfirmation::default() {
         return Yaml::Plain("true".to_owned());
     }

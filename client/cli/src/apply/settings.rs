@@ -8,7 +8,7 @@ use super::yaml::{
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, AlertKind};
-use sojourn_proto::workspace_settings::{Field, Setting};
+use sojourn_proto::workspace_settings::{Setting, SettingFieldMut};
 use std::collections::BTreeMap;
 
 /// Stands for a company or brand detail that the file leaves out, until [`fill_omitted_workspace_settings`] replaces it.
@@ -35,11 +35,11 @@ pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
         for setting in first.into_iter().chain(rest) {
             let key = setting.key();
             match setting.field(&mut settings) {
-                Field::Flag(value) => *value = fields.optional(key, parse_boolean)?,
-                Field::Text(value) => *value = fields.optional(key, parse_text)?,
-                Field::Company(value) => *value = fields.optional(key, read_company)?,
-                Field::Brand(value) => *value = fields.optional(key, read_brand)?,
-                Field::Origins(value) => *value = fields.optional(key, read_origins)?,
+                SettingFieldMut::Flag(value) => *value = fields.optional(key, parse_boolean)?,
+                SettingFieldMut::Text(value) => *value = fields.optional(key, parse_text)?,
+                SettingFieldMut::Company(value) => *value = fields.optional(key, read_company)?,
+                SettingFieldMut::Brand(value) => *value = fields.optional(key, read_brand)?,
+                SettingFieldMut::Origins(value) => *value = fields.optional(key, read_origins)?,
             }
         }
         Ok(settings)
@@ -147,7 +147,7 @@ fn fill_omitted_fields<'a>(details: impl IntoIterator<Item = (&'a mut String, St
 pub(super) fn workspace_settings(workspace: v1::Workspace) -> v1::WorkspaceSettings {
     let mut settings = v1::WorkspaceSettings::default();
     for setting in Setting::all_in_workspace_file() {
-        setting.load(&workspace, &mut settings);
+        setting.read_from_workspace(&workspace, &mut settings);
     }
     settings
 }
@@ -158,11 +158,19 @@ pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
     for setting in Setting::all_in_workspace_file() {
         let key = setting.key();
         file = match setting.field(&mut settings) {
-            Field::Flag(value) => file.with_unless_default(key, value.unwrap_or_default()),
-            Field::Text(value) => file.with_some(key, value.as_ref()),
-            Field::Company(value) => file.with_some(key, value.as_ref().map(write_company)),
-            Field::Brand(value) => file.with_some(key, value.as_ref().and_then(write_brand)),
-            Field::Origins(value) => file.with_some(key, value.as_ref().map(|list| &list.origins)),
+            SettingFieldMut::Flag(value) => {
+                file.with_unless_default(key, value.unwrap_or_default())
+            }
+            SettingFieldMut::Text(value) => file.with_some(key, value.as_ref()),
+            SettingFieldMut::Company(value) => {
+                file.with_some(key, value.as_ref().map(write_company))
+            }
+            SettingFieldMut::Brand(value) => {
+                file.with_some(key, value.as_ref().and_then(write_brand))
+            }
+            SettingFieldMut::Origins(value) => {
+                file.with_some(key, value.as_ref().map(|list| &list.origins))
+            }
         };
     }
     file

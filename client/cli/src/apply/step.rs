@@ -195,7 +195,7 @@ impl StepBuilder<'_> {
         let request = request!(self, PutHookRequest { hook: Some(hook) });
         rpc_step(rpc::hooks::Put, request, move |saved| {
             if saved.hook.as_ref().is_some_and(|hook| hook.form != form) {
-                let problem = error_at(0, 0, crate::hook::form::SERVER_TOO_OLD_ERROR);
+                let problem = error_at(0, 0, crate::hook::form::FORM_SETTINGS_UNSUPPORTED_ERROR);
                 return Reply::from_problems(vec![problem]);
             }
             Reply::saved(saved.hook.map(Box::new).map(Content::Hook), saved.warnings)

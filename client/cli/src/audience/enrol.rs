@@ -79,7 +79,7 @@ pub(super) async fn run(
     };
 
     let missing =
-        signal_data::report_missing_fields(response.journey_fields, data.as_ref(), output);
+        signal_data::warn_and_return_missing_fields(response.journey_fields, data.as_ref(), output);
     if let Some(started) = &response.batch {
         return batch::report_started(client, started, response.duplicate, args.wait, output).await;
     }

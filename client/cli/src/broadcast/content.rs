@@ -6,7 +6,7 @@ use sojourn_proto::v1;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ContentArgs {
+pub(super) struct BroadcastContentArgs {
     /// Audience to send to
     #[arg(long, value_name = "NAME")]
     audience: Option<String>,
@@ -49,7 +49,7 @@ pub(super) struct ContentArgs {
     once_per_address: bool,
 }
 
-impl ContentArgs {
+impl BroadcastContentArgs {
     /// `base` with the choices that these flags make.
     pub fn apply_to(self, base: v1::BroadcastContent) -> Result<v1::BroadcastContent, CliError> {
         let mut content = base;
@@ -60,7 +60,8 @@ impl ContentArgs {
         }
         if self.template.is_some() || self.email.is_some() {
             content.template = self.template.unwrap_or_default();
-            content.email = self.email.as_deref().map(read_email).transpose()?.unwrap_or_default();
+            content.email =
+                self.email.as_deref().map(read_email_file).transpose()?.unwrap_or_default();
             content.subject.clear();
         }
         if let Some(at) = self.at {
@@ -82,7 +83,7 @@ impl ContentArgs {
     }
 }
 
-pub(super) fn read_email(file: &Path) -> Result<String, CliError> {
+pub(super) fn read_email_file(file: &Path) -> Result<String, CliError> {
     let failure = |why: String| CliError::failure(format!("{}: {why}", file.display()));
     match sojourn_formats::read_text(file) {
         // A resend would take an empty email to mean the original's.

@@ -1,6 +1,6 @@
 //! `broadcast draft` and `broadcast duplicate`: broadcasts that are still being written.
 
-use super::content::ContentArgs;
+use super::content::BroadcastContentArgs;
 use super::{ChangeArgs, print};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, Output};
@@ -26,7 +26,7 @@ pub struct PutArgs {
     /// Name that the broadcast will have
     name: String,
     #[command(flatten)]
-    content: ContentArgs,
+    content: BroadcastContentArgs,
     /// Clear the settings that are not given
     #[arg(long)]
     replace: bool,

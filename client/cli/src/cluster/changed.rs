@@ -9,7 +9,7 @@ use sojourn_sdk::Client;
 /// `sojourn cluster accept-restored`.
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("which").required(true).multiple(true)))]
-pub struct AcceptArgs {
+pub struct AcceptRestoredArgs {
     #[command(flatten)]
     by: ActorArgs,
     /// A hook in the workspace; can be repeated
@@ -61,7 +61,7 @@ pub fn changed_definitions_json(definitions: &[ChangedDefinition]) -> Value {
 }
 
 pub(super) async fn accept_restored_definitions(
-    args: &AcceptArgs,
+    args: &AcceptRestoredArgs,
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {

@@ -95,7 +95,7 @@ pub(super) async fn run(
     unmapped.retain(|field| {
         !file.columns.iter().any(|c| c.role() == ColumnRole::Data && c.name == *field)
     });
-    let missing = signal_data::report_missing_fields(unmapped, data.as_ref(), output);
+    let missing = signal_data::warn_and_return_missing_fields(unmapped, data.as_ref(), output);
 
     let mut summary = enrol_rows(client, &request, &file.rows).await?;
     summary.opt_outs += record_opt_outs(client, &file.rows, true).await?;
@@ -121,7 +121,7 @@ pub(super) async fn run(
     } else {
         output.data(summary.text(args.dry_run));
         if !summary.rejected.is_empty() {
-            output.data(summary.rejected_table());
+            output.data(summary.rejected_rows_table());
         }
     }
 

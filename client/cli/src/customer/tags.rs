@@ -49,7 +49,7 @@ pub struct ListTagsArgs {
 }
 
 /// One change of tags, and its results so far.
-struct TagChange<'a> {
+struct TaggingOperation<'a> {
     client: &'a Client,
     /// The request without its customers.
     change: v1::ChangeTagsRequest,
@@ -70,7 +70,7 @@ pub(super) async fn change_tags(
         actor: args.actor.name().to_owned(),
         ..Default::default()
     };
-    let mut tagging = TagChange { client, change, done: 0, failures: Vec::new() };
+    let mut tagging = TaggingOperation { client, change, done: 0, failures: Vec::new() };
 
     if let Some(audience) = &args.audience {
         if !args.yes {
@@ -79,10 +79,11 @@ pub(super) async fn change_tags(
         tagging.tag_audience(audience).await?;
     }
     for customers in args.customers.chunks(MAX_CUSTOMERS_PER_REQUEST) {
-        let page = tagging.send(customers.iter().map(Identifier::wire).collect()).await?;
+        let page =
+            tagging.send_for_customers(customers.iter().map(Identifier::wire).collect()).await?;
         tagging.retry_and_record_results(page).await?;
     }
-    tagging.report(output)
+    tagging.print_results_and_check_failures(output)
 }
 
 async fn confirm_tagging_audience(
@@ -102,8 +103,8 @@ async fn confirm_tagging_audience(
     }
 }
 
-impl TagChange<'_> {
-    async fn send(
+impl TaggingOperation<'_> {
+    async fn send_for_customers(
         &self,
         customers: Vec<v1::Identifier>,
     ) -> Result<v1::ChangeTagsResponse, CliError> {
@@ -139,7 +140,7 @@ impl TagChange<'_> {
                 break;
             }
             tokio::time::sleep(RETRY_DELAY).await;
-            let retried = self.send(customers).await?;
+            let retried = self.send_for_customers(customers).await?;
             page.done += retried.done;
             page.failures.extend(retried.failures);
         }
@@ -148,7 +149,7 @@ impl TagChange<'_> {
         Ok(())
     }
 
-    fn report(&self, output: &mut Output) -> Result<(), CliError> {
+    fn print_results_and_check_failures(&self, output: &mut Output) -> Result<(), CliError> {
         if output.json() {
             let failures = self.failures.iter().map(|failure| {
                 let customer = json::identifier_to_json(failure.customer.as_ref());

@@ -6,7 +6,7 @@ use sojourn_sdk::wire::{FormConfirmation, FormDetails, PublicForm};
 use std::num::NonZeroU32;
 
 /// The error for a server that has dropped the settings that it does not know.
-pub(crate) const SERVER_TOO_OLD_ERROR: &str = "the server runs an earlier release, which keeps only a form's fields, \
+pub(crate) const FORM_SETTINGS_UNSUPPORTED_ERROR: &str = "the server runs an earlier release, which keeps only a form's fields, \
     redirect and limits per address and source; upgrade it and run this command again";
 
 // A doc comment would replace the description of `hook put`.

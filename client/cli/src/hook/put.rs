@@ -198,7 +198,7 @@ pub(super) async fn run(
     }
 
     if saved.hook.as_ref().is_some_and(|hook| hook.form != asked_form) {
-        return Err(CliError::failure(form::SERVER_TOO_OLD_ERROR));
+        return Err(CliError::failure(form::FORM_SETTINGS_UNSUPPORTED_ERROR));
     }
 
     if is_secret_unused {

@@ -20,7 +20,7 @@ pub(super) struct EditedRowDetector {
 }
 
 /// A hash of a row's customer, type and time, unless the row has an ID of its own.
-pub(super) fn event_hash(signal: &Signal) -> Option<u64> {
+pub(super) fn event_hash_if_id_is_derived(signal: &Signal) -> Option<u64> {
     let time = signal.wire.time.filter(|_| is_derived_id(&signal.wire.id))?;
     let customer = signal.wire.identifiers.first()?;
     let mut hasher = DefaultHasher::new();

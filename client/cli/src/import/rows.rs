@@ -1,6 +1,6 @@
 //! Passes rows to the SDK and collects their results in the same order.
 
-use super::edited_rows::event_hash;
+use super::edited_rows::event_hash_if_id_is_derived;
 use super::linked::to_sdk_identifier;
 use super::progress::Progress;
 use super::resume::ResumeFile;
@@ -31,7 +31,7 @@ struct PendingRow {
     number: u64,
     line: u64,
     bytes: usize,
-    /// The row's [`event_hash`].
+    /// The row's [`event_hash_if_id_is_derived`].
     event: Option<u64>,
     /// The signal that ends the customer's history if this row, their last, is refused.
     ends_history: Option<Signal>,
@@ -111,7 +111,7 @@ impl RowSender<'_> {
                         let size = row.signal.as_ref().map_or(0, Signal::size);
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
-                        let event = signal.and_then(event_hash);
+                        let event = signal.and_then(event_hash_if_id_is_derived);
                         let ends_history = signal.and_then(|s| end_of_history_signal(s, people));
                         // Check for old rows here too, because stdin could not be scanned in
                         // advance.

@@ -45,7 +45,7 @@ impl fmt::Display for SearchResult {
 }
 
 #[derive(Debug)]
-pub(super) struct Index {
+pub(super) struct SearchIndex {
     sections: Vec<IndexedSection>,
     /// The average number of terms in a section's text.
     average_length: f64,
@@ -64,19 +64,19 @@ struct IndexedSection {
     is_in_listing: bool,
 }
 
-struct Query {
+struct WeightedQuery {
     terms: Vec<String>,
     /// Each term's inverse document frequency, which is higher for rarer terms.
     weights: Vec<f64>,
 }
 
-impl Index {
-    pub fn new(sources: &[PageSource]) -> Index {
+impl SearchIndex {
+    pub fn new(sources: &[PageSource]) -> SearchIndex {
         let mut sections = Vec::new();
         for source in sources {
             let page = Page::parse(source, sources);
-            let mut page_terms = search_terms(source.title);
-            page_terms.extend(search_terms(super::without_folder(&page.name)));
+            let mut page_terms = stemmed_search_terms(source.title);
+            page_terms.extend(stemmed_search_terms(super::last_path_segment(&page.name)));
 
             for (position, section) in page.sections.iter().enumerate() {
                 sections.push(IndexedSection {
@@ -87,8 +87,8 @@ impl Index {
                     },
                     text: section.plain_text.clone(),
                     page_terms: page_terms.clone(),
-                    heading_terms: search_terms(&section.title),
-                    text_terms: search_terms(&section.plain_text),
+                    heading_terms: stemmed_search_terms(&section.title),
+                    text_terms: stemmed_search_terms(&section.plain_text),
                     table_keys: table_keys(&section.plain_text),
                     is_in_listing: is_index_page(&page.name),
                 });
@@ -97,14 +97,14 @@ impl Index {
 
         let total_length: usize = sections.iter().map(|section| section.text_terms.len()).sum();
         let average_length = total_length.max(1) as f64 / sections.len().max(1) as f64;
-        Index { sections, average_length }
+        SearchIndex { sections, average_length }
     }
 
     pub fn search(&self, query: &str, limit: usize) -> Vec<SearchResult> {
-        let mut terms = search_terms(query);
+        let mut terms = stemmed_search_terms(query);
         terms.truncate(MAX_QUERY_TERMS);
         let weights = terms.iter().map(|term| self.inverse_document_frequency(term)).collect();
-        let query = Query { terms, weights };
+        let query = WeightedQuery { terms, weights };
 
         let scored = self.sections.iter().map(|section| (self.score(section, &query), section));
         let mut matches = Vec::from_iter(scored.filter(|(score, _)| *score > 0.0));
@@ -126,7 +126,7 @@ impl Index {
         (self.sections.len() as f64 / (1 + frequency) as f64).ln_1p()
     }
 
-    fn score(&self, section: &IndexedSection, query: &Query) -> f64 {
+    fn score(&self, section: &IndexedSection, query: &WeightedQuery) -> f64 {
         let relative_length = section.text_terms.len() as f64 / self.average_length;
         let damping = BM25_TERM_SATURATION
             * (1.0 - BM25_LENGTH_PENALTY + BM25_LENGTH_PENALTY * relative_length);
@@ -182,7 +182,7 @@ fn table_keys(text: &str) -> Vec<Vec<String>> {
     let rows = text.lines().filter_map(|line| {
         line.strip_suffix(TABLE_CELL_TERMINATOR)?.split_once(TABLE_CELL_TERMINATOR)
     });
-    rows.flat_map(|(first_cell, _)| first_cell.split(", ")).map(search_terms).collect()
+    rows.flat_map(|(first_cell, _)| first_cell.split(", ")).map(stemmed_search_terms).collect()
 }
 
 /// Whether a page is a list of commands, changes or other pages.
@@ -192,9 +192,9 @@ fn is_index_page(page: &str) -> bool {
 }
 
 /// The first line that matches the most of the query, shortened around the match.
-fn best_snippet(text: &str, query: &Query) -> String {
+fn best_snippet(text: &str, query: &WeightedQuery) -> String {
     let matched_weight = |text: &str| -> f64 {
-        let terms = search_terms(text);
+        let terms = stemmed_search_terms(text);
         let weighted = query.terms.iter().zip(&query.weights);
         weighted.filter(|(term, _)| terms.contains(term)).map(|(_, weight)| *weight).sum()
     };
@@ -221,7 +221,7 @@ fn best_snippet(text: &str, query: &Query) -> String {
 }
 
 /// The stems of a text's words. Punctuation separates words, so `limits.dedup_bytes` is a phrase.
-fn search_terms(text: &str) -> Vec<String> {
+fn stemmed_search_terms(text: &str) -> Vec<String> {
     let text = text.to_lowercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
     let meaningful = words.filter(|word| !word.is_empty() && !is_stop_word(word));

@@ -78,7 +78,7 @@ impl Parameter {
         Parameter { is_required: true, ..Parameter::optional(name, value_type, description) }
     }
 
-    pub const fn revealing_customer_data(self) -> Parameter {
+    pub const fn requiring_customer_data_flag(self) -> Parameter {
         Parameter { reveals_customer_data: true, ..self }
     }
 }

@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::Text;
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::execution::{print_timeline, text::why_text};
 use crate::exit::CliError;
@@ -13,7 +13,7 @@ pub(super) const EXPLAIN_TOOL: Tool = Tool {
     name: "explain_customer",
     description: "Show a real customer's timeline, oldest first. With `journey_name`, show only their latest run of that \
                   journey, and explain why they are in their stage.",
-    access: Access::ReadCustomerData,
+    access: ToolAccess::ReadCustomerData,
     parameters: &[
         Parameter::required(
             "customer",

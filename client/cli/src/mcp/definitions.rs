@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::{Number, OneOf, Text};
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::exit::CliError;
 use crate::journey::draft::describe_draft;
@@ -18,7 +18,7 @@ pub(super) const LIST_TOOL: Tool = Tool {
     name: "list_definitions",
     description: "List the workspace's published journeys, drafts, email templates, audiences, webhook endpoints and \
                   contact policy (topics, frequency caps and quiet hours).",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[Parameter::optional("kind", OneOf(DEFINITION_KINDS), "List only this kind.")],
     handler: |session, arguments, output| Box::pin(list(session, arguments, output)),
 };
@@ -27,7 +27,7 @@ pub(super) const GET_TOOL: Tool = Tool {
     name: "get_definition",
     description: "Read a definition. A journey or draft comes with its tests, and an endpoint with its operations and \
                   their inputs.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[
         Parameter::required("kind", OneOf(DEFINITION_KINDS), "The kind of definition."),
         Parameter::optional(
@@ -52,7 +52,7 @@ async fn list(
     let client = session.global.client().await?;
     let kinds = arguments.text("kind").map_or_else(|| DEFINITION_KINDS.to_vec(), |kind| vec![kind]);
     for kind in kinds {
-        match fetch_summaries(&client, kind).await {
+        match fetch_definition_summaries(&client, kind).await {
             Ok(lines) if lines.is_empty() => output.data(format!("{kind}: none")),
             Ok(lines) => output.data(format!("{kind}:\n  {}", lines.join("\n  "))),
             // A restricted token may still read the other kinds.
@@ -66,7 +66,7 @@ async fn list(
 }
 
 /// Returns one line for each definition of a kind.
-async fn fetch_summaries(client: &Client, kind: &str) -> Result<Vec<String>, Error> {
+async fn fetch_definition_summaries(client: &Client, kind: &str) -> Result<Vec<String>, Error> {
     let mut lines = Vec::new();
     match kind {
         "journey" => {

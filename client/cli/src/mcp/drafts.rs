@@ -4,7 +4,7 @@ use super::Session;
 use super::arguments::ValueType::{Number, Text};
 use super::arguments::{Arguments, Parameter};
 use super::journeys::{JOURNEY_TEXT_PARAMETER, compile};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::exit::CliError;
 use crate::show::count_with_noun;
@@ -18,7 +18,7 @@ pub(super) const SAVE_TOOL: Tool = Tool {
     name: "save_draft",
     description: "Save a journey as a draft, under the name in its text, and return the link at which a person reviews \
                   and publishes it. A draft affects no customers. A draft that someone else last saved is never replaced.",
-    access: Access::Write,
+    access: ToolAccess::Write,
     parameters: &[
         JOURNEY_TEXT_PARAMETER,
         Parameter::optional(
@@ -64,7 +64,7 @@ async fn save(
             v1::CallerKind::ServiceAccount | v1::CallerKind::Anonymous => draft.actor == author,
             _ => session.saved_drafts.lock().await.contains(&(name.clone(), draft.revision)),
         };
-        check_may_replace(draft, is_own, arguments.number("revision"))?;
+        check_may_replace_draft(draft, is_own, arguments.number("revision"))?;
     }
 
     let live = fetch_live_version(&client, &name).await.map_err(CliError::from_query)?;
@@ -128,7 +128,7 @@ fn not_saved_error(why: &str) -> CliError {
 }
 
 /// The server checks the author too, but only for callers without `journeys.draft`.
-fn check_may_replace(
+fn check_may_replace_draft(
     draft: &v1::Draft,
     is_own: bool,
     revision: Option<u64>,

@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::Text;
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use crate::journey::plan::print_plan_for_definition;
@@ -31,7 +31,7 @@ pub(super) const JOURNEY_TEXT_PARAMETER: Parameter = Parameter::required(
 pub(super) const LINT_TOOL: Tool = Tool {
     name: "lint_journey",
     description: "Check a journey's syntax and logic, without a server. plan_journey also checks the names that it uses.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[JOURNEY_TEXT_PARAMETER],
     handler: |_, arguments, output| Box::pin(lint(arguments, output)),
 };
@@ -41,7 +41,7 @@ pub(super) const TEST_TOOL: Tool = Tool {
     description: "Lint a journey and run its tests on imaginary customers, in virtual time. Nothing is sent. Shows \
                   each action's time and content; check them, because tests cannot assert content. Uses the \
                   workspace's templates and audiences if the server is available.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[
         JOURNEY_TEXT_PARAMETER,
         Parameter::required(
@@ -57,7 +57,7 @@ pub(super) const PLAN_TOOL: Tool = Tool {
     name: "plan_journey",
     description: "Check a journey against the workspace's signals, templates, audiences and endpoints, and show what \
                   publishing it would change. Nothing is published.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[JOURNEY_TEXT_PARAMETER],
     handler: |session, arguments, output| Box::pin(plan(session, arguments, output)),
 };

@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::Text;
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::exit::CliError;
 
@@ -13,7 +13,7 @@ pub(super) const READ_TOOL: Tool = Tool {
     name: "read_manual",
     description: "Read a page or section of Sojourn's manual, or list its pages. Before writing a journey, read \
                   journeys/write and reference/language.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[Parameter::optional(
         "page",
         Text,
@@ -25,7 +25,7 @@ pub(super) const READ_TOOL: Tool = Tool {
 pub(super) const SEARCH_TOOL: Tool = Tool {
     name: "search_manual",
     description: "Find sections of the manual by keyword. Open them with read_manual.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[Parameter::required("query", Text, "A few keywords, such as: quiet hours.")],
     handler: |session, arguments, output| Box::pin(search(session, arguments, output)),
 };

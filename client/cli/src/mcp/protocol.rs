@@ -9,7 +9,7 @@ use rmcp::model::{
 use rmcp::service::{RequestContext, ServerInitializeError};
 use rmcp::{ErrorData, RoleServer, ServerHandler};
 
-const INSTRUCTIONS: &str = include_str!("instructions.txt");
+const ASSISTANT_INSTRUCTIONS: &str = include_str!("instructions.txt");
 
 pub(super) async fn serve(session: Session) -> Result<(), String> {
     match Box::pin(rmcp::serve_server(session, rmcp::transport::stdio())).await {
@@ -23,7 +23,7 @@ impl ServerHandler for Session {
     fn get_info(&self) -> ServerConfig {
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
             .with_server_info(Implementation::new("sojourn", env!("CARGO_PKG_VERSION")))
-            .with_instructions(INSTRUCTIONS)
+            .with_instructions(ASSISTANT_INSTRUCTIONS)
     }
 
     async fn list_tools(

@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::{Number, Object, Text, TextList};
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, NEEDS_CUSTOMER_DATA_FLAG_MESSAGE, Tool};
+use super::tools::{NEEDS_CUSTOMER_DATA_FLAG_MESSAGE, Tool, ToolAccess};
 use crate::Output;
 use crate::exit::CliError;
 use crate::journey::experiment::print_experiments;
@@ -16,7 +16,7 @@ use sojourn_sdk::Paths;
 
 /// The path reports that hold only step names, counts and times, provided that their configuration
 /// names no property. Any other report counts as customer data.
-const AGGREGATE_REPORTS: &[&str] = &[
+const PATH_REPORTS_WITHOUT_CUSTOMER_DATA: &[&str] = &[
     "summary",
     "totals",
     "activities",
@@ -36,13 +36,13 @@ const AGGREGATE_REPORTS: &[&str] = &[
     "incomplete",
 ];
 
-const DEFAULT_VARIANTS_LISTED: u64 = 20;
+const DEFAULT_PATH_VARIANTS_LISTED: u64 = 20;
 
 pub(super) const JOURNEY_REPORT_TOOL: Tool = Tool {
     name: "get_journey_report",
     description: "Report on a published journey: customers per stage, outcomes, time in stage, message results and \
                   experiments.",
-    access: Access::Read,
+    access: ToolAccess::Read,
     parameters: &[
         Parameter::required("name", Text, "The journey's name."),
         Parameter::optional(
@@ -59,7 +59,7 @@ pub(super) const PATH_REPORT_TOOL: Tool = Tool {
     description: "Analyse the paths that customers take through recorded signals, or through a journey's stages. Returns \
                   JSON, with durations in seconds; see reference/path-reports#reports in the manual. Filtering or \
                   splitting by a property needs the user's --customer-data flag.",
-    access: Access::ReadOptionalCustomerData,
+    access: ToolAccess::ReadOptionalCustomerData,
     parameters: &[
         Parameter::required(
             "report",
@@ -89,7 +89,7 @@ pub(super) const PATH_REPORT_TOOL: Tool = Tool {
             Object,
             "Further keys from reference/path-reports#configuration.",
         )
-        .revealing_customer_data(),
+        .requiring_customer_data_flag(),
     ],
     handler: |session, arguments, output| Box::pin(report_on_paths(session, arguments, output)),
 };
@@ -120,10 +120,10 @@ async fn report_on_paths(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let report = arguments.required_text("report");
-    if !session.shows_customer_data && !AGGREGATE_REPORTS.contains(&report) {
+    if !session.shows_customer_data && !PATH_REPORTS_WITHOUT_CUSTOMER_DATA.contains(&report) {
         return Err(CliError::usage(format!(
             "`report` must be one of {}. Any other report {NEEDS_CUSTOMER_DATA_FLAG_MESSAGE}",
-            AGGREGATE_REPORTS.join(", ")
+            PATH_REPORTS_WITHOUT_CUSTOMER_DATA.join(", ")
         )));
     }
     let config = path_report_config(arguments)?;
@@ -148,7 +148,7 @@ async fn report_on_paths(
 /// Builds a report's configuration. Only `config` can name a property, with which a split would
 /// list customers' values and a filter would single out a customer.
 fn path_report_config(arguments: &Arguments) -> Result<Value, CliError> {
-    let mut config = json!({ "variants_top": DEFAULT_VARIANTS_LISTED });
+    let mut config = json!({ "variants_top": DEFAULT_PATH_VARIANTS_LISTED });
     if let Some(goals) = arguments.value("goals") {
         config["goals"] = goals.clone();
     }

@@ -3,7 +3,7 @@
 use super::Session;
 use super::arguments::ValueType::Text;
 use super::arguments::{Arguments, Parameter};
-use super::tools::{Access, Tool};
+use super::tools::{Tool, ToolAccess};
 use crate::Output;
 use crate::exit::CliError;
 use crate::signal::types::{field_expression, print_catalogue, warn_if_incomplete};
@@ -14,7 +14,7 @@ pub(super) const LIST_TYPES_TOOL: Tool = Tool {
     name: "list_signal_types",
     description: "List the signal types that the workspace receives, with their data fields and the customer fields. \
                   If a condition depends on the spelling or unit of a value that you cannot see, ask the user.",
-    access: Access::ReadOptionalCustomerData,
+    access: ToolAccess::ReadOptionalCustomerData,
     parameters: &[Parameter::optional(
         "type",
         Text,

@@ -36,7 +36,7 @@ type Handler =
     for<'a> fn(&'a Session, &'a Arguments, &'a mut Output) -> BoxFuture<'a, Result<(), CliError>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Access {
+pub(super) enum ToolAccess {
     /// Reads no customer data.
     Read,
     /// Reads the names that senders chose and, with `--customer-data`, customer data.
@@ -49,15 +49,15 @@ pub(super) enum Access {
 pub(super) struct Tool {
     pub name: &'static str,
     pub description: &'static str,
-    pub access: Access,
+    pub access: ToolAccess,
     pub parameters: &'static [Parameter],
     pub handler: Handler,
 }
 
 pub(super) fn offered_tools(session: &Session) -> impl Iterator<Item = &'static Tool> {
-    TOOLS
-        .iter()
-        .filter(move |tool| session.shows_customer_data || tool.access != Access::ReadCustomerData)
+    TOOLS.iter().filter(move |tool| {
+        session.shows_customer_data || tool.access != ToolAccess::ReadCustomerData
+    })
 }
 
 pub(super) fn find(session: &Session, name: &str) -> Result<&'static Tool, String> {
@@ -73,7 +73,7 @@ pub(super) fn find(session: &Session, name: &str) -> Result<&'static Tool, Strin
 
 impl Tool {
     pub fn is_read_only(&self) -> bool {
-        self.access != Access::Write
+        self.access != ToolAccess::Write
     }
 
     pub fn offered_parameters(&self, session: &Session) -> Vec<Parameter> {
@@ -95,14 +95,16 @@ impl Tool {
         let mut arguments = Arguments::validate(given, &self.offered_parameters(session))?;
         let part = arguments.take_number("part").unwrap_or(1);
         let call = format!("{} {}", self.name, arguments.to_json());
-        let is_untrusted =
-            matches!(self.access, Access::ReadOptionalCustomerData | Access::ReadCustomerData);
+        let is_untrusted = matches!(
+            self.access,
+            ToolAccess::ReadOptionalCustomerData | ToolAccess::ReadCustomerData
+        );
         if part > 1 {
             let kept = session.long_results.lock().await;
             let text = kept
                 .find(&call)
                 .ok_or("there is no such part; first make the same call without `part`")?;
-            return result::select_part(text, part, is_untrusted);
+            return result::format_result_part(text, part, is_untrusted);
         }
 
         let (mut output, captured) = Output::capture_both_streams();
@@ -121,8 +123,8 @@ impl Tool {
         }
 
         let text = captured.data();
-        let first_part = result::select_part(&text, 1, is_untrusted)?;
-        session.long_results.lock().await.keep_if_long(call, text);
+        let first_part = result::format_result_part(&text, 1, is_untrusted)?;
+        session.long_results.lock().await.store_if_multipart(call, text);
         if outcome.is_ok() { Ok(first_part) } else { Err(first_part) }
     }
 

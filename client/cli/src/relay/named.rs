@@ -42,11 +42,11 @@ impl NamedRelayArgs {
     /// Replaces the settings for which a flag was given.
     pub(super) fn apply_to(self, old: NamedRelay) -> NamedRelay {
         let parse_headers = |lines: Vec<String>| -> Vec<RelayHeader> {
-            without_blanks(lines).iter().map(|line| parse_header(line)).collect()
+            trim_and_drop_empty(lines).iter().map(|line| parse_header(line)).collect()
         };
         NamedRelay {
-            classes: self.class.map_or(old.classes, without_blanks),
-            workspaces: self.for_workspace.map_or(old.workspaces, without_blanks),
+            classes: self.class.map_or(old.classes, trim_and_drop_empty),
+            workspaces: self.for_workspace.map_or(old.workspaces, trim_and_drop_empty),
             headers: self.header.map_or(old.headers, parse_headers),
             return_path: self.return_path.unwrap_or(old.return_path),
             rate: self.rate.unwrap_or(old.rate),
@@ -56,7 +56,7 @@ impl NamedRelayArgs {
     }
 }
 
-fn without_blanks(values: Vec<String>) -> Vec<String> {
+fn trim_and_drop_empty(values: Vec<String>) -> Vec<String> {
     values
         .into_iter()
         .map(|value| value.trim().to_owned())
@@ -80,12 +80,12 @@ pub(super) fn require_relay(status: &EmailSetupStatus, name: &str) -> Result<Nam
     found.ok_or_else(|| CliError::failure(format!("there is no relay named `{name}`")))
 }
 
-fn saved_relays(status: &EmailSetupStatus) -> impl Iterator<Item = &NamedRelay> {
+fn saved_named_relays(status: &EmailSetupStatus) -> impl Iterator<Item = &NamedRelay> {
     status.named_relays.iter().filter_map(|saved| saved.relay.as_ref())
 }
 
 pub(super) fn to_json(status: &EmailSetupStatus) -> Value {
-    saved_relays(status).map(relay_to_json).collect()
+    saved_named_relays(status).map(relay_to_json).collect()
 }
 
 fn relay_to_json(relay: &NamedRelay) -> Value {
@@ -104,7 +104,7 @@ fn relay_to_json(relay: &NamedRelay) -> Value {
 }
 
 pub(super) fn print(status: &EmailSetupStatus, output: &mut Output) {
-    for relay in saved_relays(status) {
+    for relay in saved_named_relays(status) {
         let mut rows = vec![
             ("name", relay.name.clone()),
             ("relay", relay.url.clone()),

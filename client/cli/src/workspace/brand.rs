@@ -38,7 +38,7 @@ pub(super) struct BrandArgs {
 
 impl BrandArgs {
     /// The brand after these options; `None` if none is given.
-    pub fn applied_to(self, current: Brand) -> Option<Brand> {
+    pub fn apply_if_any_given(self, current: Brand) -> Option<Brand> {
         if self == BrandArgs::default() {
             return None;
         }

@@ -1,7 +1,7 @@
 //! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of
 //! recent failures.
 
-use crate::connection::presence::check_responds;
+use crate::connection::presence::check_node_responds;
 use crate::connection::topology::View;
 use crate::connection::transport::{Channel, Transport};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -92,7 +92,7 @@ impl Nodes {
                     // Probe the node with a call, because the operating system still accepts
                     // connections for a suspended process.
                     if several {
-                        check_responds(channel.clone()).await?;
+                        check_node_responds(channel.clone()).await?;
                     }
                     Ok::<_, String>(channel)
                 };

@@ -21,7 +21,9 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) async fn wait_until_unresponsive(channel: Channel, every: Duration) {
     loop {
         tokio::time::sleep(every).await;
-        match tokio::time::timeout(PROBE_TIMEOUT, probe_for_failure(channel.clone())).await {
+        match tokio::time::timeout(PROBE_TIMEOUT, probe_for_unavailable_status(channel.clone()))
+            .await
+        {
             Ok(None) => {}
             // The node has no cluster yet, and is creating one.
             Ok(Some(status)) if Error::of_status(&status).cause() == "waiting" => {}
@@ -34,11 +36,11 @@ pub(crate) async fn wait_until_unresponsive(channel: Channel, every: Duration) {
 ///
 /// # Errors
 /// Returns the reason that the node is unavailable.
-pub(crate) async fn check_responds(channel: Channel) -> Result<(), String> {
-    probe_for_failure(channel).await.map_or(Ok(()), |status| Err(root_cause(&status)))
+pub(crate) async fn check_node_responds(channel: Channel) -> Result<(), String> {
+    probe_for_unavailable_status(channel).await.map_or(Ok(()), |status| Err(root_cause(&status)))
 }
 
-async fn probe_for_failure(channel: Channel) -> Option<tonic::Status> {
+async fn probe_for_unavailable_status(channel: Channel) -> Option<tonic::Status> {
     let answer = ClusterClient::new(channel).watch_topology(v1::WatchTopologyRequest {}).await;
     answer.err().filter(|status| status.code() == tonic::Code::Unavailable)
 }

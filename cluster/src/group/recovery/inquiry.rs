@@ -33,7 +33,7 @@ struct PeerLogState {
 }
 
 impl PeerLogState {
-    fn record_last_log_id(&mut self, last: Option<LogId>) {
+    fn record_shortest_reported_log(&mut self, last: Option<LogId>) {
         if !self.has_answered || last < self.last {
             self.last = last;
         }
@@ -130,14 +130,14 @@ impl RecoveryInquiry {
         let witness = self.witnesses.entry(peer).or_default();
         match reply {
             RollCallReply::Present(presence) => {
-                witness.record_last_log_id(presence.last);
+                witness.record_shortest_reported_log(presence.last);
                 witness.supports = Some(presence.vote.leader_id);
                 if presence.vote > self.highest_vote {
                     self.highest_vote = presence.vote;
                 }
             }
             RollCallReply::NoReplica | RollCallReply::Unsupported => {
-                witness.record_last_log_id(None)
+                witness.record_shortest_reported_log(None)
             }
             RollCallReply::Opening | RollCallReply::Absent | RollCallReply::Late => return,
         }
@@ -159,7 +159,7 @@ impl RecoveryInquiry {
     }
 
     /// Whether `leader` is at least as recent as any for which this replica may have voted.
-    pub(super) fn may_follow(&self, leader: LeaderId<NodeId>) -> bool {
+    pub(super) fn may_follow_leader(&self, leader: LeaderId<NodeId>) -> bool {
         let has_heard_everyone =
             vote_condition_from_peer_logs(self.witnesses.values()) != VoteCondition::Undecided;
         has_heard_everyone && leader >= self.highest_vote.leader_id
@@ -173,7 +173,7 @@ impl RecoveryInquiry {
 
     /// Whether a replica with this vote and log has caught up with its peers.
     pub(super) fn is_complete(&self, own_vote: Vote, own_last: Option<LogId>) -> bool {
-        self.may_follow(own_vote.leader_id)
+        self.may_follow_leader(own_vote.leader_id)
             && vote_condition_from_peer_logs(self.witnesses.values()).is_met_by(own_last)
     }
 

@@ -31,7 +31,7 @@ pub fn content_warnings(header_lines: &[&str], html: &str) -> Vec<String> {
             }
             Token::Tag(tag) if tag.name == "img" && !tag.closing => {
                 blank_link = None;
-                warnings.extend(picture_warning(&tag));
+                warnings.extend(sample_picture_or_alt_text_warning(&tag));
             }
             Token::Tag(tag) if tag.name == "a" && tag.closing => {
                 warnings.extend(blank_link.take().map(|url: String| {
@@ -73,7 +73,7 @@ fn sample_link_warning(link: &Tag<'_>) -> Option<String> {
         .then(|| format!("the link to {} is a sample: enter your own address", shorten(&url)))
 }
 
-fn picture_warning(picture: &Tag<'_>) -> Option<String> {
+fn sample_picture_or_alt_text_warning(picture: &Tag<'_>) -> Option<String> {
     let url = decode(picture.attribute("src").filter(|url| !url.is_empty())?);
     let name = shorten(url.trim_end_matches('/').rsplit(['/', ':']).next()?);
     if url.starts_with(SAMPLE_PICTURE_PREFIX) || is_sample_url(&url) {

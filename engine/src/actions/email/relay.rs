@@ -11,7 +11,7 @@ mod setup;
 mod speed;
 
 pub use extra_headers::encode_extra_headers;
-pub(super) use queue::wait_for_turn;
+pub(super) use queue::wait_for_send_permit;
 pub use setup::{PASSWORD_SECRET, Password, Relays, named_password_secret};
 
 use super::compose::parse_mailbox;

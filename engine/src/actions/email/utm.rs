@@ -20,7 +20,7 @@ fn split_fragment(link: &str) -> (&str, &str) {
 }
 
 /// A link with the tags; `None` if it is not a web link, or its author has tagged it.
-fn with_utm_tags(link: &str, broadcast: &str) -> Option<String> {
+fn add_utm_tags_if_untagged_web_link(link: &str, broadcast: &str) -> Option<String> {
     url::split_scheme(link).filter(|(scheme, _)| scheme == "http" || scheme == "https")?;
     let (page, fragment) = split_fragment(link);
     let is_tag = |parameter: &str| {
@@ -53,7 +53,7 @@ pub(super) fn tag_links(content: &mut RenderedContent, broadcast: &str) {
             Token::Tag(tag) if tag.name == "a" || tag.name == "area" => {
                 rewritten.push_str(&tag.rewrite(|attribute| {
                     let old = decode((attribute.name == "href").then_some(attribute.value)?);
-                    let new = with_utm_tags(old.trim(), broadcast)?;
+                    let new = add_utm_tags_if_untagged_web_link(old.trim(), broadcast)?;
                     let href = format!("href=\"{}\"", escape_html(&new));
                     // The text part encodes a URL, unless it is also the link's label.
                     replacements.insert(url::normalize(&old), url::normalize(&new));
@@ -69,13 +69,15 @@ pub(super) fn tag_links(content: &mut RenderedContent, broadcast: &str) {
     if let Some(text) = &mut content.text {
         *text = text
             .split_inclusive(char::is_whitespace)
-            .map(|word| replace_link(word, &replacements).unwrap_or_else(|| word.to_owned()))
+            .map(|word| {
+                replace_link_in_word(word, &replacements).unwrap_or_else(|| word.to_owned())
+            })
             .collect();
     }
 }
 
 /// Replaces the link in one word of the text part.
-fn replace_link(word: &str, replacements: &BTreeMap<String, String>) -> Option<String> {
+fn replace_link_in_word(word: &str, replacements: &BTreeMap<String, String>) -> Option<String> {
     let (before, rest) = word.split_at(word.find("http")?);
     let mut link = rest.trim_end();
     for _ in 0..=MAX_CLOSING_PUNCTUATION_CHARS {
@@ -103,14 +105,14 @@ mod tests {
         ] {
             let expected = expected.replace("TAGS", TAGS);
             assert_eq!(without_utm_tags(&expected, "may").as_deref(), Some(link));
-            assert_eq!(with_utm_tags(link, "may"), Some(expected));
+            assert_eq!(add_utm_tags_if_untagged_web_link(link, "may"), Some(expected));
         }
     }
 
     #[test]
     fn utm_tags_are_not_added_to_tagged_links_or_non_web_links() {
         for link in ["https://a.org/?b=1&utm_source=x", "mailto:a@a.org", "unsubscribe:", "#top"] {
-            assert_eq!(with_utm_tags(link, "may"), None, "{link}");
+            assert_eq!(add_utm_tags_if_untagged_web_link(link, "may"), None, "{link}");
         }
     }
 

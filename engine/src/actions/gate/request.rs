@@ -4,7 +4,7 @@ use super::{RecipientKind, consent_inquiry, postpone, refusal_result, screen_sna
 use crate::actions::attempt::{ActionContext, Attempt};
 use crate::actions::email::links::{LinkedSignUp, has_filled_subscribe_link};
 use crate::actions::email::template::normalise_template_name;
-use crate::convert::consent::signal_consent_field;
+use crate::convert::consent::consent_statement_for_signal;
 use crate::convert::value::identifier_to_proto;
 use crate::messages::OWN_SIGNAL_SOURCE;
 use crate::request::CustomerInput;
@@ -47,7 +47,7 @@ impl<'a> ConfirmationEmailAttempt<'a> {
         let known = attempt.snapshot().filter(|k| k.customer.open_sign_ups().next().is_some())?;
         let screened = screen_snapshot(context, attempt, &known)?;
         let request = screened.request?;
-        let open = known.customer.open_sign_up(request.submitted_at)?;
+        let open = known.customer.find_open_sign_up(request.submitted_at)?;
         let sign_up = LinkedSignUp {
             form: open.form.clone(),
             submitted_at: open.submitted_at,
@@ -71,7 +71,11 @@ impl<'a> ConfirmationEmailAttempt<'a> {
     pub async fn claim_daily_request_slot(&self, email: &v1::Email) -> Result<(), AttemptResult> {
         let is_required = self.audience == RecipientKind::Required;
         if !has_filled_subscribe_link(email) {
-            return if is_required { Ok(()) } else { self.check_as_ordinary_message().await };
+            return if is_required {
+                Ok(())
+            } else {
+                self.check_consent_as_ordinary_message().await
+            };
         }
 
         let claimed = match self
@@ -89,7 +93,7 @@ impl<'a> ConfirmationEmailAttempt<'a> {
     }
 
     /// A condition or a translation has left out the link, so the email passes no opt-out.
-    async fn check_as_ordinary_message(&self) -> Result<(), AttemptResult> {
+    async fn check_consent_as_ordinary_message(&self) -> Result<(), AttemptResult> {
         if form_of_journey(&self.attempt.key.journey).is_some() {
             return Err(AttemptResult::Skipped { reason: NO_SUBSCRIBE_LINK_REASON.to_owned() });
         }
@@ -114,7 +118,7 @@ impl<'a> ConfirmationEmailAttempt<'a> {
             r#type: CONFIRMATION_REQUESTED.to_owned(),
             identifiers: vec![identifier_to_proto(&attempt.customer.key)],
             unless_erased_since: Some(attempt.known_since().0),
-            consent: signal_consent_field(consent_statement::Kind::Request(
+            consent: consent_statement_for_signal(consent_statement::Kind::Request(
                 consent_statement::Request {
                     submitted_at: self.request.submitted_at.0,
                     message: self.request.message.clone(),

@@ -208,7 +208,7 @@ impl<'a> ErasureGuard<'a> {
 
         let workspace = &self.state.customer_key.workspace;
         let record = self.state.unerased_record().map(|known| &*known.customer);
-        self.state.context.remote.restores_erased_person(workspace, signal, record)
+        self.state.context.remote.would_recreate_erased_person(workspace, signal, record)
     }
 
     /// Whether a signal is only a reaction to earlier messages, such as a delivery report or an

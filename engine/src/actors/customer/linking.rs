@@ -26,7 +26,7 @@ use sojourn_journey::customers::audience::ChangeCause;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
-use sojourn_journey::customers::turn::future_consent::backdate_merged_consent;
+use sojourn_journey::customers::turn::future_consent::backdate_merged_consent_if_future;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Status};
@@ -315,7 +315,7 @@ impl<'a> Linker<'a> {
             &theirs.executions,
             &merge,
         );
-        backdate_merged_consent(&mut customer, &self.state.context.env.clock);
+        backdate_merged_consent_if_future(&mut customer, &self.state.context.env.clock);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         catalog.audiences.merge(&mut customer, &theirs.customer, is_quiet, at);
 

@@ -88,7 +88,7 @@ impl<'a> PastSignalReader<'a> {
             return Ok(None);
         }
 
-        recall::read_merged_records(
+        recall::add_history_from_merged_records(
             &state.context,
             &record.workspace,
             &record.customer,
@@ -98,7 +98,8 @@ impl<'a> PastSignalReader<'a> {
         .map_err(read_error_reply)?;
         state
             .read_blocking(move |shard, hash| {
-                recall::read_own_record(shard, hash, &record, &mut history).map(|()| Some(history))
+                recall::add_history_from_own_record(shard, hash, &record, &mut history)
+                    .map(|()| Some(history))
             })
             .await
     }

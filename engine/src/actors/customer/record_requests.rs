@@ -57,12 +57,12 @@ impl AwakeCustomer {
                     .map(Response::from)
             }
 
-            CustomerInput::Evict => self.evict(Eviction::plan_if_idle(&self.state)).await,
+            CustomerInput::Evict => self.decide_eviction(Eviction::plan_if_idle(&self.state)).await,
             CustomerInput::Expire(released) => {
                 let eviction =
                     Box::pin(Eviction::plan_old_history_expiry(&self.state, released.clone()))
                         .await?;
-                self.evict(eviction).await
+                self.decide_eviction(eviction).await
             }
 
             CustomerInput::RepairTime => self.repair_time().await,
@@ -106,7 +106,7 @@ impl AwakeCustomer {
         Linker::new(&mut self.state, record).decide_step(step).await
     }
 
-    async fn evict(&mut self, eviction: Option<Eviction>) -> Result<Response, Reply> {
+    async fn decide_eviction(&mut self, eviction: Option<Eviction>) -> Result<Response, Reply> {
         let Some(eviction) = eviction else {
             return Ok(Response::unchanged());
         };

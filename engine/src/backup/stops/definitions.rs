@@ -9,12 +9,13 @@ use sojourn_proto::v1::{ChangeSinceBackup, ChangedDefinition, RestoreInfo};
 const MAX_LISTED_DEFINITIONS: usize = 200;
 
 /// Adds the definitions in which the restored catalog differs from the original's to `info`.
-pub(super) fn list_changed(
+pub(super) fn record_changed_definitions(
     restored: &CatalogState,
     later: &FingerprintsByKind,
     info: &mut RestoreInfo,
 ) {
-    let mut changed = fingerprints::compare(&fingerprints::from_catalog(restored), later);
+    let mut changed =
+        fingerprints::changed_definitions(&fingerprints::from_catalog(restored), later);
     for entry in &mut changed {
         entry.waiting = needs_operator_decision(entry);
     }

@@ -120,15 +120,15 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
     add_fingerprints(&mut all, "signal title", titles);
 
     for kind in TextKind::ALL {
-        let texts = state.texts(*kind).all().filter_map(|one| fingerprint_text(*kind, one));
-        add_fingerprints(&mut all, kind_name(*kind), texts);
+        let texts = state.texts(*kind).all().filter_map(|one| fingerprint_saved_text(*kind, one));
+        add_fingerprints(&mut all, text_kind_name(*kind), texts);
     }
     add_access_control_fingerprints(&mut all, access);
     all
 }
 
 /// The definitions that differ between a backup and the original cluster's last state.
-pub(super) fn compare(
+pub(super) fn changed_definitions(
     backup: &FingerprintsByKind,
     later: &FingerprintsByKind,
 ) -> Vec<ChangedDefinition> {
@@ -263,7 +263,7 @@ fn fingerprint_alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Finger
     Some(fingerprint(&alerts.workspace, "", &[&settings.encode_to_vec()]))
 }
 
-fn kind_name(kind: TextKind) -> &'static str {
+fn text_kind_name(kind: TextKind) -> &'static str {
     match kind {
         TextKind::JourneyDraft => "journey draft",
         TextKind::PathsDraft => "path draft",
@@ -279,7 +279,7 @@ fn kind_name(kind: TextKind) -> &'static str {
     }
 }
 
-fn fingerprint_text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint> {
+fn fingerprint_saved_text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint> {
     let of = |parts: &[&[u8]]| fingerprint(&saved.workspace, &saved.journey, parts);
     Some(match kind {
         TextKind::PrivacySetting if saved.journey == LATEST_RUN_SETTING => return None,

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 type AllowListCoversFn = fn(&str, &str) -> bool;
 
 /// Adds every workspace's restrictions to `stops`.
-pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
+pub(super) fn record_in_stops(state: &CatalogState, stops: &mut Stops) {
     let restrictions = state.workspaces.all().map(|record| Workspace {
         name: record.name.clone(),
         allowed_senders: record.allowed_senders.clone(),
@@ -30,7 +30,7 @@ pub(super) fn snapshot(state: &CatalogState, stops: &mut Stops) {
 }
 
 /// Applies the later restrictions to the workspaces that the backup has, and describes them.
-pub(super) fn apply(
+pub(super) fn apply_to_restored_catalog(
     catalog: &mut Catalog,
     existing: &BTreeSet<&str>,
     stops: &Stops,
@@ -44,7 +44,7 @@ pub(super) fn apply(
         let place = records.iter().position(|own| own.name == later.name);
         let mut record = place.map_or_else(|| with_defaults(&later.name), |i| records[i].clone());
 
-        let kept = tighten(&mut record, later);
+        let kept = tighten_workspace_restrictions(&mut record, later);
         if kept.is_empty() {
             continue;
         }
@@ -74,7 +74,7 @@ pub(super) fn apply(
 }
 
 /// Returns the restrictions that it has tightened.
-fn tighten(record: &mut Workspace, later: &Workspace) -> Vec<&'static str> {
+fn tighten_workspace_restrictions(record: &mut Workspace, later: &Workspace) -> Vec<&'static str> {
     let mut kept = Vec::new();
 
     let senders = later.allowed_senders.as_ref();

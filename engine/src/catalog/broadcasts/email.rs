@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 
 /// The most bytes of finished broadcasts' emails that a workspace keeps. Replicas must agree on
 /// it, so changing it needs a feature level.
-pub(super) const MAX_SENT_EMAIL_BYTES_PER_WORKSPACE: usize = 32 << 20;
+pub(super) const MAX_RETAINED_EMAIL_BYTES_PER_WORKSPACE: usize = 32 << 20;
 
 /// The template name in a broadcast's journey and message records.
 pub fn template_name(broadcast: &CatalogBroadcast) -> String {
@@ -21,7 +21,7 @@ pub fn template_name(broadcast: &CatalogBroadcast) -> String {
 }
 
 /// A broadcast's own email, in the form of a saved template.
-pub fn own_email(broadcast: &CatalogBroadcast) -> Option<CatalogDraft> {
+pub fn own_email_as_template(broadcast: &CatalogBroadcast) -> Option<CatalogDraft> {
     let text = &broadcast.content.as_ref()?.email;
     (!text.is_empty()).then(|| CatalogDraft {
         workspace: broadcast.workspace.clone(),
@@ -42,7 +42,7 @@ pub fn without_sent_email(broadcast: &CatalogBroadcast) -> CatalogBroadcast {
         CatalogBroadcast { sent_emails: Vec::new(), copied_texts_hash: 0, ..broadcast.clone() };
     if let Some(content) = &mut small.content
         && broadcast.ended_at.is_some()
-        && email_bytes(broadcast) > 0
+        && retained_email_bytes(broadcast) > 0
     {
         content.email = String::new();
         small.email_discarded = true;
@@ -51,7 +51,10 @@ pub fn without_sent_email(broadcast: &CatalogBroadcast) -> CatalogBroadcast {
 }
 
 /// Undoes [`without_sent_email`], as far as an earlier state of the record allows.
-pub(crate) fn recover_sent_email(record: &mut CatalogBroadcast, earlier: CatalogBroadcast) {
+pub(crate) fn copy_sent_email_from_earlier_record(
+    record: &mut CatalogBroadcast,
+    earlier: CatalogBroadcast,
+) {
     record.sent_emails = earlier.sent_emails;
     record.copied_texts_hash = earlier.copied_texts_hash;
     if std::mem::take(&mut record.email_discarded) {
@@ -59,7 +62,7 @@ pub(crate) fn recover_sent_email(record: &mut CatalogBroadcast, earlier: Catalog
     }
 }
 
-fn email_bytes(broadcast: &CatalogBroadcast) -> usize {
+fn retained_email_bytes(broadcast: &CatalogBroadcast) -> usize {
     let own = broadcast.content.iter().map(|content| content.email.len());
     own.chain(broadcast.sent_emails.iter().map(Message::encoded_len)).sum()
 }
@@ -68,22 +71,23 @@ impl Broadcasts {
     /// The own emails that a workspace's broadcasts have yet to send.
     pub fn unfinished_broadcast_emails(&self, workspace: &str) -> SavedTexts {
         let mut emails = SavedTexts::default();
-        for own in self.unfinished(workspace).filter_map(own_email) {
+        for own in self.unfinished(workspace).filter_map(own_email_as_template) {
             emails.put(own);
         }
         emails
     }
 
     /// Discards the emails of a workspace's oldest finished broadcasts, until the rest fit.
-    pub(super) fn discard_oldest_emails(&mut self, workspace: &str) {
+    pub(super) fn discard_oldest_emails_over_limit(&mut self, workspace: &str) {
         let all = self.in_workspace(workspace);
-        let mut kept = Vec::from_iter(all.filter(|b| b.ended_at.is_some() && email_bytes(b) > 0));
+        let mut kept =
+            Vec::from_iter(all.filter(|b| b.ended_at.is_some() && retained_email_bytes(b) > 0));
         kept.sort_by_key(|broadcast| Reverse(broadcast.ended_at));
 
         let mut bytes = 0;
         let excess = kept.into_iter().skip_while(|broadcast| {
-            bytes += email_bytes(broadcast);
-            bytes <= MAX_SENT_EMAIL_BYTES_PER_WORKSPACE
+            bytes += retained_email_bytes(broadcast);
+            bytes <= MAX_RETAINED_EMAIL_BYTES_PER_WORKSPACE
         });
         let discarded = Vec::from_iter(excess.map(without_sent_email));
         for broadcast in discarded {

@@ -86,7 +86,7 @@ fn emails_miss_their_deadline_a_day_after_the_due_time_or_last_resume() {
 #[test]
 fn only_the_oldest_finished_broadcast_loses_its_email_when_the_emails_exceed_the_limit() {
     let mut state = CatalogState::default();
-    let email = "x".repeat(email::MAX_SENT_EMAIL_BYTES_PER_WORKSPACE / 2);
+    let email = "x".repeat(email::MAX_RETAINED_EMAIL_BYTES_PER_WORKSPACE / 2);
     for (name, ended_at) in [("due", None), ("jan", Some(1)), ("feb", Some(2)), ("mar", Some(3))] {
         let broadcast = CatalogBroadcast {
             workspace: "shop".into(),

@@ -10,7 +10,7 @@ use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
-use sojourn_proto::workspace_settings::{Scope, Setting};
+use sojourn_proto::workspace_settings::{Setting, SettingManagementScope};
 
 /// A definition's updated drift record, and whether the definition still exists after the change.
 pub(super) struct DefinitionEdit {
@@ -108,7 +108,7 @@ impl CatalogState {
                     .cloned()
                     .unwrap_or_else(|| with_defaults(&new.name));
                 return Setting::all_in_workspace_file()
-                    .filter(|setting| setting.scope() == Scope::FileWithEditor)
+                    .filter(|setting| setting.scope() == SettingManagementScope::FileWithEditor)
                     .filter(|setting| setting.differs(&old, &new))
                     .map(|setting| edit(&new.name, "workspace", setting.key(), true))
                     .collect();

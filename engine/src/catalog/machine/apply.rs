@@ -201,7 +201,7 @@ impl CatalogState {
         index: u64,
         accepted: &stored::AcceptedDefinitions,
     ) -> CatalogPositionChange {
-        self.cluster.mark_decided(index, |entry| {
+        self.cluster.mark_restored_definitions_decided(index, |entry| {
             accepted.definitions.iter().any(|one| is_same_definition(one, entry))
         });
         Advance
@@ -383,7 +383,7 @@ impl CatalogState {
         let old = self.hooks.get(&hook.workspace, &hook.name);
         let both = old.zip(hook.save.as_ref());
         if both.is_none_or(|(old, new)| old.generation == new.generation) {
-            self.cluster.mark_decided(index, |entry| {
+            self.cluster.mark_restored_definitions_decided(index, |entry| {
                 matches_definition(entry, HOOK_KIND, &hook.workspace, &hook.name)
             });
         }
@@ -517,7 +517,7 @@ impl CatalogState {
     }
 
     fn put_endpoint(&mut self, index: u64, e: stored::PutEndpoint) -> CatalogPositionChange {
-        self.cluster.mark_decided(index, |entry| {
+        self.cluster.mark_restored_definitions_decided(index, |entry| {
             matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
         });
         self.endpoints.insert((e.workspace.clone(), e.name.clone()), e);
@@ -525,7 +525,7 @@ impl CatalogState {
     }
 
     fn delete_endpoint(&mut self, index: u64, e: stored::DeleteEndpoint) -> CatalogPositionChange {
-        self.cluster.mark_decided(index, |entry| {
+        self.cluster.mark_restored_definitions_decided(index, |entry| {
             matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
         });
         self.endpoints.remove(&(e.workspace, e.name));

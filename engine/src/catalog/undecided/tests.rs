@@ -44,7 +44,9 @@ fn undecided_names_after(changes: Vec<Change>) -> Vec<String> {
     for change in changes {
         apply(&mut state, change);
     }
-    Vec::from_iter(state.cluster.undecided_definitions().map(|entry| entry.name.clone()))
+    Vec::from_iter(
+        state.cluster.definitions_awaiting_restore_decision().map(|entry| entry.name.clone()),
+    )
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
         if let Some(released_at) = admitting.and_then(|resumed| resumed.released_at) {
             index = index.with_held_notices_admitted(Time(released_at));
         }
-        let index = index.with_subscriptions(old.live_catalog.subscriptions_in(name));
+        let index = index.with_subscription_source(old.live_catalog.subscription_source_for(name));
         workspace.audiences = Arc::new(index.at_level(state.cluster.level));
     }
 }

@@ -13,8 +13,9 @@ use std::sync::Arc;
 /// removes nobody until an operator has accepted it.
 pub(super) fn add_sign_up_confirmation_periods(view: &mut View, state: &CatalogState) {
     for (hook, form) in state.hooks.public_forms() {
-        let is_undecided = state.cluster.is_undecided(HOOK_KIND, &hook.workspace, &hook.name);
-        if form.remove_after_days > 0 && !is_undecided {
+        let awaits_restore_decision =
+            state.cluster.awaits_restore_decision(HOOK_KIND, &hook.workspace, &hook.name);
+        if form.remove_after_days > 0 && !awaits_restore_decision {
             let to = view.workspaces.entry(hook.workspace.clone()).or_default();
             to.days_to_confirm.insert(submission_source(&hook.name), form.remove_after_days);
         }

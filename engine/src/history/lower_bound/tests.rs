@@ -65,7 +65,7 @@ fn a_decisions_age_uses_event_time_if_imported_and_arrival_time_if_live() {
         (with_event(timer(), Some(50)), true),
         (with_event(timer(), None), false),
     ] {
-        let found = is_older_than(&decision.encode_to_vec(), Time(100));
+        let found = is_decision_older_than(&decision.encode_to_vec(), Time(100));
         assert_eq!(found.unwrap(), expected, "{decision:?}");
     }
 }

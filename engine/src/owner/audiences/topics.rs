@@ -43,7 +43,7 @@ impl SubscriptionInputs {
 }
 
 fn has_topic_audiences(context: &ShardContext) -> bool {
-    context.view().workspaces.values().any(|space| space.audiences.reads_topics())
+    context.view().workspaces.values().any(|space| space.audiences.reads_topic_subscriptions())
 }
 
 pub(super) async fn run(shard: &Shard) {
@@ -91,7 +91,7 @@ async fn refresh_stale_subscriptions(shard: &Shard) -> Result<bool, String> {
     let mut next = Some(0);
     while let Some(from) = next {
         let reader = context.clone();
-        let read = move || stale_records(&reader, from);
+        let read = move || find_records_with_stale_subscriptions(&reader, from);
         let reading = async { context.env.executor.blocking(read).await };
         let (stale, after) =
             turns::run_in_turn(shard.runner.timer_turn_semaphore(), reading).await.flatten()?;
@@ -106,7 +106,7 @@ async fn refresh_stale_subscriptions(shard: &Shard) -> Result<bool, String> {
 }
 
 /// The stale records in one page, and the start of the next page. Blocks.
-fn stale_records(
+fn find_records_with_stale_subscriptions(
     context: &ShardContext,
     from: u64,
 ) -> Result<(Vec<CustomerKey>, Option<u64>), String> {

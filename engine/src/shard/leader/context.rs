@@ -59,8 +59,8 @@ pub trait ClusterServices: Send + Sync {
         false
     }
 
-    /// See [`crate::erasure::old_rows::restores_erased_person`].
-    fn restores_erased_person(
+    /// See [`crate::erasure::old_rows::would_recreate_erased_person`].
+    fn would_recreate_erased_person(
         &self,
         _workspace: &str,
         _row: &Signal,

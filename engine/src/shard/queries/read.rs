@@ -6,7 +6,7 @@ use crate::convert::state::execution_from_proto;
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
 use crate::history::lower_bound::DecisionPredicate;
-use crate::history::lower_bound::is_older_than;
+use crate::history::lower_bound::is_decision_older_than;
 use crate::history::{HistoryError, Record, RunKey, Store};
 use crate::shard::decision::Decision;
 use crate::shard::replica::customer::{Bucket, CustomerState, Slot, bucket_chain_hash, unpack};
@@ -294,7 +294,7 @@ pub fn first_index_since(
     }
 
     for record in waiting {
-        if !is_older_than(&record.bytes, since)? {
+        if !is_decision_older_than(&record.bytes, since)? {
             return Ok(Some(record.index));
         }
     }

@@ -30,7 +30,7 @@ impl Audiences {
     }
 
     /// The audiences whose notices wait for a confirmation.
-    pub(crate) fn held_joins(&self, customer: &Customer) -> Vec<AudienceKey> {
+    pub(crate) fn joins_awaiting_confirmation(&self, customer: &Customer) -> Vec<AudienceKey> {
         if customer.consent_record().sign_ups.is_empty() {
             return Vec::new();
         }
@@ -39,7 +39,12 @@ impl Audiences {
     }
 
     /// Releases the joins of a sign-up whom a merge has made a known customer.
-    pub(super) fn release_merged_joins(&self, merged: &mut Customer, is_quiet: bool, now: Time) {
+    pub(super) fn release_held_joins_after_merge(
+        &self,
+        merged: &mut Customer,
+        is_quiet: bool,
+        now: Time,
+    ) {
         let sign_ups = &merged.consent_record().sign_ups;
         if sign_ups.iter().any(|s| s.double_opt_in)
             && unconfirmed::form_only_since(merged).is_some()

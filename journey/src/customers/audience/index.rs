@@ -248,7 +248,7 @@ impl Audiences {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);
         self.reads_consent
-            || self.reads_topics()
+            || self.reads_topic_subscriptions()
             || !self.by_any_attribute.is_empty()
             || self.uses_signal_type(&signal.kind)
             || names.any(|name| {

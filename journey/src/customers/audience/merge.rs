@@ -71,7 +71,7 @@ impl Audiences {
         self.dates.merge(merged, &mut dates, &theirs.dates, now);
         merged.audiences.edit().dates = dates;
 
-        self.release_merged_joins(merged, is_quiet, now);
+        self.release_held_joins_after_merge(merged, is_quiet, now);
         self.finish_update(merged, &before, now);
     }
 

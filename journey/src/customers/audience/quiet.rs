@@ -30,7 +30,7 @@ pub struct QuietChange {
     pub joined: bool,
     /// When the membership changed. Runs that started later are not affected.
     pub at: Time,
-    pub timing: QuietTiming,
+    pub timing: QuietChangeTiming,
     /// The start times of the runs for which nothing has changed, such as those that a member
     /// brings into a merge. Unlike a run's number, its start time survives a merge.
     pub exempt_runs: Vec<Time>,
@@ -38,7 +38,7 @@ pub struct QuietChange {
 
 /// When a [`QuietChange`] takes effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum QuietTiming {
+pub enum QuietChangeTiming {
     /// The customer's data has changed, and the audience's `settle` period has not passed yet.
     Settling,
     /// The `settle` period has passed. A run follows the change as soon as it is not held.
@@ -53,7 +53,7 @@ pub enum QuietTiming {
 
 impl QuietChange {
     /// A change that affects every run in progress at `at`.
-    pub fn new(key: AudienceKey, joined: bool, at: Time, timing: QuietTiming) -> QuietChange {
+    pub fn new(key: AudienceKey, joined: bool, at: Time, timing: QuietChangeTiming) -> QuietChange {
         QuietChange { key, joined, at, timing, exempt_runs: Vec::new() }
     }
 
@@ -201,8 +201,8 @@ impl Audiences {
         entry: &Membership,
     ) {
         let timing = match entry.cause {
-            ChangeCause::Definition => QuietTiming::Redefined,
-            _ => QuietTiming::Settling,
+            ChangeCause::Definition => QuietChangeTiming::Redefined,
+            _ => QuietChangeTiming::Settling,
         };
         let mut change = QuietChange::new(entry.key, entry.member, entry.since, timing);
         change.exempt_runs_if_change_reverted(customer);
@@ -225,7 +225,7 @@ impl Audiences {
         };
         let of_member = active_runs(merged).filter(|run| is_absorbed(run) == absorbed_was_member);
 
-        let mut change = QuietChange::new(key, true, now, QuietTiming::Settling);
+        let mut change = QuietChange::new(key, true, now, QuietChangeTiming::Settling);
         change.exempt_runs = of_member.map(|run| run.started).collect();
         self.store_quiet_change(saved, merged, change);
     }
@@ -242,7 +242,7 @@ impl Audiences {
             return;
         }
         if change.joined && active_runs(customer).next().is_some() {
-            self.start_tracking_joins(customer);
+            self.start_tracking_quiet_joins(customer);
         }
         if saved.has_listeners {
             customer.audiences.edit().quiet_changes.push(change);
@@ -251,7 +251,7 @@ impl Audiences {
 
     /// Extends the quiet changes since `queued_at` to a run that starts `now`, from an entry that
     /// has waited since then for a paused journey.
-    pub(crate) fn extend_quiet_changes_to_entry(
+    pub(crate) fn extend_quiet_changes_to_queued_entry(
         &self,
         customer: &mut Arc<Customer>,
         queued_at: Time,
@@ -296,7 +296,7 @@ impl Audiences {
     pub fn settle_period_end(&self, change: &QuietChange, customer: &Customer) -> Option<Time> {
         let settle = self.by_key(change.key)?.audience.settle;
         let is_member = customer.audiences.get(change.key).is_some_and(|entry| entry.member);
-        (change.timing == QuietTiming::Settling && is_member == change.joined)
+        (change.timing == QuietChangeTiming::Settling && is_member == change.joined)
             .then(|| change.at.plus(settle))
     }
 
@@ -342,7 +342,7 @@ impl Audiences {
                 return true;
             }
 
-            change.timing = QuietTiming::Settled;
+            change.timing = QuietChangeTiming::Settled;
             let follows = |run: &&Arc<Execution>| {
                 let version = catalog.version(&run.journey, run.version);
                 version.is_some_and(|version| {
@@ -357,10 +357,10 @@ impl Audiences {
         });
 
         if kept != before.record().quiet_changes {
-            let has_settled = kept.iter().any(|change| change.timing == QuietTiming::Settled);
+            let has_settled = kept.iter().any(|change| change.timing == QuietChangeTiming::Settled);
             customer.audiences.edit().quiet_changes = kept;
             if has_settled && !self.only_follows_leaves {
-                self.start_tracking_joins(customer);
+                self.start_tracking_quiet_joins(customer);
             }
             self.finish_update(customer, &before, now);
         }

@@ -13,48 +13,51 @@ use std::sync::Arc;
 
 /// Whether a customer is subscribed to one topic.
 #[derive(Clone, Copy, Debug)]
-pub struct Subscription {
+pub struct TopicSubscription {
     pub is_subscribed: bool,
     /// When someone chose this; `None` if it comes from an import or the topic's default.
     pub chosen_at: Option<Time>,
 }
 
 /// Subscriptions by topic.
-pub type Subscriptions = BTreeMap<String, Subscription>;
+pub type TopicSubscriptions = BTreeMap<String, TopicSubscription>;
 
 /// Looks up the subscriptions of one workspace's customers.
 pub trait SubscriptionSource: Debug + Send + Sync {
     /// The subscription to each of the policy's topics; `None` if that cannot be known right now.
-    fn subscriptions(&self, customer: &Customer) -> Option<Subscriptions>;
+    fn subscriptions(&self, customer: &Customer) -> Option<TopicSubscriptions>;
 }
 
 impl Audiences {
     /// Sets what `subscribed` reads. Call it after [`Audiences::with_parsing_upgrade`].
-    pub fn with_subscriptions(mut self, source: Arc<dyn SubscriptionSource>) -> Audiences {
+    pub fn with_subscription_source(mut self, source: Arc<dyn SubscriptionSource>) -> Audiences {
         self.subscription_source = Some(source);
         self
     }
 
     /// Whether any audience calls `subscribed`.
-    pub fn reads_topics(&self) -> bool {
+    pub fn reads_topic_subscriptions(&self) -> bool {
         !self.topics.is_empty()
     }
 
     /// Whether the record needs [`Audiences::catch_up`] because a subscription has changed.
     pub fn has_stale_subscriptions(&self, customer: &Customer) -> bool {
-        self.changed_subscriptions(customer).is_some()
+        self.current_subscriptions_if_changed(customer).is_some()
     }
 
     /// Stores the current subscriptions without evaluating any audience.
     pub fn refresh_subscriptions(&self, customer: &mut Customer) {
-        if let Some(current) = self.changed_subscriptions(customer) {
+        if let Some(current) = self.current_subscriptions_if_changed(customer) {
             replace_stored_subscriptions(customer, &current);
         }
     }
 
     /// The subscriptions that audiences read, if they differ from the stored ones.
-    pub(super) fn changed_subscriptions(&self, customer: &Customer) -> Option<Subscriptions> {
-        if !self.reads_topics() {
+    pub(super) fn current_subscriptions_if_changed(
+        &self,
+        customer: &Customer,
+    ) -> Option<TopicSubscriptions> {
+        if !self.reads_topic_subscriptions() {
             return None;
         }
         let mut current = self.subscription_source.as_ref()?.subscriptions(customer)?;
@@ -71,7 +74,7 @@ impl Audiences {
         &self,
         customer: &mut Customer,
         before: &Memberships,
-        current: &Subscriptions,
+        current: &TopicSubscriptions,
         now: Time,
     ) {
         replace_stored_subscriptions(customer, current);
@@ -101,13 +104,16 @@ impl Audiences {
     }
 }
 
-pub(super) fn replace_stored_subscriptions(customer: &mut Customer, current: &Subscriptions) {
+pub(super) fn replace_stored_subscriptions(customer: &mut Customer, current: &TopicSubscriptions) {
     customer.audiences.edit().subscriptions.clear();
-    store_missing_topics(customer, current);
+    store_subscriptions_for_new_topics(customer, current);
 }
 
 /// Adds the topics that no audience has read before.
-pub(super) fn store_missing_topics(customer: &mut Customer, current: &Subscriptions) {
+pub(super) fn store_subscriptions_for_new_topics(
+    customer: &mut Customer,
+    current: &TopicSubscriptions,
+) {
     let stored = &mut customer.audiences.edit().subscriptions;
     for (topic, subscription) in current {
         stored.entry(topic.clone()).or_insert(subscription.is_subscribed);

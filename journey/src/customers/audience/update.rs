@@ -30,7 +30,7 @@ impl Audiences {
     pub fn catch_up(&self, customer: &mut Customer, fill: TallyBackfill, now: Time) -> bool {
         let before = customer.audiences.clone();
         let is_current = self.is_current(customer);
-        let new_subscriptions = self.changed_subscriptions(customer);
+        let new_subscriptions = self.current_subscriptions_if_changed(customer);
         if is_current && new_subscriptions.is_none() && before.due().is_none_or(|due| due > now) {
             return false;
         }
@@ -40,7 +40,7 @@ impl Audiences {
         }
 
         if let Some(current) = &new_subscriptions {
-            subscriptions::store_missing_topics(customer, current);
+            subscriptions::store_subscriptions_for_new_topics(customer, current);
         }
         if !is_current {
             self.apply_definitions(customer, fill, now);
@@ -156,9 +156,10 @@ impl Audiences {
         let readers = self.by_type.get(&signal.kind);
         affected.extend(readers.iter().flat_map(|r| &r.audiences).copied());
 
-        let may_resubscribe = self.reads_topics() && (is_earliest || !change.is_empty());
+        let may_resubscribe =
+            self.reads_topic_subscriptions() && (is_earliest || !change.is_empty());
         let new_subscriptions =
-            may_resubscribe.then(|| self.changed_subscriptions(customer)).flatten();
+            may_resubscribe.then(|| self.current_subscriptions_if_changed(customer)).flatten();
         if new_subscriptions.is_some() {
             let places = 0..self.all().len();
             affected.extend(places.filter(|p| !self.all()[*p].audience.when.topics().is_empty()));

@@ -80,7 +80,11 @@ impl ConfirmationRequestCandidate<'_> {
             && defined.kind.has_destination(Destination::Relay)
             && defined.options.topic.is_none()
             && is_current_address(to, customer);
-        let text = if may_ask { email_text(&owed.action, template_text) } else { String::new() };
+        let text = if may_ask {
+            email_text_without_layout(&owed.action, template_text)
+        } else {
+            String::new()
+        };
 
         let own_form = form_of_journey(&execution.journey);
         let mut topics = subscribe_links(&text);
@@ -114,7 +118,10 @@ impl ConfirmationRequestCandidate<'_> {
 }
 
 /// An email's own text, without its layout.
-fn email_text(action: &event::Action, template_text: TemplateTextLookup<'_>) -> String {
+fn email_text_without_layout(
+    action: &event::Action,
+    template_text: TemplateTextLookup<'_>,
+) -> String {
     let fields = action.fields();
     let text_of = |key: &str| fields.get(key).map(Value::to_text);
     match text_of("template") {
@@ -130,7 +137,7 @@ impl ConfirmationRequest {
         customer: &'a Customer,
         now: Time,
     ) -> Option<&'a SignUp> {
-        customer.open_sign_up(self.submitted_at).filter(|sign_up| {
+        customer.find_open_sign_up(self.submitted_at).filter(|sign_up| {
             sign_up.first_request.as_ref().is_none_or(|first| *first == self.message)
                 && now.since(sign_up.submitted_at) <= MAX_OPT_OUT_OVERRIDE_AGE
         })

@@ -15,7 +15,7 @@ use crate::executions::event;
 use crate::executions::execution::{Execution, PendingAction};
 use crate::executions::owed::predecessors;
 use crate::executions::reminder;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, CompiledJourney};
 use crate::language::expr::{EvalFailure, Expression, Scope};
@@ -223,12 +223,13 @@ impl SendScreen<'_> {
         let journey = self.catalog.state(&execution.journey);
         let standing = message::send_status(version, defined, execution, journey);
         let obsolete = || {
-            let withdrawal = self.execution.withdrawal_of(owed.number, &defined.options);
+            let withdrawal =
+                self.execution.message_withdrawal_reason(owed.number, &defined.options);
             reminder::outdated_reason(version, execution, self.customer, owed, self.now)
                 .or(self
                     .is_replaced_by_later_round(defined, owed)
                     .then_some("a later round has replaced it"))
-                .or(withdrawal.map(Withdrawal::reason))
+                .or(withdrawal.map(MessageWithdrawalReason::reason))
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {

@@ -80,7 +80,7 @@ impl Customer {
         all.filter(|sign_up| Some(sign_up.submitted_at) > self.opted_out_at())
     }
 
-    pub fn open_sign_up(&self, submitted_at: Time) -> Option<&SignUp> {
+    pub fn find_open_sign_up(&self, submitted_at: Time) -> Option<&SignUp> {
         self.open_sign_ups().find(|sign_up| sign_up.submitted_at == submitted_at)
     }
 }

@@ -27,7 +27,7 @@ pub enum ConsentState {
 
 impl ConsentState {
     /// Whether the state stops messages although the person has not refused them.
-    pub fn is_undecided(self) -> bool {
+    pub fn is_blank_or_pending(self) -> bool {
         matches!(self, ConsentState::NoConsent | ConsentState::Pending)
     }
 }
@@ -132,8 +132,9 @@ impl Customer {
     pub fn opted_out_at(&self) -> Option<Time> {
         let since = unsubscribed_at(self)?;
         let overall = self.consent_record().overall.as_ref();
-        let is_undecided = overall.is_some_and(|e| e.state.is_undecided() && e.at >= since);
-        (!is_undecided).then_some(since)
+        let is_blank_or_pending =
+            overall.is_some_and(|e| e.state.is_blank_or_pending() && e.at >= since);
+        (!is_blank_or_pending).then_some(since)
     }
 
     /// The overall state according to the record. The suppression list can add an opt-out.
@@ -182,7 +183,7 @@ impl Customer {
         is_blocked: bool,
     ) -> Option<ConsentEvidence> {
         let explains = |stored: &&ConsentEvidence| {
-            stored.state == listed || (is_blocked && stored.state.is_undecided())
+            stored.state == listed || (is_blocked && stored.state.is_blank_or_pending())
         };
         let stored = self.consent_record().topics.get(topic).filter(explains);
         let is_refused = stored.map_or(listed, |stored| stored.state) == ConsentState::OptedOut;

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A signal, with the statement that accompanies it.
-pub type SignalWithConsent<'a> = (&'a Signal, Option<&'a ConsentStatement>);
+pub type SignalWithConsentStatement<'a> = (&'a Signal, Option<&'a ConsentStatement>);
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ConsentStatement {
@@ -58,20 +58,20 @@ pub struct ConsentAnswers {
 
 impl ConsentStatement {
     /// Whether a list says that the person has subscribed.
-    pub(super) fn says_subscribed(&self) -> bool {
+    pub(super) fn is_subscribed_answer(&self) -> bool {
         matches!(self, ConsentStatement::Answers(answers) if answers.overall == ConsentState::Subscribed)
     }
 
     /// Whether a list says that the person's consent is blank or pending. Its topics answer for it
     /// if it has no overall answer.
-    pub(super) fn is_undecided(&self) -> bool {
+    pub(super) fn is_blank_or_pending(&self) -> bool {
         let ConsentStatement::Answers(ConsentAnswers { overall, topics, .. }) = self else {
             return false;
         };
         let joins_topic = topics.values().any(|state| *state == ConsentState::Subscribed);
         match overall {
             ConsentState::NotAsked => !topics.is_empty() && !joins_topic,
-            answer => answer.is_undecided(),
+            answer => answer.is_blank_or_pending(),
         }
     }
 }
@@ -79,7 +79,7 @@ impl ConsentStatement {
 /// Adds the effect of a statement, and the evidence of any choice, to the signal's own `change`.
 pub(crate) fn record_consent(
     customer: &Customer,
-    (signal, statement): SignalWithConsent<'_>,
+    (signal, statement): SignalWithConsentStatement<'_>,
     occurred: Time,
     change: &mut CustomerChange,
 ) {
@@ -90,7 +90,10 @@ pub(crate) fn record_consent(
 
     let record = customer.consent_record().clone();
     let mut update = ConsentUpdate { customer, signal, occurred, change, record };
-    update.record.sign_ups.retain(|sign_up| customer.open_sign_up(sign_up.submitted_at).is_some());
+    update
+        .record
+        .sign_ups
+        .retain(|sign_up| customer.find_open_sign_up(sign_up.submitted_at).is_some());
     match statement {
         Some(ConsentStatement::Submission(submission)) => {
             update.record.add_sign_up(SignUp::new(submission, signal, occurred));
@@ -124,7 +127,7 @@ struct ConsentUpdate<'a> {
 impl ConsentUpdate<'_> {
     fn confirm(&mut self, confirmation: &Confirmation) {
         let customer = self.customer;
-        let sign_up = confirmation.submitted_at.and_then(|at| customer.open_sign_up(at));
+        let sign_up = confirmation.submitted_at.and_then(|at| customer.find_open_sign_up(at));
         if sign_up.is_none() && customer.opted_out_at().is_some() {
             return;
         }
@@ -178,7 +181,7 @@ impl ConsentUpdate<'_> {
 
         for (topic, &state) in &answers.topics {
             let known = self.record.topics.get(topic);
-            if known.is_none_or(|known| known.state != state && !state.is_undecided()) {
+            if known.is_none_or(|known| known.state != state && !state.is_blank_or_pending()) {
                 self.record.topics.insert(topic.clone(), evidence(state, self.occurred));
             }
         }
@@ -191,7 +194,7 @@ impl ConsentUpdate<'_> {
         let was_stopped = unsubscribed_at(self.customer).is_some();
         let stops = opts_out(self.signal) && resubscribed_at(self.customer) <= Some(self.occurred);
 
-        if answer.is_undecided() {
+        if answer.is_blank_or_pending() {
             (stops && before != ConsentState::OptedOut).then_some(answer)
         } else if stops || (was_stopped && answer == ConsentState::OptedOut) {
             (before != ConsentState::OptedOut).then_some(ConsentState::OptedOut)

@@ -3,7 +3,7 @@
 
 use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL, opts_out};
 use super::delivery_report::may_be_delivery_report;
-use super::statement::{ConsentStatement, SignalWithConsent};
+use super::statement::{ConsentStatement, SignalWithConsentStatement};
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::notice;
 use crate::customers::plan::Catalog;
@@ -99,7 +99,7 @@ pub(crate) fn form_only_change(
     catalog: &dyn Catalog,
     customer: &Customer,
     exists: bool,
-    (signal, statement): SignalWithConsent<'_>,
+    (signal, statement): SignalWithConsentStatement<'_>,
     occurred: Time,
     level: u32,
 ) -> Option<(String, Attribute)> {
@@ -111,13 +111,13 @@ pub(crate) fn form_only_change(
     // An opt-out may be the stranger's answer to the request, so it shows no relationship.
     if form_only_since(customer).is_none()
         || (opts_out(signal) && signal.attributes.len() <= 1)
-        || statement.is_some_and(ConsentStatement::is_undecided)
+        || statement.is_some_and(ConsentStatement::is_blank_or_pending)
     {
         return None;
     }
 
     let shows_relationship = Feature::ConsentEvidence.is_available_at(level)
-        && (statement.is_some_and(ConsentStatement::says_subscribed)
+        && (statement.is_some_and(ConsentStatement::is_subscribed_answer)
             || is_customer_activity(catalog, customer, signal));
     (shows_relationship || confirms_sign_up(signal)).then(|| cleared_form_only_attribute(occurred))
 }

@@ -10,7 +10,7 @@ use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
 use crate::customers::plan::{ENTRY_REFUSED_REASON, Instance, PlanPart, instance_of, plan_journey};
 use crate::customers::waiting::{
-    EntryChange, EntryObstacle, PausedSignalQueue, QueuedSignal, ReleaseStep,
+    EntryChange, PausedSignalQueue, QueuedEntryRefusal, QueuedSignal, ReleaseStep,
     due_time_without_pause, is_for_later_stage, run_hash,
 };
 use crate::data::signal::Signal;
@@ -332,8 +332,11 @@ fn admit_or_refuse_entry(
         let PlanPart::Enter { instance, .. } = part else {
             continue;
         };
-        let Some(obstacle) = waiting.entry_obstacle(customer, pause, now) else {
-            context.catalog.audiences().extend_quiet_changes_to_entry(customer, waiting.at, now);
+        let Some(obstacle) = waiting.entry_refusal_on_release(customer, pause, now) else {
+            context
+                .catalog
+                .audiences()
+                .extend_quiet_changes_to_queued_entry(customer, waiting.at, now);
             continue;
         };
 
@@ -342,7 +345,7 @@ fn admit_or_refuse_entry(
             instance: instance.take(),
             reason: obstacle.reason().to_owned(),
         };
-        if obstacle == EntryObstacle::Stale {
+        if obstacle == QueuedEntryRefusal::Stale {
             Audiences::record_stale_entry(Arc::make_mut(customer), &waiting.signal);
         }
     }

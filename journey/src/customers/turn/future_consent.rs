@@ -55,7 +55,7 @@ pub(super) fn redate_new_consent_if_future(
 
 /// Gives future-dated consent in a merged customer an unknown time. The history that could provide
 /// a better estimate may be on another shard.
-pub fn backdate_merged_consent(customer: &mut Customer, clock: &dyn NodeClock) {
+pub fn backdate_merged_consent_if_future(customer: &mut Customer, clock: &dyn NodeClock) {
     if future_consent_time(customer, clock).is_some() {
         let dated = consent::consent_time_range(UNKNOWN_CONSENT_TIME, clock.now());
         customer.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);

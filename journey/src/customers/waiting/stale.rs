@@ -9,26 +9,26 @@ use crate::data::time::Time;
 
 /// Why a queued entry starts no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EntryObstacle {
+pub(crate) enum QueuedEntryRefusal {
     Discarded,
     LostSignal,
     Undone,
     Stale,
 }
 
-impl EntryObstacle {
+impl QueuedEntryRefusal {
     pub(crate) fn reason(self) -> &'static str {
         match self {
-            EntryObstacle::Discarded => {
+            QueuedEntryRefusal::Discarded => {
                 "the entry waited while the journey was paused, and was discarded"
             }
-            EntryObstacle::LostSignal => {
+            QueuedEntryRefusal::LostSignal => {
                 "the entry was discarded, because the queue had no room for a later signal that might have ended the run"
             }
-            EntryObstacle::Undone => {
+            QueuedEntryRefusal::Undone => {
                 "the change of membership was undone while the journey was paused"
             }
-            EntryObstacle::Stale => {
+            QueuedEntryRefusal::Stale => {
                 "the journey was paused, and the date or change of membership is now over 24 hours old"
             }
         }
@@ -50,12 +50,12 @@ impl QueuedSignal {
     }
 
     /// The reason, if any, to refuse this entry when it is released.
-    pub(crate) fn entry_obstacle(
+    pub(crate) fn entry_refusal_on_release(
         &self,
         customer: &Customer,
         pause: JourneyPause,
         now: Time,
-    ) -> Option<EntryObstacle> {
+    ) -> Option<QueuedEntryRefusal> {
         let position = self.entry?;
         let change = parse_notice_type(&self.signal.kind);
         let is_admitted = change.is_some() && position < pause.admitted;
@@ -66,13 +66,13 @@ impl QueuedSignal {
             customer.signals_queued_for(&self.journey).filter(|queued| queued.at >= self.at);
 
         if position < pause.discarded {
-            Some(EntryObstacle::Discarded)
+            Some(QueuedEntryRefusal::Discarded)
         } else if later.any(QueuedSignal::is_lost_signal_marker) {
-            Some(EntryObstacle::LostSignal)
+            Some(QueuedEntryRefusal::LostSignal)
         } else if is_undone {
-            Some(EntryObstacle::Undone)
+            Some(QueuedEntryRefusal::Undone)
         } else if self.is_stale(now) && !is_admitted {
-            Some(EntryObstacle::Stale)
+            Some(QueuedEntryRefusal::Stale)
         } else {
             None
         }
@@ -90,9 +90,9 @@ impl Customer {
     ) -> Option<StaleEntryStatus> {
         let mut found = None;
         for queued in self.signals_queued_for(journey).filter(|queued| queued.entry.is_some()) {
-            let obstacle = queued.entry_obstacle(self, pause, now)?;
+            let obstacle = queued.entry_refusal_on_release(self, pause, now)?;
             let is_notice = parse_notice_type(&queued.signal.kind).is_some();
-            if obstacle == EntryObstacle::Stale && is_notice {
+            if obstacle == QueuedEntryRefusal::Stale && is_notice {
                 found = Some(StaleEntryStatus::Admissible);
             } else if queued.is_stale(now) {
                 found = found.or(Some(StaleEntryStatus::Expired));

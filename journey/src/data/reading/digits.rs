@@ -19,18 +19,18 @@ const RECENT_UNIX_SECONDS: Range<i64> = 1_000_000_000..2_000_000_000;
 /// A Unix time beyond [`RECENT_UNIX_SECONDS`] is accepted up to this far in the future.
 const MAX_FUTURE_SECONDS: i64 = 365 * 24 * 3_600;
 /// The units of a recent Unix time, by its number of digits.
-const UNIX_UNITS: [(usize, &str); 4] =
+const UNIX_TIME_UNITS_BY_DIGIT_COUNT: [(usize, &str); 4] =
     [(10, "seconds"), (13, "milliseconds"), (16, "microseconds"), (19, "nanoseconds")];
 /// Spreadsheets round a large number to at most this many digits, as in `1.77271E+12`.
-const MAX_ROUNDED_DIGITS: usize = 6;
+const MAX_SPREADSHEET_ROUNDED_DIGITS: usize = 6;
 
 /// Senders write numbers up to this size, such as `0` and `-1`, for an unknown time.
-const MAX_PLACEHOLDER_SECONDS: f64 = 1_000.0;
+const MAX_UNKNOWN_TIME_PLACEHOLDER_SECONDS: f64 = 1_000.0;
 /// Early Unix times from this size are in milliseconds.
-const EARLY_UNIX_MILLISECONDS_THRESHOLD: f64 = 1e11;
+const PRE_2001_UNIX_MILLISECONDS_THRESHOLD: f64 = 1e11;
 
 /// Smaller stored numbers are more likely days, years or spreadsheet dates than Unix times.
-const MIN_STORED_SECONDS: u64 = 100_000;
+const MIN_STORED_UNIX_SECONDS: u64 = 100_000;
 /// Stored Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones
 /// are in milliseconds.
 const STORED_UNIX_MILLISECONDS_THRESHOLD: u64 = 5_000_000_000;
@@ -67,9 +67,10 @@ pub fn parse_numeric_time(text: &str, now: Time) -> Option<NumericTime> {
 
 /// Reads a Unix time before September 2001, or a placeholder such as `0`, unless the number looks
 /// like a calendar time. Programs send these, whereas in a file they suggest the wrong column.
-pub fn parse_early_unix_time(text: &str) -> Option<Time> {
+pub fn parse_pre_2001_unix_time(text: &str) -> Option<Time> {
     let number = parse_finite_number(text)?;
-    let micros_per_unit = if number.abs() < EARLY_UNIX_MILLISECONDS_THRESHOLD { 1e6 } else { 1e3 };
+    let micros_per_unit =
+        if number.abs() < PRE_2001_UNIX_MILLISECONDS_THRESHOLD { 1e6 } else { 1e3 };
     let instant = Timestamp::from_microsecond((number * micros_per_unit).round() as i64).ok()?;
     if instant.as_second() >= RECENT_UNIX_SECONDS.start {
         return None;
@@ -77,7 +78,7 @@ pub fn parse_early_unix_time(text: &str) -> Option<Time> {
 
     let whole = number as i64;
     let is_plausible = !is_implausible_unix_time(whole) && !resembles_calendar_time(whole);
-    (is_plausible || number.abs() <= MAX_PLACEHOLDER_SECONDS)
+    (is_plausible || number.abs() <= MAX_UNKNOWN_TIME_PLACEHOLDER_SECONDS)
         .then(|| Time(instant.as_microsecond()))
 }
 
@@ -117,7 +118,7 @@ pub(super) fn parse_stored_numeric_time(number: i64) -> Option<NumericTime> {
         return parse_calendar_digits(&number.to_string(), "");
     }
     let (instant, unit) = match number.unsigned_abs() {
-        size if size < MIN_STORED_SECONDS => return None,
+        size if size < MIN_STORED_UNIX_SECONDS => return None,
         size if size < STORED_UNIX_MILLISECONDS_THRESHOLD => {
             (Timestamp::from_second(number), "seconds")
         }
@@ -135,8 +136,8 @@ pub(super) fn parse_stored_numeric_time(number: i64) -> Option<NumericTime> {
 pub(super) fn is_implausible_unix_time(number: i64) -> bool {
     match number.unsigned_abs() {
         _ if is_compact_day(number) => false,
-        0..MIN_STORED_SECONDS => true,
-        MIN_STORED_SECONDS..100_000_000 => number % 900 != 0,
+        0..MIN_STORED_UNIX_SECONDS => true,
+        MIN_STORED_UNIX_SECONDS..100_000_000 => number % 900 != 0,
         STORED_UNIX_MILLISECONDS_THRESHOLD..LAST_UNIX_SECOND => number % 900_000 != 0,
         _ => false,
     }
@@ -159,13 +160,14 @@ fn expand_exponent(text: &str) -> Option<String> {
     let (mantissa, exponent) = text.split_once(['e', 'E'])?;
     let (whole, fraction) = split_decimal(mantissa)?;
     let number: f64 = text.parse().ok()?;
-    let is_short = whole.len() + fraction.len() <= MAX_ROUNDED_DIGITS;
+    let is_short = whole.len() + fraction.len() <= MAX_SPREADSHEET_ROUNDED_DIGITS;
     let is_rounded = is_short && exponent.starts_with('+');
     (!is_rounded).then(|| number.to_string())
 }
 
 fn parse_recent_unix_time(whole: &str, fraction: &str, now: Time) -> Option<NumericTime> {
-    let (_, unit) = UNIX_UNITS.into_iter().find(|(digits, _)| *digits == whole.len())?;
+    let (_, unit) =
+        UNIX_TIME_UNITS_BY_DIGIT_COUNT.into_iter().find(|(digits, _)| *digits == whole.len())?;
 
     // In every unit, the first ten digits are the seconds.
     let (seconds, smaller_units) = whole.split_at(10);

@@ -1,6 +1,6 @@
 //! Explains why signals that have arrived did not move an execution. Changes nothing.
 
-use super::precision::latest_occurrence;
+use super::precision::latest_possible_event_time;
 use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory, predict_catch_up};
 use crate::customers::customer::Customer;
@@ -82,7 +82,7 @@ impl MissedMove {
 
 /// For each signal type that an execution waits for, describes the latest unused signal that was
 /// not offered because it did not occur after the visit began.
-pub fn explain_signals_before_visit(
+pub fn explain_unused_signals_before_visit(
     compiled: &CompiledJourney,
     state: &Execution,
     why: &Explanation,
@@ -95,7 +95,7 @@ pub fn explain_signals_before_visit(
     }));
     let ledger = SignalUsageLedger::from_timeline_steps(compiled, state, &history.steps);
     let began = state.visit.began;
-    let latest_start = latest_occurrence(compiled, began);
+    let latest_start = latest_possible_event_time(compiled, began);
 
     let mut sentences = Vec::new();
     for early in history.signals.values().rev() {

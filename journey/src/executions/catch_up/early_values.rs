@@ -1,8 +1,8 @@
 //! Finds the moves that an early signal causes through a condition. Its values are already set, so
 //! a late input can enter a stage and leave it again before any signal is offered.
 
-use super::precision::latest_occurrence;
-use super::relevance::fields_read_under;
+use super::precision::latest_possible_event_time;
+use super::relevance::fields_read_under_root;
 use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory};
 use crate::customers::customer::{Attribute, Customer};
@@ -18,7 +18,7 @@ use crate::language::expr::{Expression, Scope};
 use crate::language::place::{Part, Place};
 
 /// One input's effect on an execution.
-pub(super) struct DecidedInput<'a> {
+pub(super) struct InputOutcome<'a> {
     pub compiled: &'a CompiledJourney,
     pub customer: &'a Customer,
     pub history: &'a RecalledHistory,
@@ -29,14 +29,16 @@ pub(super) struct DecidedInput<'a> {
     pub after: &'a Execution,
 }
 
-impl DecidedInput<'_> {
+impl InputOutcome<'_> {
     /// The number of the first event of the last move that an early signal's value caused, if the
     /// input had entered a stage before it.
     pub fn find_move_caused_by_early_value(&self) -> Option<u64> {
         let index = self.events.iter().rposition(|event| {
             let mut conditions = self.conditions_that_may_cause(event).into_iter();
             matches!(event.what, EventKind::Moved { .. })
-                && conditions.any(|condition| self.later_value_time(condition, event).is_some())
+                && conditions.any(|condition| {
+                    self.time_of_value_changed_after_event(condition, event).is_some()
+                })
         })?;
 
         // A move starts with the `leave` actions and those of its transition.
@@ -51,13 +53,15 @@ impl DecidedInput<'_> {
 
     /// The latest early signal for whose values the run would otherwise have waited. If the input
     /// has ended the run, that signal is the true cause.
-    pub fn find_awaited_signal(&self) -> Option<EarlySignal> {
+    pub fn find_early_signal_behind_conditions(&self) -> Option<EarlySignal> {
         let waits = self.events.iter().filter(|event| !self.leaves_branching_stage(event));
         let times = waits.flat_map(|event| {
             self.conditions_that_may_cause(event)
                 .into_iter()
                 .filter(move |condition| self.holds(condition, self.customer, event))
-                .filter_map(move |condition| self.later_value_time(condition, event))
+                .filter_map(move |condition| {
+                    self.time_of_value_changed_after_event(condition, event)
+                })
         });
         let time = times.max()?;
 
@@ -94,9 +98,15 @@ impl DecidedInput<'_> {
 
     /// The event time of the newest value that a condition reads, if that was different when
     /// `event` occurred.
-    fn later_value_time(&self, condition: &Expression, event: &Event) -> Option<Time> {
-        let time =
-            latest_occurrence(self.compiled, EventTimes { at: event.at, occurred: event.occurred });
+    fn time_of_value_changed_after_event(
+        &self,
+        condition: &Expression,
+        event: &Event,
+    ) -> Option<Time> {
+        let time = latest_possible_event_time(
+            self.compiled,
+            EventTimes { at: event.at, occurred: event.occurred },
+        );
         let facts = condition.mentioned_facts();
         let sent = self.signal.into_iter().flat_map(|signal| facts_of(signal, facts.iter()));
         let superseded = sent.filter_map(|(path, value)| {
@@ -107,19 +117,20 @@ impl DecidedInput<'_> {
         let ledger = self.ledger;
         let fact_changes =
             facts.iter().filter_map(|path| ledger.fact_changes.get(&path.to_string()));
-        let variable_changes = fields_read_under(condition, "vars")
+        let variable_changes = fields_read_under_root(condition, "vars")
             .filter_map(|name| ledger.variable_changes.get(name));
 
         superseded
             .chain(fact_changes.chain(variable_changes).copied())
-            .chain(self.later_customer_value_time(condition, event, time))
+            .chain(self.time_of_customer_value_changed_after_event(condition, event, time))
             .max()
             .filter(|changed| *changed > time)
     }
 
-    /// Like [`Self::later_value_time`], for attributes and `happened`. Their earlier values are not
-    /// kept, so the test is whether the condition holds without the signals since `time`.
-    fn later_customer_value_time(
+    /// Like [`Self::time_of_value_changed_after_event`], for attributes and `happened`. Their
+    /// earlier values are not kept, so the test is whether the condition holds without the signals
+    /// since `time`.
+    fn time_of_customer_value_changed_after_event(
         &self,
         condition: &Expression,
         event: &Event,
@@ -142,9 +153,9 @@ impl DecidedInput<'_> {
     /// Replaces what an early signal has told a customer's record with what is known as of `time`.
     fn undo_customer_values(&self, early: &EarlySignal, customer: &mut Customer, time: Time) {
         let names = early.signal.attributes.keys();
-        for name in names.filter(|name| early.is_source_of(name, self.customer)) {
+        for name in names.filter(|name| early.is_source_of_attribute(name, self.customer)) {
             customer.attributes.remove(name);
-            if let Some(value) = self.value_as_of(name, time) {
+            if let Some(value) = self.attribute_value_as_of(name, time) {
                 customer.attributes.insert(name.clone(), Attribute { value, occurred: time });
             }
         }
@@ -158,11 +169,11 @@ impl DecidedInput<'_> {
     }
 
     /// What is known of an attribute as of `time`, before early signals changed it.
-    fn value_as_of(&self, name: &str, time: Time) -> Option<Value> {
+    fn attribute_value_as_of(&self, name: &str, time: Time) -> Option<Value> {
         let since = || self.history.signals.values().filter(|early| early.occurred_at() > time);
         let edits = since().filter_map(|early| early.list_edit_for(name));
-        let mut list = self.customer.list_without_edits(name, edits);
-        if since().any(|early| early.is_last_to_replace(name, self.customer)) {
+        let mut list = self.customer.list_with_edits_undone(name, edits);
+        if since().any(|early| early.is_last_to_replace_attribute(name, self.customer)) {
             list = list.and_then(|list| self.customer.items_added_since_replacement(name, &list));
         }
 

@@ -1,8 +1,10 @@
 //! Decides an input that arrived late, and then offers the execution the signals that overtook it.
 
-use super::early_values::DecidedInput;
-use super::precision::latest_occurrence;
-use super::usage::{SignalMove, SignalRef, SignalUsageLedger, is_progress, signal_hash};
+use super::early_values::InputOutcome;
+use super::precision::latest_possible_event_time;
+use super::usage::{
+    SignalMove, SignalRef, SignalUsageLedger, may_make_signals_usable, signal_hash,
+};
 use super::{EarlySignal, RecalledHistory, Staleness};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{is_about_other_run, matches_entry_rule};
@@ -15,7 +17,7 @@ use crate::executions::decide::{
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution};
 use crate::executions::migration::stage_named;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::compiled::{CompiledJourney, Reentry, Transition, Trigger};
 use crate::language::place::Part;
 use crate::limits;
@@ -36,9 +38,9 @@ pub(crate) fn catch_up_after_start(
     history: &RecalledHistory,
     moment: Moment,
 ) -> EventsAndState {
-    let mut catch_up = CatchUp::new(compiled, &state, customer, history, moment);
+    let mut catch_up = CatchUpDecision::new(compiled, &state, customer, history, moment);
     catch_up.accept_decision(Some(entry), (events, state));
-    catch_up.offer_signals(OfferScope::After(history.window.occurred_after));
+    catch_up.offer_signals(InitialSignalsToOffer::After(history.window.occurred_after));
     catch_up.finish()
 }
 
@@ -59,7 +61,7 @@ pub(crate) fn decide_and_catch_up(
     };
     let cause = signal.map(|signal| SignalRef::new(compiled, signal, moment.at));
 
-    let mut catch_up = CatchUp::new(compiled, state, customer, history, moment);
+    let mut catch_up = CatchUpDecision::new(compiled, state, customer, history, moment);
     let decided =
         catch_up.decide_input(cause.as_ref(), SignalOrderContext::default(), |builder| {
             builder.decide(input.clone())
@@ -69,12 +71,12 @@ pub(crate) fn decide_and_catch_up(
     let is_imported = signal.is_some_and(|signal| signal.history)
         || decided.0.iter().any(|event| event.at != moment.at);
     let scope = if state.awaits_catch_up() {
-        Some(OfferScope::Missed)
+        Some(InitialSignalsToOffer::Missed)
     } else {
         catch_up
             .catch_up_start_time(signal, &decided.0)
             .filter(|_| !is_imported)
-            .map(OfferScope::After)
+            .map(InitialSignalsToOffer::After)
     };
     catch_up.accept_decision(signal, decided);
     if let Some(scope) = scope {
@@ -92,23 +94,23 @@ pub fn predict_catch_up(
     history: &RecalledHistory,
     moment: Moment,
 ) -> Vec<Event> {
-    let mut catch_up = CatchUp::new(compiled, state, customer, history, moment);
-    catch_up.offer_signals(OfferScope::Missed);
+    let mut catch_up = CatchUpDecision::new(compiled, state, customer, history, moment);
+    catch_up.offer_signals(InitialSignalsToOffer::Missed);
     catch_up.finish().0
 }
 
 /// The signals with which catching up starts. Once one of them makes progress, all those that
 /// occurred after it are offered too.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum OfferScope {
+enum InitialSignalsToOffer {
     /// Those that occurred after this time.
     After(Time),
-    /// Those that the execution has [missed](CatchUp::is_missed).
+    /// Those that the execution has [missed](CatchUpDecision::is_missed).
     Missed,
 }
 
 /// One decision, which grows with each signal that the execution catches up on.
-struct CatchUp<'a> {
+struct CatchUpDecision<'a> {
     compiled: &'a CompiledJourney,
     customer: Cow<'a, Customer>,
     history: &'a RecalledHistory,
@@ -127,7 +129,7 @@ struct CatchUp<'a> {
     ending_signal: Option<EarlySignal>,
 }
 
-impl<'a> CatchUp<'a> {
+impl<'a> CatchUpDecision<'a> {
     fn new(
         compiled: &'a CompiledJourney,
         state: &Execution,
@@ -135,7 +137,7 @@ impl<'a> CatchUp<'a> {
         history: &'a RecalledHistory,
         moment: Moment,
     ) -> Self {
-        CatchUp {
+        CatchUpDecision {
             compiled,
             customer: Cow::Borrowed(customer),
             history,
@@ -176,7 +178,7 @@ impl<'a> CatchUp<'a> {
 
         // Use the signal's own values only if the newest ones would take another route. A trigger
         // that a later signal completes has that signal's values.
-        order_context.offered_times = self.value_times_of_pending_offers(cause);
+        order_context.offered_times = self.value_times_of_signals_yet_to_offer(cause);
         if order_context.offered_times.is_empty() || !order_context.later_members.is_empty() {
             return Ok(decided);
         }
@@ -192,7 +194,7 @@ impl<'a> CatchUp<'a> {
         self.ledger.record_decision(None, &events);
         if events.iter().any(starts_or_ends_visit) {
             let first = events[0].number;
-            let input = DecidedInput {
+            let input = InputOutcome {
                 compiled: self.compiled,
                 customer: &self.customer,
                 history: self.history,
@@ -205,7 +207,7 @@ impl<'a> CatchUp<'a> {
             self.passed.get_or_insert(first..first).end = last_move;
             if state.is_ended() {
                 self.is_ended_by_signal = signal.is_some();
-                self.ending_signal = input.find_awaited_signal();
+                self.ending_signal = input.find_early_signal_behind_conditions();
             }
         }
         if let Some(assigned) = self.customer.with_assignments(&state.journey, &events) {
@@ -223,7 +225,7 @@ impl<'a> CatchUp<'a> {
     fn catch_up_start_time(&self, signal: Option<&Signal>, events: &[Event]) -> Option<Time> {
         let first = events.first()?;
         let changes_customer = signal.is_some_and(|s| may_change_customer(self.compiled, s));
-        if !changes_customer && !events.iter().any(is_progress) {
+        if !changes_customer && !events.iter().any(may_make_signals_usable) {
             return None;
         }
 
@@ -237,10 +239,10 @@ impl<'a> CatchUp<'a> {
         })
     }
 
-    fn offer_signals(&mut self, scope: OfferScope) {
+    fn offer_signals(&mut self, scope: InitialSignalsToOffer) {
         let mut after = match scope {
-            OfferScope::After(time) => Some(time),
-            OfferScope::Missed => None,
+            InitialSignalsToOffer::After(time) => Some(time),
+            InitialSignalsToOffer::Missed => None,
         };
 
         for (order, early) in &self.history.signals {
@@ -250,8 +252,8 @@ impl<'a> CatchUp<'a> {
             let occurred = early.occurred_at();
             let is_next = after.is_some_and(|after| occurred > after)
                 && occurred >= self.state.visit.began.occurred;
-            let is_due =
-                is_next || (scope == OfferScope::Missed && self.is_missed(early, &order.record));
+            let is_due = is_next
+                || (scope == InitialSignalsToOffer::Missed && self.is_missed(early, &order.record));
             if is_due && self.can_offer_signal(&early.signal) {
                 let progress = self.offer(early);
                 after = after.into_iter().chain(progress).min();
@@ -316,7 +318,9 @@ impl<'a> CatchUp<'a> {
         let early = EarlySignal { is_repeat: usage.is_received, ..early.clone() };
         let cause = SignalRef::new(self.compiled, &early.signal, early.arrived);
 
-        let closed = self.transitions().filter(|way| self.has_trigger_counted_signal(way, &cause));
+        let closed = self
+            .current_stage_transitions()
+            .filter(|way| self.has_trigger_counted_signal(way, &cause));
         let order_context = SignalOrderContext {
             is_repeat: usage.is_received,
             has_acted: usage.has_acted,
@@ -350,7 +354,7 @@ impl<'a> CatchUp<'a> {
 
     /// Computes [`SignalOrderContext::offered_times`]. A signal that is older than the visit gets
     /// none, because the visit may depend on newer values.
-    fn value_times_of_pending_offers(&self, signal: &SignalRef) -> BTreeSet<Time> {
+    fn value_times_of_signals_yet_to_offer(&self, signal: &SignalRef) -> BTreeSet<Time> {
         if signal.occurred < self.state.visit.began.occurred {
             return BTreeSet::new();
         }
@@ -376,8 +380,9 @@ impl<'a> CatchUp<'a> {
         order_context: &mut SignalOrderContext,
         signal: &SignalRef,
     ) {
-        for way in
-            self.transitions().filter(|way| way.to.is_some() && !way.trigger.members().is_empty())
+        for way in self
+            .current_stage_transitions()
+            .filter(|way| way.to.is_some() && !way.trigger.members().is_empty())
         {
             let counted = self.ledger.counted.get(&way.place).map_or(&[][..], Vec::as_slice);
             let newest_first = self.history.signals.values().rev();
@@ -432,12 +437,12 @@ impl<'a> CatchUp<'a> {
         })
     }
 
-    fn transitions(&self) -> impl Iterator<Item = &Transition> {
+    fn current_stage_transitions(&self) -> impl Iterator<Item = &Transition> {
         stage_named(self.compiled, &self.state.visit.stage).into_iter().flat_map(|s| &s.transitions)
     }
 
     fn latest_possible_time(&self, times: EventTimes) -> Time {
-        latest_occurrence(self.compiled, times)
+        latest_possible_event_time(self.compiled, times)
     }
 
     /// Adds events that no signal causes. The log stores one time for all of an execution's events
@@ -454,7 +459,7 @@ impl<'a> CatchUp<'a> {
 
     /// The refusal of an entry that would have started the next run, had it not overtaken the end
     /// of this one.
-    fn lost_entry_refusal(&self) -> Option<EventKind> {
+    fn refusal_for_entry_that_overtook_end(&self) -> Option<EventKind> {
         let (kind, occurred) = self.history.absorbed_entry.as_ref()?;
         let Reentry::AfterExit { wait } = self.compiled.reentry else { return None };
         let ended = self.state.ended.filter(|_| self.is_ended_by_signal)?;
@@ -478,11 +483,11 @@ impl<'a> CatchUp<'a> {
         let overtaken = std::mem::take(&mut self.outdated).into_iter().chain(self.passed.take());
         for numbers in overtaken {
             self.append_events(|builder| {
-                builder.mark_actions_for_withdrawal(Withdrawal::Overtaken, numbers)
+                builder.mark_actions_for_withdrawal(MessageWithdrawalReason::Overtaken, numbers)
             });
         }
 
-        if let Some(refusal) = self.lost_entry_refusal() {
+        if let Some(refusal) = self.refusal_for_entry_that_overtook_end() {
             self.append_events(|builder| builder.emit(refusal));
         }
         // Late entries are compared with the last signal that the run has caught up on.

@@ -15,7 +15,7 @@ const MINUTE: Span = Span::from_seconds(60);
 pub(super) const LONGEST_DAY: Span = Span::from_seconds(25 * 3_600);
 
 /// If `time` is midnight in UTC or in the journey's or workspace's zone, the next midnight there.
-fn next_midnight(compiled: &CompiledJourney, time: Time) -> Option<Time> {
+fn end_of_day_if_midnight(compiled: &CompiledJourney, time: Time) -> Option<Time> {
     if time.0 % MINUTE.0 != 0 {
         return None;
     }
@@ -32,7 +32,7 @@ fn next_midnight(compiled: &CompiledJourney, time: Time) -> Option<Time> {
 
 /// Whether the sender may have known only the date.
 pub(crate) fn is_date_only(compiled: &CompiledJourney, time: Time) -> bool {
-    next_midnight(compiled, time).is_some()
+    end_of_day_if_midnight(compiled, time).is_some()
 }
 
 /// The last instant that an event time covers.
@@ -41,12 +41,13 @@ pub(crate) fn last_covered_instant(compiled: &CompiledJourney, time: Time) -> Ti
     if fraction > MAX_RANK_MICROS {
         return time;
     }
-    let next = next_midnight(compiled, time).unwrap_or(time.plus(Span(SECOND.0 - fraction)));
+    let next =
+        end_of_day_if_midnight(compiled, time).unwrap_or(time.plus(Span(SECOND.0 - fraction)));
     next.plus(Span(-1))
 }
 
 /// The latest that something can have occurred, which is never after it was processed.
-pub(crate) fn latest_occurrence(compiled: &CompiledJourney, times: EventTimes) -> Time {
+pub(crate) fn latest_possible_event_time(compiled: &CompiledJourney, times: EventTimes) -> Time {
     last_covered_instant(compiled, times.occurred).min(times.at)
 }
 

@@ -111,7 +111,7 @@ impl RecalledHistory {
         {
             let early = EarlySignal { signal: signal.clone(), arrived: at, is_repeat: false };
             if is_absorbed {
-                self.record_absorbed_entry(&early);
+                self.record_entry_received_mid_run(&early);
             }
             if early.is_relevant(&self.compiled, &self.customer) {
                 self.keep_signal(record, early);
@@ -132,7 +132,7 @@ impl RecalledHistory {
         }
     }
 
-    fn record_absorbed_entry(&mut self, early: &EarlySignal) {
+    fn record_entry_received_mid_run(&mut self, early: &EarlySignal) {
         let occurred = early.occurred_at();
         if self.absorbed_entry.as_ref().is_none_or(|(_, latest)| *latest < occurred)
             && matches_entry_rule(&self.compiled, &self.customer, &early.signal, early.arrived)

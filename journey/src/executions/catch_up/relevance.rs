@@ -87,18 +87,23 @@ impl EarlySignal {
         let is_remembered = times.is_some_and(|t| [t.first, t.last].contains(&self.occurred_at()));
 
         (is_remembered && condition.happened_signal_types().contains(kind))
-            || fields_read_under(condition, "customer")
-                .any(|name| self.is_source_of(name, customer))
+            || fields_read_under_root(condition, "customer")
+                .any(|name| self.is_source_of_attribute(name, customer))
     }
 
     /// Whether the signal has set an attribute's current value, or some of a list's items.
-    pub(super) fn is_source_of(&self, attribute: &str, customer: &Customer) -> bool {
-        self.is_last_to_replace(attribute, customer) || self.list_edit_for(attribute).is_some()
+    pub(super) fn is_source_of_attribute(&self, attribute: &str, customer: &Customer) -> bool {
+        self.is_last_to_replace_attribute(attribute, customer)
+            || self.list_edit_for(attribute).is_some()
     }
 
     /// Whether the signal is the newest that has set an attribute's whole value. Single items may
     /// have changed since.
-    pub(super) fn is_last_to_replace(&self, attribute: &str, customer: &Customer) -> bool {
+    pub(super) fn is_last_to_replace_attribute(
+        &self,
+        attribute: &str,
+        customer: &Customer,
+    ) -> bool {
         self.signal.attributes.contains_key(attribute)
             && self.list_edit_for(attribute).is_none()
             && customer.list_replaced_at(attribute) == self.occurred_at()
@@ -110,7 +115,7 @@ impl EarlySignal {
 }
 
 /// The names that an expression reads under a built-in root, such as `plan` in `customer.plan`.
-pub(super) fn fields_read_under<'a>(
+pub(super) fn fields_read_under_root<'a>(
     expression: &'a Expression,
     root: &'a str,
 ) -> impl Iterator<Item = &'a String> {

@@ -4,7 +4,7 @@
 use crate::data::time::Time;
 
 const REASON_PREFIX: &str = "stale: ";
-const STAGE_PREFIX: &str = "would undo the move to `";
+const UNDONE_MOVE_STAGE_PREFIX: &str = "would undo the move to `";
 
 /// Why a signal is stale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +19,9 @@ impl<'a> Staleness<'a> {
     /// Reads a refusal's reason; `None` if the signal was refused for another one.
     pub fn from_reason(reason: &'a str) -> Option<Self> {
         let details = reason.strip_prefix(REASON_PREFIX)?;
-        let stage = details.split_once(STAGE_PREFIX).and_then(|(_, rest)| rest.split('`').next());
+        let stage = details
+            .split_once(UNDONE_MOVE_STAGE_PREFIX)
+            .and_then(|(_, rest)| rest.split('`').next());
         Some(stage.map_or(Staleness::BeforeRun, Staleness::BeforeMoveTo))
     }
 
@@ -36,7 +38,7 @@ impl<'a> Staleness<'a> {
         moved: Time,
     ) -> String {
         format!(
-            "{REASON_PREFIX}this signal occurred at {occurred}, and {STAGE_PREFIX}{stage}` that `{cause}` caused at {moved}"
+            "{REASON_PREFIX}this signal occurred at {occurred}, and {UNDONE_MOVE_STAGE_PREFIX}{stage}` that `{cause}` caused at {moved}"
         )
     }
 }

@@ -1,7 +1,7 @@
 //! Works out when a timer would have fired if every signal had arrived as it occurred. The timer
 //! itself still counts from arrival, but the visit that it starts catches up from this time.
 
-use super::precision::latest_occurrence;
+use super::precision::latest_possible_event_time;
 use crate::customers::customer::Customer;
 use crate::data::time::{Span, Time};
 use crate::executions::execution::{Execution, Timer, TimerKind};
@@ -21,8 +21,8 @@ pub(crate) fn timer_event_time(
         return None;
     }
 
-    let run_start = latest_occurrence(compiled, state.started);
-    let visit_start = latest_occurrence(compiled, state.visit.began).max(run_start);
+    let run_start = latest_possible_event_time(compiled, state.started);
+    let visit_start = latest_possible_event_time(compiled, state.visit.began).max(run_start);
     let (start, armed) = if timer.kind == TimerKind::JourneyDeadline {
         (run_start, state.started.at)
     } else {

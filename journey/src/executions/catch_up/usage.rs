@@ -1,6 +1,6 @@
 //! Reads from timelines what an execution has already done with each signal.
 
-use super::precision::{latest_occurrence, stated_time_unless_date_only};
+use super::precision::{latest_possible_event_time, stated_time_unless_date_only};
 use crate::customers::waiting::run_hash;
 use crate::data::identifier::hash_of;
 use crate::data::signal::Signal;
@@ -38,7 +38,7 @@ impl SignalRef {
 }
 
 /// Whether an event may let the execution use a signal that it could not use before.
-pub(crate) fn is_progress(event: &Event) -> bool {
+pub(crate) fn may_make_signals_usable(event: &Event) -> bool {
     matches!(
         event.what,
         EventKind::Started { .. }
@@ -62,7 +62,7 @@ impl TimelineStep {
     /// Keeps the events that say something about a signal; `None` if there are none.
     pub fn new(run: u64, cause: Option<SignalRef>, events: &[Event]) -> Option<TimelineStep> {
         let is_telling = |event: &Event| {
-            is_progress(event)
+            may_make_signals_usable(event)
                 || matches!(
                     event.what,
                     EventKind::SignalWaits(_)
@@ -151,14 +151,15 @@ impl<'a> SignalUsageLedger<'a> {
         }
 
         let instance = state.instance.as_deref();
-        let mut ledger = SignalUsageLedger::extract_for_run(
+        let mut ledger = SignalUsageLedger::take_from_run_timelines(
             compiled,
             instance,
             state.run_hash(),
             &mut timelines,
         );
         while let Some(&run) = timelines.keys().next() {
-            let other = SignalUsageLedger::extract_for_run(compiled, instance, run, &mut timelines);
+            let other =
+                SignalUsageLedger::take_from_run_timelines(compiled, instance, run, &mut timelines);
             for (hash, usage) in other.usage {
                 ledger.usage.entry(hash).or_default().is_spent_elsewhere |= usage.is_spent;
             }
@@ -167,7 +168,7 @@ impl<'a> SignalUsageLedger<'a> {
     }
 
     /// Reads and removes the timelines of one run and of those that were merged into it.
-    fn extract_for_run(
+    fn take_from_run_timelines(
         compiled: &'a CompiledJourney,
         instance: Option<&str>,
         run: u64,
@@ -182,7 +183,7 @@ impl<'a> SignalUsageLedger<'a> {
             for event in &step.events {
                 if let EventKind::Inherited(inherited) = &event.what {
                     let merged = run_hash(&inherited.from.key, instance, inherited.from.run);
-                    ledger.inherit(SignalUsageLedger::extract_for_run(
+                    ledger.inherit_from_merged_run(SignalUsageLedger::take_from_run_timelines(
                         compiled, instance, merged, timelines,
                     ));
                 }
@@ -192,7 +193,7 @@ impl<'a> SignalUsageLedger<'a> {
         ledger
     }
 
-    fn inherit(&mut self, merged: SignalUsageLedger<'_>) {
+    fn inherit_from_merged_run(&mut self, merged: SignalUsageLedger<'_>) {
         for (hash, theirs) in merged.usage {
             let ours = self.usage.entry(hash).or_default();
             ours.is_received |= theirs.is_received;
@@ -286,9 +287,9 @@ impl<'a> SignalUsageLedger<'a> {
 
     /// Records what an event does to the signals that triggers have counted.
     fn record_trigger_progress(&mut self, event: &Event) {
-        if is_progress(event) {
+        if may_make_signals_usable(event) {
             let times = EventTimes { at: event.at, occurred: event.occurred };
-            self.progress.push((event.number, latest_occurrence(self.compiled, times)));
+            self.progress.push((event.number, latest_possible_event_time(self.compiled, times)));
         }
 
         match &event.what {

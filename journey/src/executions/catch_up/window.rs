@@ -1,6 +1,6 @@
 //! Decides which of a customer's earlier signals could matter to an input.
 
-use super::precision::{LONGEST_DAY, latest_occurrence};
+use super::precision::{LONGEST_DAY, latest_possible_event_time};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::TurnInput;
 
@@ -87,7 +87,7 @@ impl CatchUpWindow {
             _ => moment.occurred,
         };
 
-        let latest = latest_occurrence(compiled, EventTimes { at: moment.at, occurred });
+        let latest = latest_possible_event_time(compiled, EventTimes { at: moment.at, occurred });
         // A hold or a pause must not use up the period. Queues keep an input's event time but not
         // its arrival, so the period counts back from there.
         let was_queued = moment.waited || matches!(input, Some(TurnInput::Release(_)));

@@ -4,9 +4,9 @@
 //! contacts nobody and starts no journey. Its true time is unknown, so it goes to the first stage
 //! that waits for it. An edit to the audience can only end the execution, and runs no actions.
 
-use super::out_of_order::IN_ORDER;
+use super::out_of_order::IN_ORDER_SIGNAL_CONTEXT;
 use super::{AttemptResult, DecisionBuilder, Moment};
-use crate::customers::audience::{QuietChange, QuietTiming};
+use crate::customers::audience::{QuietChange, QuietChangeTiming};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -16,7 +16,7 @@ use crate::executions::migration::stage_named;
 use crate::executions::notes;
 use crate::executions::owed::first_overdue_timer;
 use crate::executions::split::CONVERTED_OUTCOME;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::CompiledJourney;
@@ -24,7 +24,7 @@ use crate::limits;
 
 /// A snapshot of the decision at the point where a quiet change ends the execution. Evaluation
 /// continues, but is rolled back to here at the end.
-pub(super) struct QuietEnd {
+pub(super) struct QuietChangeEndSnapshot {
     pub state: Execution,
     events: usize,
     /// The decision's event time, which a discarded `CaughtUp` event may have changed since.
@@ -33,7 +33,7 @@ pub(super) struct QuietEnd {
     /// The move to an end stage; `None` for an exit rule.
     last_move: Option<EventKind>,
     outcome: Option<String>,
-    timing: QuietTiming,
+    timing: QuietChangeTiming,
 }
 
 /// Whether an edit that causes `change` would end an execution in its current stage. `customer`
@@ -57,8 +57,8 @@ impl<'a> DecisionBuilder<'a> {
         &self.customer.audiences.record().quiet_changes
     }
 
-    /// Takes a [`QuietEnd`] snapshot if the execution is about to move or act, but a quiet change
-    /// ends it.
+    /// Takes a [`QuietChangeEndSnapshot`] if the execution is about to move or act, but a quiet
+    /// change ends it.
     pub(super) fn snapshot_if_quiet_change_ends_run(&mut self, next: &EventKind) {
         let acts = matches!(
             next,
@@ -68,14 +68,14 @@ impl<'a> DecisionBuilder<'a> {
                 | EventKind::Unrendered { .. }
         );
         if acts && self.quiet_end.is_none() {
-            self.quiet_end = self.find_quiet_end(|change| match change.timing {
-                QuietTiming::Settling => false,
+            self.quiet_end = self.find_end_caused_by_quiet_change(|change| match change.timing {
+                QuietChangeTiming::Settling => false,
                 // A signal that was queued during a hold, before the change, still takes effect.
-                QuietTiming::Settled | QuietTiming::SettledBeforeUpgrade => {
+                QuietChangeTiming::Settled | QuietChangeTiming::SettledBeforeUpgrade => {
                     self.occurred > change.at
                         || !self.events.iter().any(|e| e.what == EventKind::SignalTaken)
                 }
-                QuietTiming::Redefined => true,
+                QuietChangeTiming::Redefined => true,
             });
         }
     }
@@ -84,19 +84,22 @@ impl<'a> DecisionBuilder<'a> {
     pub(super) fn follow_quiet_changes(&mut self) {
         // An entry that waited for a paused journey has missed the changes since it arrived.
         self.ignores_quiet_changes &= !self.waited;
-        self.take_quiet_transitions();
+        self.take_transitions_for_quiet_changes();
 
         let marked = self.quiet_end.take();
-        let is_due = |change: &QuietChange| self.is_due(change) && !self.must_queue_input();
-        if let Some(end) = marked.or_else(|| self.find_quiet_end(is_due)) {
-            self.end_quietly(*end);
+        let is_quiet_change_due =
+            |change: &QuietChange| self.is_quiet_change_due(change) && !self.must_queue_input();
+        if let Some(end) =
+            marked.or_else(|| self.find_end_caused_by_quiet_change(is_quiet_change_due))
+        {
+            self.roll_back_and_end_by_quiet_change(*end);
         }
     }
 
     /// Whether a change has settled, and no signal from before it is still queued for the
     /// execution. Behind an overdue timer, only a signal that can move it counts: the late signal
     /// that caused the change must not let that timer go first.
-    fn is_due(&self, change: &QuietChange) -> bool {
+    fn is_quiet_change_due(&self, change: &QuietChange) -> bool {
         let state = &self.state;
         let ahead_of_timer =
             first_overdue_timer(state).map_or(usize::MAX, |timer| timer.behind as usize);
@@ -109,16 +112,18 @@ impl<'a> DecisionBuilder<'a> {
                 && queued.is_undelivered_to(state)
                 && self.compiled.can_move_on_signal_type(&queued.signal.kind)
         });
-        matches!(change.timing, QuietTiming::Settled | QuietTiming::SettledBeforeUpgrade)
-            && !is_behind_hold
+        matches!(
+            change.timing,
+            QuietChangeTiming::Settled | QuietChangeTiming::SettledBeforeUpgrade
+        ) && !is_behind_hold
             && !is_behind_pause
     }
 
     /// Offers the current stage each settled change that it waits for. An execution is offered a
     /// change only once, so that a loop or an act-and-stay does not repeat.
-    pub(super) fn take_quiet_transitions(&mut self) {
+    pub(super) fn take_transitions_for_quiet_changes(&mut self) {
         for _ in self.quiet_changes() {
-            let Some((change, notice)) = self.next_awaited_change() else {
+            let Some((change, notice)) = self.next_awaited_quiet_change() else {
                 return;
             };
             let visit = self.state.visit.number;
@@ -129,7 +134,8 @@ impl<'a> DecisionBuilder<'a> {
             let arrival = arrival.map(|event| event.number);
 
             // The decision's own signal may be early or stale, but the notice is neither.
-            let order_context = std::mem::replace(&mut self.order_context, &IN_ORDER);
+            let order_context =
+                std::mem::replace(&mut self.order_context, &IN_ORDER_SIGNAL_CONTEXT);
             // The move keeps the decision's event time, because the log stores no other for it.
             self.emit(notes::quiet_change_applied_event(&notice.kind, self.at.max(change.at)));
             self.apply_signal(&notice, false);
@@ -139,10 +145,10 @@ impl<'a> DecisionBuilder<'a> {
             // the move into it is out of date.
             let passed = arrival.filter(|_| self.state.visit.number != visit);
             let silenced = passed.unwrap_or(first_event)..self.state.next;
-            self.mark_actions_for_withdrawal(Withdrawal::QuietChange, silenced);
+            self.mark_actions_for_withdrawal(MessageWithdrawalReason::QuietChange, silenced);
             if let Some(arrival) = passed {
                 self.mark_actions_for_withdrawal(
-                    Withdrawal::Overtaken,
+                    MessageWithdrawalReason::Overtaken,
                     self.events[0].number..arrival,
                 );
             }
@@ -151,37 +157,46 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    fn next_awaited_change(&self) -> Option<(&'a QuietChange, Signal)> {
+    fn next_awaited_quiet_change(&self) -> Option<(&'a QuietChange, Signal)> {
         // Exit rules take precedence over transitions.
         if !self.has_feature(Feature::QuietChanges)
             || self.is_ended_or_held()
             || self.quiet_end.is_some()
-            || self.find_quiet_end(|change| self.is_due(change)).is_some()
+            || self
+                .find_end_caused_by_quiet_change(|change| self.is_quiet_change_due(change))
+                .is_some()
         {
             return None;
         }
 
         let stage = self.stage()?;
-        self.quiet_changes().iter().filter(|change| self.is_due(change)).find_map(|change| {
-            let notice =
-                change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
-            let is_awaited = change.timing == QuietTiming::Settled
-                && stage.awaits_notice(&notice.kind)
-                && !self.state.has_applied_quiet_change(&notice.kind, change.at);
-            is_awaited.then_some((change, notice))
-        })
+        self.quiet_changes().iter().filter(|change| self.is_quiet_change_due(change)).find_map(
+            |change| {
+                let notice =
+                    change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
+                let is_awaited = change.timing == QuietChangeTiming::Settled
+                    && stage.awaits_notice(&notice.kind)
+                    && !self.state.has_applied_quiet_change(&notice.kind, change.at);
+                is_awaited.then_some((change, notice))
+            },
+        )
     }
 
-    fn find_quiet_end(&self, is_due: impl Fn(&QuietChange) -> bool) -> Option<Box<QuietEnd>> {
+    fn find_end_caused_by_quiet_change(
+        &self,
+        is_due: impl Fn(&QuietChange) -> bool,
+    ) -> Option<Box<QuietChangeEndSnapshot>> {
         let mut due = self.quiet_changes().iter().filter(|change| is_due(change));
         due.find_map(|change| self.end_caused_by(change))
     }
 
     /// How a change would end the execution: by an exit rule or, after an edit or an upgrade, by a
     /// transition to an end stage.
-    fn end_caused_by(&self, change: &QuietChange) -> Option<Box<QuietEnd>> {
-        let only_ends_runs =
-            matches!(change.timing, QuietTiming::Redefined | QuietTiming::SettledBeforeUpgrade);
+    fn end_caused_by(&self, change: &QuietChange) -> Option<Box<QuietChangeEndSnapshot>> {
+        let only_ends_runs = matches!(
+            change.timing,
+            QuietChangeTiming::Redefined | QuietChangeTiming::SettledBeforeUpgrade
+        );
         let follows_every_rule = self.has_feature(Feature::QuietChanges);
         if change.joined && !follows_every_rule {
             return None;
@@ -197,7 +212,7 @@ impl<'a> DecisionBuilder<'a> {
                 }
                 None => return None,
             };
-        Some(Box::new(QuietEnd {
+        Some(Box::new(QuietChangeEndSnapshot {
             state: self.state.clone(),
             events: self.events.len(),
             occurred: self.occurred,
@@ -229,7 +244,7 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Rolls back to the snapshot and ends the execution.
-    fn end_quietly(&mut self, end: QuietEnd) {
+    fn roll_back_and_end_by_quiet_change(&mut self, end: QuietChangeEndSnapshot) {
         self.events.truncate(end.events);
         self.state = end.state;
         self.occurred = end.occurred;
@@ -237,15 +252,18 @@ impl<'a> DecisionBuilder<'a> {
         self.ignores_quiet_changes = true;
 
         let first_event = self.state.next;
-        if end.timing == QuietTiming::Settled && self.has_feature(Feature::QuietChanges) {
+        if end.timing == QuietChangeTiming::Settled && self.has_feature(Feature::QuietChanges) {
             self.leave_stage(Some(&end.notice));
-            self.mark_actions_for_withdrawal(Withdrawal::QuietChange, first_event..self.state.next);
+            self.mark_actions_for_withdrawal(
+                MessageWithdrawalReason::QuietChange,
+                first_event..self.state.next,
+            );
         } else {
             self.cancel_tasks();
         }
 
         // A run that only an edit or an upgrade ends counts as timed out, and never as a conversion.
-        let has_lapsed = end.timing == QuietTiming::Redefined || end.last_move.is_some();
+        let has_lapsed = end.timing == QuietChangeTiming::Redefined || end.last_move.is_some();
         self.by_timer = has_lapsed;
         let outcome = end.outcome.filter(|outcome| !has_lapsed || outcome != CONVERTED_OUTCOME);
         let status = if end.last_move.is_some() { Status::Completed } else { Status::Exited };

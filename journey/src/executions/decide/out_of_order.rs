@@ -36,7 +36,7 @@ pub(crate) struct SignalOrderContext {
 }
 
 /// The context of a signal that arrives in order.
-pub(super) static IN_ORDER: SignalOrderContext = SignalOrderContext {
+pub(super) static IN_ORDER_SIGNAL_CONTEXT: SignalOrderContext = SignalOrderContext {
     is_repeat: false,
     has_acted: false,
     closed_places: BTreeSet::new(),
@@ -103,7 +103,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Records what [`predates_run`] needs to know about the entry, where the state does not
     /// already imply it.
-    pub(super) fn record_entry_order_notes(&mut self, signal: &Signal) {
+    pub(super) fn record_notes_for_staleness_check(&mut self, signal: &Signal) {
         if self.compiled.reorder_within.is_none() {
             return;
         }

@@ -171,7 +171,7 @@ impl DecisionBuilder<'_> {
             self.emit(notes::from_form_event());
         }
 
-        self.record_entry_order_notes(signal);
+        self.record_notes_for_staleness_check(signal);
         self.apply_early_facts(signal);
         self.update_facts(signal);
         self.arm_journey_deadlines(Some(signal));

@@ -9,7 +9,7 @@ use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
 use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Trigger};
 use crate::language::expr::EvalFailure;
@@ -47,7 +47,7 @@ impl DecisionBuilder<'_> {
                     && has_queued_move(self.compiled, self.customer, &self.state)
                 {
                     self.mark_actions_for_withdrawal(
-                        Withdrawal::QueuedMove,
+                        MessageWithdrawalReason::QueuedMove,
                         first..self.state.next,
                     );
                 }

@@ -10,7 +10,7 @@ use crate::data::signal::Signal;
 use crate::data::value::Value;
 use crate::executions::event::{self, Attribution, EventKind};
 use crate::executions::execution::{FailedAction, ROUND_VARIABLE, RenderContext, Status};
-use crate::executions::withdrawal::Withdrawal;
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
@@ -132,7 +132,8 @@ impl DecisionBuilder<'_> {
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
-        for withdrawal in [Withdrawal::QuietChange, Withdrawal::Overtaken] {
+        for withdrawal in [MessageWithdrawalReason::QuietChange, MessageWithdrawalReason::Overtaken]
+        {
             if self.state.has_withdrawal_mark(number, withdrawal) {
                 self.mark_actions_for_withdrawal(withdrawal, replacement..self.state.next);
             }

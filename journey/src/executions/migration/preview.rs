@@ -82,7 +82,7 @@ fn is_withdrawn(
         let has_fixed_address = defined.to.as_ref().is_some_and(|to| to.is_plain());
         defined.kind.has_destination(Destination::Relay)
             && !options.internal.unwrap_or(has_fixed_address)
-            && state.withdrawal_of(number, options).is_some()
+            && state.message_withdrawal_reason(number, options).is_some()
     })
 }
 

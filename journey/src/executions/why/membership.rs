@@ -1,7 +1,7 @@
 //! Explains why a rule still waits for a join or a leave that has already happened.
 
 use super::{AwaitedTrigger, Explainer};
-use crate::customers::audience::{AudienceKey, QuietTiming, parse_notice_type};
+use crate::customers::audience::{AudienceKey, QuietChangeTiming, parse_notice_type};
 
 impl Explainer<'_> {
     pub(super) fn explain_awaited_membership_change(
@@ -25,16 +25,19 @@ impl Explainer<'_> {
                 && change.missed_notice(self.compiled, customer, self.state, now).is_some()
         });
         let is_unannounced = customer.audiences.get(key).is_some_and(|e| e.announced != joined);
-        let timing =
-            quiet.map(|change| change.timing).or(is_unannounced.then_some(QuietTiming::Settling));
+        let timing = quiet
+            .map(|change| change.timing)
+            .or(is_unannounced.then_some(QuietChangeTiming::Settling));
 
         let consequence = match timing {
-            Some(QuietTiming::Settling) if quiet.is_some() => {
+            Some(QuietChangeTiming::Settling) if quiet.is_some() => {
                 ", which counts after the audience's `settle` period; timers may wait until then"
             }
-            Some(QuietTiming::Settling) => ", which counts after the audience's `settle` period",
-            Some(QuietTiming::Settled) => ", which counts once nothing holds this rule back",
-            Some(QuietTiming::Redefined | QuietTiming::SettledBeforeUpgrade) => {
+            Some(QuietChangeTiming::Settling) => {
+                ", which counts after the audience's `settle` period"
+            }
+            Some(QuietChangeTiming::Settled) => ", which counts once nothing holds this rule back",
+            Some(QuietChangeTiming::Redefined | QuietChangeTiming::SettledBeforeUpgrade) => {
                 " after an edit or an upgrade, which can only end the execution, at its next step"
             }
             None => ", but this rule needs a new change; `in_audience` tests the membership itself",

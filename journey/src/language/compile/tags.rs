@@ -1,7 +1,7 @@
 //! Validates the actions `add_tags` and `remove_tags`.
 
 use super::JourneyCompiler;
-use crate::customers::lists::check_list_attribute;
+use crate::customers::lists::check_tag_attribute_name;
 use crate::data::list::check_item;
 use crate::data::value::Value;
 use crate::language::compiled::{Action, Body};
@@ -27,7 +27,7 @@ impl JourneyCompiler<'_> {
             self.problems.with_code(Code::MissingKey("tags")).error(at, message);
         }
         for (key, value) in &body {
-            if let Err(why) = check_setting(key, value) {
+            if let Err(why) = check_tag_action_field(key, value) {
                 self.problems.error(at, why);
             }
         }
@@ -35,11 +35,11 @@ impl JourneyCompiler<'_> {
     }
 }
 
-fn check_setting(key: &str, value: &Body) -> Result<(), String> {
+fn check_tag_action_field(key: &str, value: &Body) -> Result<(), String> {
     match (key, value) {
         ("tags", Body::List(tags)) => tags.iter().try_for_each(check_tag),
         ("tags", tag) => check_tag(tag),
-        ("attribute", Body::Plain(Value::String(name))) => check_list_attribute(name),
+        ("attribute", Body::Plain(Value::String(name))) => check_tag_attribute_name(name),
         ("attribute", _) => Err("`attribute` must be a fixed name, such as interests".to_owned()),
         _ => Err(format!("unknown key `{}`; the keys are tags, attribute and await", shorten(key))),
     }

@@ -229,7 +229,7 @@ impl JourneyCompiler<'_> {
                 .into_iter()
                 .map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
-            let searched = expression.searched_tag_attributes().into_iter();
+            let searched = expression.tag_attributes_searched_without_has_tag().into_iter();
             self.texts
                 .uses
                 .searched_tags

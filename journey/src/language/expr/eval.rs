@@ -211,7 +211,7 @@ impl<'a> Evaluator<'a> {
                 args
             }
             (_, [node, rest @ ..])
-                if function.needs_text() && super::tags::tag_attribute(node).is_some() =>
+                if function.needs_text() && super::tags::tag_attribute_read_by(node).is_some() =>
             {
                 let mut args = vec![self.eval_text_operand(node)?];
                 args.extend(self.eval_arguments(rest)?);
@@ -222,7 +222,7 @@ impl<'a> Evaluator<'a> {
         // An edit turns tags from text into a list, which must not make a journey's condition fail.
         if let Function::Contains = function
             && let [list, item] = &args[..]
-            && (self.is_lenient || super::tags::tag_attribute(&nodes[0]).is_some())
+            && (self.is_lenient || super::tags::tag_attribute_read_by(&nodes[0]).is_some())
             && matches!(**list, Value::List(_))
         {
             return self.apply_binary_operator(Op::In, item, list).map(Cow::Owned);

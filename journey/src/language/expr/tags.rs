@@ -15,7 +15,7 @@ impl<'a> Evaluator<'a> {
     /// such a function then reads as `vip, trade`.
     pub(super) fn eval_text_operand(&mut self, node: &'a Node) -> EvalResult<'a> {
         let value = self.eval(node)?;
-        if matches!(*value, Value::List(_)) && tag_attribute(node).is_some() {
+        if matches!(*value, Value::List(_)) && tag_attribute_read_by(node).is_some() {
             return Ok(Cow::Owned(Value::String(items_of(&value).join(", "))));
         }
         Ok(value)
@@ -47,19 +47,19 @@ impl Expression {
 
     /// The customer attributes with tags that the expression searches with `contains` or `in`, which
     /// go wrong if the tags are stored as text.
-    pub fn searched_tag_attributes(&self) -> BTreeSet<&str> {
+    pub fn tag_attributes_searched_without_has_tag(&self) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
         let mut pending = vec![&self.node];
         while let Some(node) = pending.pop() {
             names.extend(match node {
                 Node::Call(Function::Contains, arguments) => {
-                    arguments.first().and_then(tag_attribute)
+                    arguments.first().and_then(tag_attribute_read_by)
                 }
                 // The console writes its "contains" as `string(customer.tags).matches("(?i)vip")`.
                 Node::Matches(text, _) if matches!(**text, Node::Call(Function::ToText, _)) => {
-                    tag_attribute(text)
+                    tag_attribute_read_by(text)
                 }
-                Node::Binary(Op::In, sides) => tag_attribute(&sides[1]),
+                Node::Binary(Op::In, sides) => tag_attribute_read_by(&sides[1]),
                 _ => None,
             });
             pending.extend(operands(node));
@@ -69,10 +69,10 @@ impl Expression {
 }
 
 /// The customer attribute with tags that a node reads.
-pub(super) fn tag_attribute(node: &Node) -> Option<&str> {
+pub(super) fn tag_attribute_read_by(node: &Node) -> Option<&str> {
     match node {
         Node::Call(Function::Lower | Function::Upper | Function::ToText, arguments) => {
-            tag_attribute(arguments.first()?)
+            tag_attribute_read_by(arguments.first()?)
         }
         Node::Path(path) => match (path.root, path.fields.as_slice()) {
             (Root::Customer, [name]) if is_named_like_tags(name) => Some(name),
@@ -82,8 +82,8 @@ pub(super) fn tag_attribute(node: &Node) -> Option<&str> {
     }
 }
 
-/// The message and advice for a [searched attribute](Expression::searched_tag_attributes) that holds
-/// text.
+/// The message and advice for a [searched
+/// attribute](Expression::tag_attributes_searched_without_has_tag) that holds text.
 pub fn tags_as_text_warning(attribute: &str) -> (String, String) {
     let message = format!(
         "`customer.{attribute}` is stored as text, in which `contains(\"vip\")` also finds non-vip, and `in` finds nothing"

@@ -10,7 +10,7 @@ use crate::language::seen::SeenNames;
 use crate::problem::shorten;
 
 /// Prefixes that other products use, each with Sojourn's equivalent. The first match applies.
-const FOREIGN_PREFIXES: [(&str, &str); 16] = [
+const FOREIGN_PATH_PREFIX_REPLACEMENTS: [(&str, &str); 16] = [
     ("event.data.", "signal.data."),
     ("event.properties.", "signal.data."),
     ("event.", "signal.data."),
@@ -58,7 +58,7 @@ impl ForeignSyntaxLinter<'_> {
 
     fn check_foreign_prefix(&self, path: &FactPath, place: &Location, problems: &mut Problems) {
         let text = path.to_string();
-        let replacement = FOREIGN_PREFIXES
+        let replacement = FOREIGN_PATH_PREFIX_REPLACEMENTS
             .iter()
             .find_map(|(foreign, own)| Some(format!("{own}{}", text.strip_prefix(foreign)?)));
         let Some(replacement) = replacement else { return };
@@ -66,7 +66,7 @@ impl ForeignSyntaxLinter<'_> {
         let is_attribute = text.strip_prefix("customer.").is_some_and(|attribute| {
             self.seen.is_some_and(|seen| seen.customer.paths.contains(attribute))
         });
-        let is_fact = self.known_types().any(|kind| split_fact_path(path, kind).is_some());
+        let is_fact = self.known_signal_types().any(|kind| split_fact_path(path, kind).is_some());
         if !is_attribute && !is_fact {
             problems.warning(
                 place,
@@ -80,7 +80,8 @@ impl ForeignSyntaxLinter<'_> {
         let text = path.to_string();
         let Some(parent) = text.strip_suffix(".length") else { return };
 
-        let mut objects = self.known_types().filter_map(|kind| Some(kind.rsplit_once('.')?.0));
+        let mut objects =
+            self.known_signal_types().filter_map(|kind| Some(kind.rsplit_once('.')?.0));
         let is_map = ["signal.data", "customer", "vars"].contains(&parent)
             || objects.any(|object| object == parent);
         if !is_map && !self.has_received_nested_field(&text) {
@@ -93,7 +94,7 @@ impl ForeignSyntaxLinter<'_> {
     }
 
     /// The signal types that the journey names or the workspace has received.
-    fn known_types(&self) -> impl Iterator<Item = &String> {
+    fn known_signal_types(&self) -> impl Iterator<Item = &String> {
         let received = self.seen.into_iter().flat_map(|seen| seen.types.keys());
         self.compiled.listens.iter().chain(&self.compiled.happened).chain(received)
     }

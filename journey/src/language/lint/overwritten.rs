@@ -34,7 +34,11 @@ pub(super) fn lint(
 
         problems.warning(
             &name.place,
-            format!("{} would overwrite the variable `{}`", list_types(&others), variable.name),
+            format!(
+                "{} would overwrite the variable `{}`",
+                format_signal_types(&others),
+                variable.name
+            ),
             format!(
                 "name the signal types that should set it, as in `on: [{}]`",
                 intended.join(", ")
@@ -96,7 +100,7 @@ fn guess_intended_sources<'a>(
     Vec::from_iter(best)
 }
 
-fn list_types(kinds: &[&str]) -> String {
+fn format_signal_types(kinds: &[&str]) -> String {
     let quoted = kinds.iter().take(MAX_LISTED_TYPES).map(|kind| format!("`{kind}`"));
     let listed = Vec::from_iter(quoted).join(", ");
     match kinds.len().saturating_sub(MAX_LISTED_TYPES) {

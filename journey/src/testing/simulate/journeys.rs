@@ -142,7 +142,7 @@ impl Journeys {
             (live.clone(), position, at)
         });
         self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None)
-            .with_subscriptions(self.subscriptions.clone());
+            .with_subscription_source(self.subscriptions.clone());
     }
 
     pub(super) fn set_subscriptions(&mut self, subscriptions: SimulatedSubscriptions) {

@@ -1,7 +1,7 @@
 //! Simulates message delivery. Messages stay pending until they pass the same checks as on a
 //! server, and the outbox records what was sent to whom.
 
-use super::topics::{SimulatedSubscriptions, TopicChoices, choice_of};
+use super::topics::{SimulatedSubscriptions, TopicChoices, topic_choice_of};
 use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
 use crate::customers::contact::message::SendStatus;
 use crate::customers::contact::queue::QueuePosition;
@@ -58,7 +58,7 @@ impl Outbox {
 
     /// Returns a skip verdict if the customer is not subscribed to the topic.
     fn check_topic(&self, customer: &Customer, topic: &str) -> Option<ContactVerdict> {
-        let chosen = choice_of(&self.topics, customer, topic);
+        let chosen = topic_choice_of(&self.topics, customer, topic);
         let is_opt_in = self.policy.topic(topic).is_some_and(Topic::is_opt_in);
         (!chosen.unwrap_or(!is_opt_in))
             .then(|| ContactVerdict::Skip { why: skip_reason(topic, chosen.is_some()) })
@@ -134,7 +134,7 @@ impl Simulation<'_> {
         }
 
         self.share_topics_with_audiences();
-        if self.audiences().reads_topics() {
+        if self.audiences().reads_topic_subscriptions() {
             self.catch_up(&key);
             self.deliver();
         }

@@ -115,7 +115,7 @@ impl Simulation<'_> {
                 self.apply_immediate_action_results();
             }
         }
-        self.change_tags(customer);
+        self.run_ready_tag_actions(customer);
     }
 
     /// Applies the immediate result of each new action, including actions created by those results.

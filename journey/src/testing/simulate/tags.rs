@@ -20,7 +20,7 @@ struct ReadyTagAction {
 
 impl Simulation<'_> {
     /// Runs the customer's tag actions that wait for no earlier action.
-    pub(super) fn change_tags(&mut self, customer: &Identifier) {
+    pub(super) fn run_ready_tag_actions(&mut self, customer: &Identifier) {
         for _ in 0..MAX_TAG_CHANGES_PER_INPUT {
             let Some(action) = self.next_tag_action(customer) else { return };
             self.run_tag_action(customer, action);
@@ -32,7 +32,7 @@ impl Simulation<'_> {
     fn next_tag_action(&self, customer: &Identifier) -> Option<ReadyTagAction> {
         self.unsettled_executions(customer).iter().find_map(|state| {
             let owed = ready_actions(state).find(|owed| owed.action.kind.changes_tags())?;
-            let attributes = owed.action.tag_attributes()?;
+            let attributes = owed.action.tag_edit_signal_attributes()?;
             Some(ReadyTagAction {
                 execution: Key::from_execution(state),
                 number: owed.number,

@@ -1,6 +1,6 @@
 //! The choices of topics in a simulation, which stand in for a server's suppression list.
 
-use crate::customers::audience::{Subscription, SubscriptionSource, Subscriptions};
+use crate::customers::audience::{SubscriptionSource, TopicSubscription, TopicSubscriptions};
 use crate::customers::contact::state::ConsentState;
 use crate::customers::contact::topic::Topic;
 use crate::customers::customer::Customer;
@@ -12,7 +12,11 @@ use std::collections::BTreeMap;
 pub(super) type TopicChoices = BTreeMap<(Identifier, String), bool>;
 
 /// A customer's choice, if they have made one. If merged records disagree, the opt-out wins.
-pub(super) fn choice_of(choices: &TopicChoices, customer: &Customer, topic: &str) -> Option<bool> {
+pub(super) fn topic_choice_of(
+    choices: &TopicChoices,
+    customer: &Customer,
+    topic: &str,
+) -> Option<bool> {
     let choice = |key: &Identifier| choices.get(&(key.clone(), topic.to_owned())).copied();
     customer.owned_identifiers().filter_map(choice).min()
 }
@@ -26,12 +30,12 @@ pub(super) struct SimulatedSubscriptions {
 }
 
 impl SubscriptionSource for SimulatedSubscriptions {
-    fn subscriptions(&self, customer: &Customer) -> Option<Subscriptions> {
+    fn subscriptions(&self, customer: &Customer) -> Option<TopicSubscriptions> {
         let is_contactable =
             matches!(customer.consent_state(), ConsentState::NotAsked | ConsentState::Subscribed);
         let all = self.topics.iter().map(|topic| {
-            let chosen = choice_of(&self.choices, customer, &topic.topic);
-            let subscription = Subscription {
+            let chosen = topic_choice_of(&self.choices, customer, &topic.topic);
+            let subscription = TopicSubscription {
                 is_subscribed: is_contactable && chosen.unwrap_or(!topic.is_opt_in()),
                 chosen_at: chosen.and(Some(self.changed_at)),
             };

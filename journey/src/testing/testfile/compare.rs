@@ -3,7 +3,7 @@
 use super::form::{Expect, Step};
 use super::{StepEffects, TestRun, parse_span, parse_time};
 use crate::customers::customer::Customer;
-use crate::data::list::item_key;
+use crate::data::list::item_comparison_key;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 use crate::executions::owed::next_due;
@@ -70,7 +70,7 @@ impl TestRun<'_> {
             let customer = self.simulation.customer(self.simulation.key_of(&key));
             let found = customer.map(Customer::tags).unwrap_or_default();
             let sorted = |tags: &[String]| {
-                let mut keys = Vec::from_iter(tags.iter().map(|tag| item_key(tag)));
+                let mut keys = Vec::from_iter(tags.iter().map(|tag| item_comparison_key(tag)));
                 keys.sort_unstable();
                 format!("[{}]", keys.join(", "))
             };

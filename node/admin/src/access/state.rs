@@ -48,7 +48,7 @@ pub(crate) async fn who_am_i(
         feature_level: api.catalog.level().get(),
         cluster: api.membership.cluster.clone(),
         guarded: state.guarded,
-        exposure_warning: exposure::warning(&api.membership),
+        exposure_warning: exposure::no_login_warning(&api.membership),
         kind: kind.into(),
         principal: caller.principal,
         name: caller.name(&state).unwrap_or_default(),

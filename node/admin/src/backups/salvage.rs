@@ -26,7 +26,7 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use survivor::Survivor;
+use survivor::SurvivingNodeData;
 
 /// How many merges with a missing side are named.
 const MAX_MERGES_LISTED: usize = 100;
@@ -61,8 +61,8 @@ pub async fn salvage(
             let copy = scratch.path().join(number.to_string());
             // The history of a sole survivor becomes the new cluster's, which saves a second copy.
             let history = if is_alone { dir } else { &copy }.join("history");
-            let opened = match Survivor::copy(folder, &copy, &history) {
-                Ok(()) => Survivor::open(folder, &copy, &history).await,
+            let opened = match SurvivingNodeData::copy(folder, &copy, &history) {
+                Ok(()) => SurvivingNodeData::open(folder, &copy, &history).await,
                 Err(error) if is_alone || is_fixable_by_operator(&error) => {
                     return Err(BackupError::store(error));
                 }
@@ -166,7 +166,7 @@ fn require_one_cluster(folders: &[Folder]) -> Result<(), BackupError> {
 
 /// Fills the new cluster. `level` is the highest feature level that any survivor has recorded.
 async fn fill_from_survivors(
-    survivors: &[Survivor],
+    survivors: &[SurvivingNodeData],
     unreadable: Vec<String>,
     level: u32,
     mut cluster: NewCluster,
@@ -181,7 +181,7 @@ async fn fill_from_survivors(
     let coverage = survivor_coverage(&selection, &catalog, &chosen);
     let gaps = gaps::find(&state.cluster, &coverage);
     let at = gaps.complete_until;
-    let oldest_at = selection.stalest_survivor_change_time().map_or(at, |t| t.min(at));
+    let oldest_at = selection.last_change_time_of_stalest_survivor().map_or(at, |t| t.min(at));
     let mut lacks = gaps.lacks;
     let mut warnings = selection.into_warnings();
     warnings.extend(gaps.advice);
@@ -267,7 +267,7 @@ fn one_sided_merges(shards: &[(Arc<ShardMachine>, Position)]) -> Result<Vec<Stri
     Ok(lines)
 }
 
-fn describe_source(survivors: &[Survivor]) -> String {
+fn describe_source(survivors: &[SurvivingNodeData]) -> String {
     let nodes = BTreeSet::from_iter(survivors.iter().map(|survivor| survivor.node));
     let noun = match survivors {
         [_] => "directory",

@@ -68,7 +68,8 @@ impl SetupService {
             }
         }
 
-        let definitions = Vec::from_iter(state.cluster.undecided_definitions().cloned());
+        let definitions =
+            Vec::from_iter(state.cluster.definitions_awaiting_restore_decision().cloned());
         if !request.review_changes && !definitions.is_empty() {
             let all = v1::AcceptRestoredRequest { actor: actor.to_owned(), definitions };
             self.accept_restored(call, &all).await?;
@@ -113,7 +114,7 @@ impl SetupService {
             let is_named = |entry: &&v1::ChangedDefinition| {
                 request.definitions.iter().any(|one| is_same_definition(entry, one))
             };
-            accepted.extend(state.cluster.undecided_definitions().filter(is_named).cloned());
+            accepted.extend(state.cluster.definitions_awaiting_restore_decision().filter(is_named).cloned());
             let definitions = accepted.clone();
             let change = Change::AcceptRestored(AcceptedDefinitions { definitions });
             Ok((!accepted.is_empty()).then_some(change))

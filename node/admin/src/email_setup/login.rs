@@ -44,25 +44,26 @@ impl<'a> RelayLogin<'a> {
         if self.user.is_empty() && !self.password.is_empty() {
             return Err(invalid_field(user_field, "a password needs a user name"));
         }
-        if !self.keeps_password() {
+        if !self.relies_on_saved_password() {
             return Ok(Password::Entered(self.password.to_owned()));
         }
 
         let state = api.catalog.state();
-        self.check_kept_password(&state).map_err(|why| invalid_field("password", why))?;
+        self.require_saved_password_if_omitted(&state)
+            .map_err(|why| invalid_field("password", why))?;
         Ok(api.actions.relays.stored_password(&state, &self.secret_name()))
     }
 
     /// Fails if the login relies on a saved password, and none was entered for this host, port,
     /// encryption and user.
-    pub fn check_kept_password(&self, state: &CatalogState) -> Result<(), String> {
+    pub fn require_saved_password_if_omitted(&self, state: &CatalogState) -> Result<(), String> {
         let saved = match self.relay_name {
             Some(name) => state.named_relays.get(name).map(|old| (&*old.url, &*old.user)),
             None => state.email_settings.as_ref().map(|old| (&*old.relay, &*old.user)),
         };
         let is_saved = saved == Some((self.url, self.user))
             && state.secrets.get(ALL_WORKSPACES, &self.secret_name()).is_some();
-        if self.keeps_password() && !is_saved {
+        if self.relies_on_saved_password() && !is_saved {
             return Err(PASSWORD_REQUIRED_MESSAGE.to_owned());
         }
         Ok(())
@@ -85,7 +86,7 @@ impl<'a> RelayLogin<'a> {
         Ok(Some(cluster_secret_change(Step::Set(secret))))
     }
 
-    fn keeps_password(&self) -> bool {
+    fn relies_on_saved_password(&self) -> bool {
         self.password.is_empty() && !self.user.is_empty()
     }
 

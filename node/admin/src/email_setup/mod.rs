@@ -74,7 +74,7 @@ impl EmailSetupService {
         EmailSetupStatus {
             key_problem: keys.load().err().unwrap_or_default(),
             can_create_key: is_alone && !keys.is_configured(),
-            exposure_warning: exposure::warning(&self.api.membership),
+            exposure_warning: exposure::no_login_warning(&self.api.membership),
             ..self.api.actions.relays.status()
         }
     }
@@ -150,7 +150,7 @@ impl EmailSetupService {
         // This key signs the links in emails.
         ensure_cluster_key(&self.api, call).await?;
         let prepare = |state: &CatalogState| -> Result<_, String> {
-            login.check_kept_password(state)?;
+            login.require_saved_password_if_omitted(state)?;
             Ok(Some(settings_change(Some(settings.clone()), password)))
         };
         self.api

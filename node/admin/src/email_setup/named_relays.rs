@@ -38,8 +38,8 @@ impl EmailSetupService {
         let password = login.password_change(&self.api, call).await?;
 
         let prepare = |state: &CatalogState| -> Result<_, String> {
-            login.check_kept_password(state)?;
-            check_against_other_relays(state, &settings)?;
+            login.require_saved_password_if_omitted(state)?;
+            check_relay_count_and_conflicts(state, &settings)?;
             Ok(Some(Change::NamedRelay(NamedRelayChange {
                 name: settings.name.clone(),
                 save: Some(settings.clone()),
@@ -114,12 +114,12 @@ impl EmailSetupService {
         };
 
         encode_extra_headers(&given.headers).map_err(|why| invalid_field("relay.headers", why))?;
-        validate_limits(given)?;
+        validate_rate_and_connection_limits(given)?;
         let settings = NamedRelay {
             name: validate_relay_name("relay.name", &given.name)?,
             url: validate_line("relay.url", &given.url)?,
             user: validate_line("relay.user", &given.user)?,
-            classes: validate_classes(&given.classes)?,
+            classes: validate_message_classes(&given.classes)?,
             workspaces: validate_workspaces(&self.api.catalog.state(), &given.workspaces)?,
             return_path: validate_return_path(&given.return_path)?,
             ..given.clone()
@@ -135,7 +135,7 @@ impl EmailSetupService {
     }
 }
 
-fn check_against_other_relays(state: &CatalogState, new: &NamedRelay) -> Result<(), String> {
+fn check_relay_count_and_conflicts(state: &CatalogState, new: &NamedRelay) -> Result<(), String> {
     let others = state.named_relays.all().filter(|other| other.name != new.name);
     if others.count() >= MAX_NAMED_RELAYS {
         return Err(format!("a cluster can have at most {MAX_NAMED_RELAYS} named relays"));
@@ -157,7 +157,7 @@ fn validate_relay_name(field: &str, name: &str) -> Result<String, Status> {
     Ok(name.to_owned())
 }
 
-fn validate_classes(words: &[String]) -> Result<Vec<String>, Status> {
+fn validate_message_classes(words: &[String]) -> Result<Vec<String>, Status> {
     let classes: Result<BTreeSet<_>, _> =
         words.iter().map(|word| MessageClass::parse(word)).collect();
     let classes = classes.map_err(|why| invalid_field("relay.classes", why))?;
@@ -188,7 +188,7 @@ fn validate_return_path(text: &str) -> Result<String, Status> {
     Ok(address)
 }
 
-fn validate_limits(relay: &NamedRelay) -> Result<(), Status> {
+fn validate_rate_and_connection_limits(relay: &NamedRelay) -> Result<(), Status> {
     if relay.rate != 0.0 && !ALLOWED_MESSAGES_PER_SECOND.contains(&relay.rate) {
         let (lowest, highest) = ALLOWED_MESSAGES_PER_SECOND.into_inner();
         let why =

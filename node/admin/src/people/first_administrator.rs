@@ -105,7 +105,7 @@ async fn issue_setup_code(api: &ApiContext, path: &Path) {
 
     let page = codes::invitation_page(api);
     let file = path.display();
-    match blocking::in_place(|| write_private(path, &code)) {
+    match blocking::block_in_place(|| write_private(path, &code)) {
         Ok(()) => tracing::info!(
             "to create the first administrator, open {page} within 24 hours and enter the code in {file}"
         ),

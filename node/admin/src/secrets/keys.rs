@@ -54,9 +54,14 @@ pub(crate) async fn load_shared_keyring(
     let id = keyring.current_id();
 
     let request = v1::GetNodeKeysRequest {};
-    let responses =
-        every_node::poll_members(api, call, &request, rpc::secrets::GetNodeKeys, NODE_TIMEOUT)
-            .await;
+    let responses = every_node::forward_to_members_noting_failures(
+        api,
+        call,
+        &request,
+        rpc::secrets::GetNodeKeys,
+        NODE_TIMEOUT,
+    )
+    .await;
     for (node, response) in responses {
         let node = names.node(node);
         match response {
@@ -91,7 +96,7 @@ pub(super) async fn create(
             let why = "the cluster has several nodes; give them all the same `secrets.key_file`";
             return Err(why.to_owned());
         }
-        let path = blocking::in_place(|| catalog.secret_keys().create())
+        let path = blocking::block_in_place(|| catalog.secret_keys().create())
             .map_err(|error| format!("cannot create a key: {error}"))?;
         file = path.display().to_string();
         Ok(None)

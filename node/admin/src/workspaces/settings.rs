@@ -19,7 +19,7 @@ pub(super) fn apply(
     for &setting in Setting::ALL {
         if setting.is_present(&settings) {
             normalise(setting, &mut settings, record)?;
-            setting.store(&settings, record);
+            setting.write_to_workspace_if_present(&settings, record);
         }
     }
     Ok(())

@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 
 /// Identifies the runs whose results can stand in for each other.
 #[derive(PartialEq)]
-pub(super) struct ResultKey {
+pub(super) struct LastResultKey {
     /// The saved dashboard's revision.
     revision: u64,
     /// No result is used across an erasure.
@@ -21,16 +21,16 @@ pub(super) struct ResultKey {
     request: v1::RunDashboardRequest,
 }
 
-impl ResultKey {
+impl LastResultKey {
     /// Returns `None` unless the request's text is that of the saved dashboard with this name.
     pub fn new(
         api: &ApiContext,
         request: &v1::RunDashboardRequest,
         name: &str,
-    ) -> Option<ResultKey> {
+    ) -> Option<LastResultKey> {
         let all = api.catalog.texts(TextKind::Dashboard);
         let saved = all.get(&request.workspace, name)?;
-        (saved.text == request.text).then(|| ResultKey {
+        (saved.text == request.text).then(|| LastResultKey {
             revision: saved.revision,
             last_erasure: last_erasure_time(api, &request.workspace),
             request: v1::RunDashboardRequest {
@@ -44,17 +44,17 @@ impl ResultKey {
 }
 
 struct LastResult {
-    key: ResultKey,
+    key: LastResultKey,
     computed_at: i64,
     encoded: Vec<u8>,
 }
 
 /// A node's last results, the newest first.
 #[derive(Default)]
-pub struct LastResults(Mutex<VecDeque<LastResult>>);
+pub struct LastResultCache(Mutex<VecDeque<LastResult>>);
 
-impl LastResults {
-    pub(super) fn get(&self, key: &ResultKey) -> Option<v1::RunDashboardResponse> {
+impl LastResultCache {
+    pub(super) fn get(&self, key: &LastResultKey) -> Option<v1::RunDashboardResponse> {
         let oldest = super::now().as_microsecond() - limits::MAX_LAST_RESULT_AGE_MICROS;
         let mut all = self.0.lock();
         all.retain(|result| result.computed_at >= oldest);
@@ -67,7 +67,7 @@ impl LastResults {
     pub(super) fn insert(
         &self,
         api: &ApiContext,
-        key: ResultKey,
+        key: LastResultKey,
         computed_at: i64,
         response: &v1::RunDashboardResponse,
     ) {

@@ -193,7 +193,7 @@ fn calculations(planned: &[PlannedCard]) -> impl Iterator<Item = &CardCalculatio
 /// The reports of each menu, and then those of each card.
 fn report_groups(planned: &[PlannedCard], menus: &[FilterMenu]) -> Vec<Vec<PlannedReport>> {
     let of_menus = menus.iter().map(|menu| {
-        Vec::from_iter(menu.requests.iter().cloned().map(PlannedReport::without_lower_bound))
+        Vec::from_iter(menu.requests.iter().cloned().map(PlannedReport::over_all_history))
     });
     of_menus.chain(calculations(planned).map(CardCalculation::requests)).collect()
 }

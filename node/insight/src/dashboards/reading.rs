@@ -24,14 +24,14 @@ pub(super) struct PlannedReport {
 }
 
 impl PlannedReport {
-    pub fn without_lower_bound(request: v1::PathReportRequest) -> PlannedReport {
+    pub fn over_all_history(request: v1::PathReportRequest) -> PlannedReport {
         PlannedReport { request, since: None, optional_names: Vec::new() }
     }
 
     pub fn for_card(plan: &CardPlan) -> PlannedReport {
         let request = plan.request();
         let Ok(query) = serde_json::from_str::<Query>(&request.config) else {
-            return PlannedReport::without_lower_bound(request);
+            return PlannedReport::over_all_history(request);
         };
 
         let mut optional_names = vec![emails::required_email_property()];
@@ -74,9 +74,9 @@ fn earliest_needed_time(plan: &CardPlan, query: &Query) -> Option<i64> {
         return None;
     }
     match &plan.journey {
-        None => query.earliest_needed_event(),
+        None => query.earliest_needed_event_time(),
         Some(journey) if depends_on_older_executions(journey, card) => None,
-        Some(_) => query.earliest_needed_entry(),
+        Some(_) => query.earliest_needed_execution_start(),
     }
 }
 
@@ -167,8 +167,8 @@ impl DashboardReportRunner<'_> {
     }
 
     /// Packs whole groups into as few calls as possible.
-    fn split_into_batches(&self, groups: &[Vec<PlannedReport>]) -> Vec<Batch> {
-        let mut batches: Vec<Batch> = Vec::new();
+    fn split_into_batches(&self, groups: &[Vec<PlannedReport>]) -> Vec<ReportRequestBatch> {
+        let mut batches: Vec<ReportRequestBatch> = Vec::new();
         for group in groups {
             let reports = group.iter().map(|report| {
                 let audience = self.audience.to_owned();
@@ -186,4 +186,4 @@ impl DashboardReportRunner<'_> {
 }
 
 /// The reports of one call, and the lower bound of each.
-type Batch = (Vec<v1::PathReportRequest>, Vec<Option<i64>>);
+type ReportRequestBatch = (Vec<v1::PathReportRequest>, Vec<Option<i64>>);

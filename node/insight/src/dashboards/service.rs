@@ -2,7 +2,7 @@
 //! has them.
 
 use crate::dashboards::definition::Dashboard;
-use crate::dashboards::last_results::{LastResults, ResultKey};
+use crate::dashboards::last_results::{LastResultCache, LastResultKey};
 use crate::dashboards::schedule::{Schedule, Timing};
 use crate::dashboards::{self, RunOverrides, delivery, features, recipients, recording};
 use crate::limits;
@@ -19,7 +19,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
-use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::stored::catalog_change::Change;
@@ -36,7 +36,7 @@ const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 service!(DashboardsService {
     /// Computes the cards.
     paths: PathsService,
-    last_results: Arc<LastResults>,
+    last_results: Arc<LastResultCache>,
 });
 
 /// A stored dashboard with its position.
@@ -115,7 +115,7 @@ impl DashboardsService {
             Ok(warnings.collect::<Vec<String>>())
         });
         let warnings = checked.await?;
-        let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &name };
+        let id = CatalogTextId { kind: TextKind::Dashboard, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {
             if revision == 0 && all.in_workspace(space).count() >= limits::MAX_DASHBOARDS {
                 return Err(format!(
@@ -168,7 +168,7 @@ impl DashboardsService {
     ) -> Result<v1::DeleteDashboardResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let by = validate_actor(&request.actor)?;
-        let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &request.name };
+        let id = CatalogTextId { kind: TextKind::Dashboard, workspace: space, name: &request.name };
         let outcome = delete_text(&self.api, call, by, id, None).await?;
         Ok(v1::DeleteDashboardResponse { deleted: outcome.deleted })
     }
@@ -212,7 +212,7 @@ impl DashboardsService {
         request: &v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        let key = ResultKey::new(&self.api, request, &dashboard.dashboard);
+        let key = LastResultKey::new(&self.api, request, &dashboard.dashboard);
         key.and_then(|key| self.last_results.get(&key)).ok_or_else(|| {
             let text = "this node has no earlier result of the dashboard; omit `last_result`";
             errors::with_reason(Code::NotFound, "no_last_result", text)
@@ -228,7 +228,7 @@ impl DashboardsService {
         request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        let key = ResultKey::new(&self.api, &request, &dashboard.dashboard);
+        let key = LastResultKey::new(&self.api, &request, &dashboard.dashboard);
         let overrides = RunOverrides {
             period: &request.period,
             time_zone: &request.time_zone,

@@ -5,7 +5,7 @@ use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use tonic::Status;
@@ -29,7 +29,7 @@ pub(crate) async fn put(
         ..Default::default()
     };
     drafts::validate(&draft, "name")?;
-    let id = TextId { kind: TextKind::PathsDraft, workspace: space, name: &request.name };
+    let id = CatalogTextId { kind: TextKind::PathsDraft, workspace: space, name: &request.name };
     let expected = request.expected_revision;
     let outcome = if request.text.is_empty() {
         delete_text(api, call, by, id, Some(expected)).await?

@@ -16,7 +16,7 @@ use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::draft::{
     Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder, SlicedDraft,
 };
-use sojourn_paths::{Definition, Log, Model, Query, SeenTypes};
+use sojourn_paths::{Definition, Log, Model, Query, SeenSignalTypes};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -120,14 +120,14 @@ impl DraftSpec {
 struct UnfinishedDraft {
     spec: Box<DraftSpec>,
     partial: SlicedDraft,
-    seen_types: SeenTypes,
+    seen_types: SeenSignalTypes,
     has_seen_all_types: bool,
 }
 
 impl UnfinishedDraft {
     fn add_slice(&mut self, slice: Log) -> Result<(), Status> {
         let spec = &self.spec;
-        let snapshot = Snapshot::new(self.seen_types.record_and_extend_slice(&slice));
+        let snapshot = Snapshot::new(self.seen_types.record_slice_and_add_seen_types(&slice));
         let signals = snapshot.build_view(&spec.view, &spec.columns);
         let added = self.partial.add_slice(&signals, &|source| spec.generate(source));
         added.map_err(|error| draft_error_status(&error))
@@ -155,7 +155,7 @@ async fn generate_in_slices(
     let mut draft = Box::new(UnfinishedDraft {
         partial: spec.start_sliced_draft(),
         spec,
-        seen_types: SeenTypes::default(),
+        seen_types: SeenSignalTypes::default(),
         has_seen_all_types: false,
     });
     loop {

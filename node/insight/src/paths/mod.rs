@@ -54,7 +54,7 @@ service!(PathsService {
     /// The long reports that await a retry.
     parked: Arc<resumable::ParkedReportTasks>,
     /// Each request works with its own copy of the service, which has that request's progress.
-    progress: Arc<progress::Progress>,
+    progress: Arc<progress::ReportProgress>,
 });
 
 /// Parses a definition and its stages' conditions, which can be slow.
@@ -137,7 +137,7 @@ pub(crate) fn parse_query(config: &str) -> Result<Query, Status> {
 impl PathsService {
     /// Returns the service for one of this node's own reports, which ignores deadlines.
     pub(crate) fn without_deadline(&self, workspace: &str) -> PathsService {
-        let progress = progress::Progress::new(self, workspace);
+        let progress = progress::ReportProgress::new(self, workspace);
         progress.mark_long_running();
         PathsService { progress: Arc::new(progress), ..self.clone() }
     }

@@ -11,7 +11,7 @@ use tonic::Status;
 
 /// The progress of one request's work.
 #[derive(Default)]
-pub struct Progress {
+pub struct ReportProgress {
     workspace: String,
     /// The workspace's [`last_erasure_time`] when the work started.
     last_erasure: i64,
@@ -27,12 +27,12 @@ struct ProgressCounts {
     slices_done: usize,
 }
 
-impl Progress {
-    pub(super) fn new(api: &ApiContext, workspace: &str) -> Progress {
-        Progress {
+impl ReportProgress {
+    pub(super) fn new(api: &ApiContext, workspace: &str) -> ReportProgress {
+        ReportProgress {
             workspace: workspace.to_owned(),
             last_erasure: last_erasure_time(api, workspace),
-            ..Progress::default()
+            ..ReportProgress::default()
         }
     }
 
@@ -65,7 +65,7 @@ impl Progress {
     }
 
     /// Includes the reading of a table in the progress.
-    pub(super) fn track_table(&self, table: &Arc<Table>) {
+    pub(super) fn track_table_loading(&self, table: &Arc<Table>) {
         self.counts.lock().tables.push(Arc::downgrade(table));
     }
 
@@ -86,14 +86,14 @@ impl Progress {
         if api.closing.is_cancelled() {
             return Err(Status::unavailable("the node is stopping; try another"));
         }
-        if self.predates_erasure(api) {
+        if self.started_before_last_erasure(api) {
             let text = "a customer was erased, so the report must restart; try again shortly";
             return Err(errors::still_preparing_status(text, &[]));
         }
         Ok(())
     }
 
-    pub(super) fn predates_erasure(&self, api: &ApiContext) -> bool {
+    pub(super) fn started_before_last_erasure(&self, api: &ApiContext) -> bool {
         last_erasure_time(api, &self.workspace) != self.last_erasure
     }
 

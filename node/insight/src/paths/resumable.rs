@@ -8,7 +8,7 @@
 //! include the signals that have arrived in between.
 
 use super::PathsService;
-use super::progress::Progress;
+use super::progress::ReportProgress;
 use crate::limits;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep_until};
 use tonic::Status;
 
 /// A response of any type, so that one list can hold all parked work.
-type AnyResult = Result<Box<dyn Any + Send>, Status>;
+type TypeErasedResult = Result<Box<dyn Any + Send>, Status>;
 
 /// What all attempts of one request have in common.
 #[derive(PartialEq)]
@@ -34,16 +34,16 @@ struct RequestKey {
 }
 
 /// A request across its attempts. If they overlap, each starts its own work.
-struct Request {
+struct ResumableRequest {
     key: RequestKey,
     is_answered: AtomicBool,
 }
 
 /// A request's task, which is cancelled when this is dropped.
 struct ReportTask {
-    request: Arc<Request>,
-    progress: Arc<Progress>,
-    task: JoinHandle<AnyResult>,
+    request: Arc<ResumableRequest>,
+    progress: Arc<ReportProgress>,
+    task: JoinHandle<TypeErasedResult>,
 }
 
 impl Drop for ReportTask {
@@ -58,28 +58,28 @@ pub struct ParkedReportTasks {
     /// Each with the time at which it expires, the oldest first.
     waiting: Mutex<Vec<(Instant, ReportTask)>>,
     /// The requests that have work, whether or not it is parked.
-    requests: Mutex<Vec<Weak<Request>>>,
+    requests: Mutex<Vec<Weak<ResumableRequest>>>,
 }
 
 impl ParkedReportTasks {
     /// Returns the unanswered request with this key, or else a new one.
-    fn find_or_add_request(&self, key: RequestKey) -> Arc<Request> {
+    fn find_or_add_request(&self, key: RequestKey) -> Arc<ResumableRequest> {
         let mut all = self.requests.lock();
         all.retain(|request| request.upgrade().is_some_and(|one| !one.is_answered.load(SeqCst)));
         let known = all.iter().filter_map(Weak::upgrade).find(|request| request.key == key);
         known.unwrap_or_else(|| {
-            let request = Arc::new(Request { key, is_answered: AtomicBool::new(false) });
+            let request = Arc::new(ResumableRequest { key, is_answered: AtomicBool::new(false) });
             all.push(Arc::downgrade(&request));
             request
         })
     }
 
-    fn mark_answered(&self, request: &Arc<Request>) {
+    fn mark_answered(&self, request: &Arc<ResumableRequest>) {
         request.is_answered.store(true, SeqCst);
         self.waiting.lock().retain(|(_, work)| !Arc::ptr_eq(&work.request, request));
     }
 
-    fn take(&self, request: &Arc<Request>) -> Option<ReportTask> {
+    fn take(&self, request: &Arc<ResumableRequest>) -> Option<ReportTask> {
         let mut all = self.waiting.lock();
         let index = all.iter().position(|(_, work)| Arc::ptr_eq(&work.request, request))?;
         Some(all.remove(index).1)
@@ -119,7 +119,7 @@ impl Drop for ParkOnDropGuard<'_> {
         if let Some(work) = self.unfinished.take()
             && work.request.key.request_id.is_some()
             && !work.request.is_answered.load(SeqCst)
-            && !work.progress.predates_erasure(self.api)
+            && !work.progress.started_before_last_erasure(self.api)
         {
             self.api.parked.park(work);
         }
@@ -148,23 +148,28 @@ pub(crate) async fn run_resumable<T: Send + 'static>(
     let request = api.parked.find_or_add_request(key);
 
     // A response may include a customer who is erased during its attempt, but not before.
-    let parked = api.parked.take(&request).filter(|work| !work.progress.predates_erasure(api));
+    let parked =
+        api.parked.take(&request).filter(|work| !work.progress.started_before_last_erasure(api));
     let work = parked.unwrap_or_else(|| {
-        let progress = Arc::new(Progress::new(api, workspace));
+        let progress = Arc::new(ReportProgress::new(api, workspace));
         if call.request_id.is_some() {
             progress.mark_long_running();
         }
         let typed = start(PathsService { progress: progress.clone(), ..api.clone() });
-        let untyped: BoxFuture<'static, AnyResult> =
+        let untyped: BoxFuture<'static, TypeErasedResult> =
             Box::pin(async { Ok(Box::new(typed.await?) as Box<dyn Any + Send>) });
         ReportTask { request, progress, task: tokio::spawn(untyped) }
     });
 
-    let response = wait_for_work(api, call, work).await?;
+    let response = wait_for_task_or_park(api, call, work).await?;
     response.downcast::<T>().map(|response| *response).map_err(|_| unexpected_failure())
 }
 
-async fn wait_for_work(api: &PathsService, call: &CallContext, work: ReportTask) -> AnyResult {
+async fn wait_for_task_or_park(
+    api: &PathsService,
+    call: &CallContext,
+    work: ReportTask,
+) -> TypeErasedResult {
     let deadline = match call.request_id {
         Some(_) => call.until.min(Instant::now() + limits::REPORT_PROGRESS_INTERVAL),
         None => call.until,
@@ -210,7 +215,7 @@ mod tests {
     async fn an_unfinished_report_is_resumed_only_when_the_same_caller_retries_the_request() {
         let parked = Arc::new(ParkedReportTasks::default());
         let request = parked.find_or_add_request(key(1));
-        let task = tokio::spawn(std::future::pending::<AnyResult>());
+        let task = tokio::spawn(std::future::pending::<TypeErasedResult>());
         parked.park(ReportTask { request: request.clone(), progress: Arc::default(), task });
 
         let retry = |principal| parked.take(&parked.find_or_add_request(key(principal)));

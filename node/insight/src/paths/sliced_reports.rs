@@ -7,7 +7,7 @@ use super::{PathsService, report_error_status};
 use serde_json::Value;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::report::{ReportError, SlicedReports};
-use sojourn_paths::{Log, SeenTypes};
+use sojourn_paths::{Log, SeenSignalTypes};
 use std::collections::BTreeMap;
 use tonic::Status;
 
@@ -21,22 +21,22 @@ pub(super) async fn compute_sliced_reports(
     requests: Vec<(SlicedLog, ReportSpec)>,
 ) -> Result<Vec<Result<String, Status>>, Status> {
     let mut answers = ReportResults::new();
-    let mut groups: Vec<(SlicedLog, ReportsOnLog)> = Vec::new();
+    let mut groups: Vec<(SlicedLog, ReportsSharingLog)> = Vec::new();
     for (position, (log, question)) in requests.into_iter().enumerate() {
         if let Some(text) = log.report_cache_slot(&question).get() {
             answers.insert(position, Ok(text.clone()));
             continue;
         }
-        let known = groups.iter().position(|(other, _)| other.is_same_as(&log));
+        let known = groups.iter().position(|(other, _)| other.has_same_cases_and_columns(&log));
         let index = known.unwrap_or_else(|| {
-            groups.push((log, ReportsOnLog::default()));
+            groups.push((log, ReportsSharingLog::default()));
             groups.len() - 1
         });
         groups[index].1.unfinished.push(UnfinishedReport::new(position, question));
     }
 
     while !groups.is_empty() {
-        let mut visited = run_pass(api, call, groups, ReportsOnLog::add_slice).await?;
+        let mut visited = run_pass(api, call, groups, ReportsSharingLog::add_slice).await?;
         let finish_pass = move || {
             for (log, group) in &mut visited {
                 group.finish_pass(log, &mut answers);
@@ -51,15 +51,15 @@ pub(super) async fn compute_sliced_reports(
 
 /// The reports on one log.
 #[derive(Default)]
-struct ReportsOnLog {
+struct ReportsSharingLog {
     unfinished: Vec<UnfinishedReport>,
-    seen_types: SeenTypes,
+    seen_types: SeenSignalTypes,
     has_seen_all_types: bool,
 }
 
-impl ReportsOnLog {
+impl ReportsSharingLog {
     fn add_slice(&mut self, slice: Log) -> Result<(), Status> {
-        let snapshot = Snapshot::new(self.seen_types.record_and_extend_slice(&slice));
+        let snapshot = Snapshot::new(self.seen_types.record_slice_and_add_seen_types(&slice));
         for report in &mut self.unfinished {
             let Ok(partial) = &mut report.partial else { continue };
             if let Err(error) = partial.add_slice(&snapshot, &report.question) {
@@ -95,12 +95,12 @@ struct UnfinishedReport {
     position: usize,
     question: ReportSpec,
     /// An error ends this report, but not the others.
-    partial: Result<PartialResult, ReportError>,
+    partial: Result<ReportAccumulator, ReportError>,
 }
 
 impl UnfinishedReport {
     fn new(position: usize, question: ReportSpec) -> UnfinishedReport {
-        UnfinishedReport { position, partial: PartialResult::new(&question), question }
+        UnfinishedReport { position, partial: ReportAccumulator::new(&question), question }
     }
 
     /// Returns the report's JSON, or `None` if it needs another pass.
@@ -112,18 +112,18 @@ impl UnfinishedReport {
 }
 
 /// What the slices so far have contributed to a report.
-struct PartialResult {
+struct ReportAccumulator {
     report: SlicedReports,
     /// The warnings about each condition in the query's `exclude`.
     exclusions: Vec<SlicedReports>,
 }
 
-impl PartialResult {
-    fn new(question: &ReportSpec) -> Result<PartialResult, ReportError> {
+impl ReportAccumulator {
+    fn new(question: &ReportSpec) -> Result<ReportAccumulator, ReportError> {
         let definition = question.view.definition.as_deref();
         let queries = question.view.exclusion_queries();
         let exclusions = queries.map(|query| SlicedReports::new("warnings", None, &query));
-        Ok(PartialResult {
+        Ok(ReportAccumulator {
             report: SlicedReports::new(&question.report, definition, &question.query)?,
             exclusions: exclusions.collect::<Result<_, _>>()?,
         })

@@ -188,7 +188,7 @@ impl Table {
         call: &CallContext,
         wanted: Vec<LogRequest>,
     ) -> Result<Vec<RefreshedLog>, RefreshError> {
-        api.progress.track_table(self);
+        api.progress.track_table_loading(self);
         if self.is_spilled() {
             api.progress.mark_long_running();
         }

@@ -20,7 +20,7 @@ use sojourn_node_journeys::lists::keys::normalise_identifiers;
 use sojourn_node_journeys::lists::record::RowTargetRecord;
 use sojourn_node_journeys::lists::topics;
 use sojourn_node_journeys::lists::values::{
-    add_list_items, overwritten_list_items, parse_json_object,
+    add_list_items_to_signal, overwritten_list_items, parse_json_object,
 };
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{self, ConsentState, ImportStatus, SuppressionReason};
@@ -74,7 +74,7 @@ pub(super) fn import_signal(
     let mut topic_answers = Vec::new();
     if result.status() != ImportStatus::Rejected {
         signal.attributes = row.attributes.clone();
-        add_list_items(&mut signal, &row.lists)?;
+        add_list_items_to_signal(&mut signal, &row.lists)?;
         topic_answers = topics::effective_answers(&row.topics, result.topics.as_ref());
     }
     if result.unsubscribed {
@@ -194,7 +194,7 @@ pub(super) fn assess(
         }
     };
 
-    let mut result = if is_erased && record.counts_as_new() {
+    let mut result = if is_erased && record.is_new_or_unconfirmed() {
         // A signal could create a record, so the opt-out goes to the suppression list, which keeps
         // only a hash.
         let mut by_address = row.clone();
@@ -222,7 +222,7 @@ fn predict_import(
     let space = view.workspace_or_empty(workspace);
     let known = record.customer.as_deref();
 
-    let mut result = assess_opt_outs(api, workspace, row, known, record.counts_as_new());
+    let mut result = assess_opt_outs(api, workspace, row, known, record.is_new_or_unconfirmed());
     let ValidatedSignal { mut signal, consent: statement, .. } =
         validate_signal(import_signal("preview", "", row, &result)?)
             .map_err(|wrong| Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "))?;
@@ -245,7 +245,7 @@ fn predict_import(
         workspace,
         &row.topics,
         &effect.customer,
-        record.counts_as_new(),
+        record.is_new_or_unconfirmed(),
     );
     let changes_consent = result.unsubscribed
         || !result.suppressed.is_empty()

@@ -17,9 +17,9 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::data::signal::IMPORT_SOURCE;
 use sojourn_node_journeys::executions::run_blocking_read;
-use sojourn_node_journeys::lists::keys::{KeyLookup, RecordKeyResult};
+use sojourn_node_journeys::lists::keys::{RecordKeyLookup, RecordKeyResult};
 use sojourn_node_journeys::lists::topics::TopicChoiceWriter;
-use sojourn_node_journeys::lists::{IMPORT_ACTOR, evidence, validate_row_lists_and_topics};
+use sojourn_node_journeys::lists::{IMPORT_ACTOR, evidence, validate_row_list_items_and_topics};
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -71,7 +71,7 @@ impl ImportService {
             IMPORT_SOURCE,
         )?;
         for row in rows {
-            validate_row_lists_and_topics(&self.api, space, &row.lists, &row.topics)?;
+            validate_row_list_items_and_topics(&self.api, space, &row.lists, &row.topics)?;
         }
 
         let started = clock::wall().0;
@@ -79,7 +79,8 @@ impl ImportService {
         if !call.forwarded {
             self.extend_opt_outs_to_email(space, rows).await;
         }
-        let lookup = KeyLookup { api: &self.api, call: &call, workspace: space, journey: None };
+        let lookup =
+            RecordKeyLookup { api: &self.api, call: &call, workspace: space, journey: None };
         let identifiers = Vec::from_iter(rows.iter().map(|row| row.identifiers.as_slice()));
         let keys = lookup.find_all(&identifiers).await?;
         let mut results = self.assess(call, space, rows, &keys).await?;

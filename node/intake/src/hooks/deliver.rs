@@ -186,7 +186,7 @@ impl HookIntake {
     /// Asks the sender to retry while the hook waits for a decision after a restore.
     pub fn require_restore_decision(&self) -> Result<(), Refusal> {
         let cluster = &self.api.catalog.state().cluster;
-        if cluster.is_undecided(HOOK_KIND, &self.hook.workspace, &self.hook.name) {
+        if cluster.awaits_restore_decision(HOOK_KIND, &self.hook.workspace, &self.hook.name) {
             return Err(Refusal::unavailable(
                 "the hook was changed after the restored backup; see `sojourn cluster restored`",
             ));

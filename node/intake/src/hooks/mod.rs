@@ -253,7 +253,7 @@ impl HooksService {
         let space = validate_workspace(&request.workspace)?;
         let mut hook = validate(self, request.hook.clone()).await?;
         if let Some(form) = &hook.form {
-            forms::validate::check_references(&self.api, space, form)
+            forms::validate::check_against_workspace(&self.api, space, form)
                 .map_err(|(field, why)| errors::invalid_field(field, why))?;
         }
 
@@ -462,7 +462,9 @@ impl HooksService {
     ) -> Result<v1::GetHookResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         if call.shard.is_some() && request.count_people {
-            let counts = forms::report::count_people(&self.api, &call, space, &request).await?;
+            let counts =
+                forms::report::count_waiting_and_confirmed(&self.api, &call, space, &request)
+                    .await?;
             return Ok(v1::GetHookResponse { form: Some(counts), ..Default::default() });
         }
 
@@ -500,7 +502,8 @@ impl HooksService {
         let mut form = forms::report::form_details(&self.api, &definition, &address);
         if let Some(form) = form.as_mut().filter(|_| request.count_people && !call.forwarded) {
             // The settings and deliveries are useful even without the counts.
-            let counts = forms::report::count_people(&self.api, &call, space, &request).await;
+            let counts =
+                forms::report::count_waiting_and_confirmed(&self.api, &call, space, &request).await;
             let counts = counts.unwrap_or_default();
             form.waiting = counts.waiting;
             form.confirmed = counts.confirmed;

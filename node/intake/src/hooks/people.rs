@@ -166,7 +166,7 @@ impl<'a> PersonLinker<'a> {
     /// Whether the customer's address called `name` comes from a stronger source than this hook.
     fn has_address_from_stronger_source(&self, customer: &Customer, name: &str) -> bool {
         let source = &self.event.signal.source;
-        self.settings.protects_address(customer, name, &self.person.id.name, source)
+        self.settings.protects_address_from_source(customer, name, &self.person.id.name, source)
     }
 
     /// Records at `customer` that `identifier` stays with `owner`.

@@ -21,7 +21,7 @@ use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -108,7 +108,7 @@ impl IntegrationsService {
         by: &str,
         record: Option<&IntegrationRecord>,
     ) -> Result<(), Status> {
-        let id = TextId { kind: TextKind::Integration, workspace: space, name };
+        let id = CatalogTextId { kind: TextKind::Integration, workspace: space, name };
         let decide = |all: &SavedTexts, _| {
             if all.get(space, name).is_none()
                 && all.in_workspace(space).count() >= MAX_INTEGRATIONS_PER_WORKSPACE

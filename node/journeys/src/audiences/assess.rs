@@ -4,7 +4,7 @@ use crate::executions::read_error_status;
 use crate::lists::keys::RecordKeyResult;
 use crate::lists::record::RowTargetRecord;
 use crate::lists::review::{DeliveryPrediction, predicted_incident};
-use crate::lists::values::{add_list_items, overwritten_list_items, parse_json_object};
+use crate::lists::values::{add_list_items_to_signal, overwritten_list_items, parse_json_object};
 use crate::lists::{evidence, topics};
 use sha2::{Digest, Sha256};
 use sojourn_engine::actions::gate::Forecast;
@@ -95,7 +95,7 @@ impl EnrolmentSettings {
             unless_erased_since: Some(self.started.0),
             ..v1::Signal::default()
         };
-        add_list_items(&mut sent, &member.lists)?;
+        add_list_items_to_signal(&mut sent, &member.lists)?;
         let overall_answer = if member.subscribed {
             v1::ConsentState::Subscribed
         } else {
@@ -234,7 +234,7 @@ impl EnrolmentSettings {
             &self.workspace,
             &candidate.topics,
             &plan.customer,
-            record.counts_as_new(),
+            record.is_new_or_unconfirmed(),
         );
         let forecast = Forecast {
             templates: None,

@@ -150,7 +150,7 @@ fn tag_and_topic_warnings(
     audience: &Audience,
     seen: &SeenNames,
 ) -> Vec<(String, String)> {
-    let searched = audience.when.searched_tag_attributes().into_iter();
+    let searched = audience.when.tag_attributes_searched_without_has_tag().into_iter();
     let as_text = searched.filter(|name| seen.customer.texts.contains(*name));
     let mut warnings = Vec::from_iter(as_text.map(tags_as_text_warning));
 

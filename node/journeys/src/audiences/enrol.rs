@@ -4,10 +4,10 @@ use super::assess::{self, Candidate, EnrolmentSettings, enrolment_result};
 use super::{AudiencesService, live_version};
 use crate::executions::run_blocking_read;
 use crate::limits;
-use crate::lists::keys::KeyLookup;
+use crate::lists::keys::RecordKeyLookup;
 use crate::lists::topics::{self, TopicChoiceWriter};
 use crate::lists::values::parse_shared_signal_data;
-use crate::lists::{evidence, validate_row_lists_and_topics};
+use crate::lists::{evidence, validate_row_list_items_and_topics};
 use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -43,7 +43,7 @@ impl AudiencesService {
         request: v1::EnrolRequest,
     ) -> Result<v1::EnrolResponse, Status> {
         let campaign = Arc::new(validate_enrolment_settings(&self.api, &request)?);
-        let lookup = KeyLookup {
+        let lookup = RecordKeyLookup {
             api: &self.api,
             call: &call,
             workspace: &campaign.workspace,
@@ -223,16 +223,16 @@ fn validate_enrolment_settings(
         return Err(errors::invalid_field("members", text));
     }
     for member in &request.members {
-        validate_row_lists_and_topics(api, space, &member.lists, &member.topics)?;
+        validate_row_list_items_and_topics(api, space, &member.lists, &member.topics)?;
     }
     let data = parse_shared_signal_data(&request.data)?;
 
     let (version, journey) = live_version(api, space, &request.journey)?;
     let kind = if request.to_enrolled {
         api.require_feature(Feature::ListOptions)?;
-        follow_up_signal_type(&journey, &request.r#type)?
+        validate_follow_up_signal_type(&journey, &request.r#type)?
     } else {
-        entry_signal_type(&journey, &request.r#type)?
+        resolve_entry_signal_type(&journey, &request.r#type)?
     };
 
     Ok(EnrolmentSettings {
@@ -247,7 +247,7 @@ fn validate_enrolment_settings(
     })
 }
 
-fn entry_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, Status> {
+fn resolve_entry_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, Status> {
     let mut entries: BTreeSet<&str> =
         journey.entry.iter().flat_map(|r| &r.on).map(String::as_str).collect();
     entries.retain(|kind| !is_internal(kind));
@@ -265,7 +265,10 @@ fn entry_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, 
 
 /// Checks the type of a signal for people who are in the journey. A list cannot stand in for
 /// their own confirmation.
-fn follow_up_signal_type(journey: &CompiledJourney, wanted: &str) -> Result<String, Status> {
+fn validate_follow_up_signal_type(
+    journey: &CompiledJourney,
+    wanted: &str,
+) -> Result<String, Status> {
     let confirmations = [CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL];
     let is_allowed = |kind: &str| !is_internal(kind) && !confirmations.contains(&kind);
     if is_allowed(wanted) && journey.uses_signal_type(wanted) {

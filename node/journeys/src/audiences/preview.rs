@@ -14,7 +14,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::queries::scan::RecordDetail;
 use sojourn_journey::customers::audience::{
-    Audience, Audiences, MembershipVerdict, QuietChange, QuietTiming,
+    Audience, Audiences, MembershipVerdict, QuietChange, QuietChangeTiming,
 };
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::signal::Identifier;
@@ -79,10 +79,10 @@ pub(super) async fn preview(
     }
 
     let now = clock::wall();
-    let subscriptions = api.catalog.newest_view().live_catalog.subscriptions_in(space);
+    let subscriptions = api.catalog.newest_view().live_catalog.subscription_source_for(space);
     let comparison = Arc::new(DefinitionComparison {
         workspace: space.to_owned(),
-        after: before.with_audience(audience.clone(), now).with_subscriptions(subscriptions),
+        after: before.with_audience(audience.clone(), now).with_subscription_source(subscriptions),
         audience,
         before,
         now,
@@ -196,8 +196,8 @@ impl DefinitionComparison {
         let has_listeners = self.before.by_key(key).is_some_and(|saved| saved.has_listeners);
         let may_end_runs = has_listeners && view.rules == ParsingRules::Current;
         let reads_history = !self.audience.measures().is_empty();
-        let reads_topics = !self.audience.when.topics().is_empty();
-        let detail = if is_saved || reads_topics {
+        let reads_topic_subscriptions = !self.audience.when.topics().is_empty();
+        let detail = if is_saved || reads_topic_subscriptions {
             RecordDetail::Whole
         } else {
             RecordDetail::Verdict(&self.audience)
@@ -216,7 +216,7 @@ impl DefinitionComparison {
             let running = (may_end_runs && !record.executions.is_empty()).then(|| record.clone());
             // Unless the customer is shared, adding the tallies does not copy it.
             let mut customer = record.customer;
-            if reads_topics {
+            if reads_topic_subscriptions {
                 self.after.refresh_subscriptions(Arc::make_mut(&mut customer));
             }
             if let Some(fill) = fill.transpose()? {
@@ -235,7 +235,8 @@ impl DefinitionComparison {
             {
                 let customer =
                     with_current_memberships(&shard.context, &self.after, hash, &record, now)?;
-                let mut change = QuietChange::new(key, is_member, now, QuietTiming::Redefined);
+                let mut change =
+                    QuietChange::new(key, is_member, now, QuietChangeTiming::Redefined);
                 change.exempt_runs_if_change_reverted(&record.customer);
                 let ended = record.executions.iter().filter(|run| {
                     view.version_of(&self.workspace, run).is_some_and(|version| {

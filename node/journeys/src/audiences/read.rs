@@ -7,7 +7,7 @@ use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
-use sojourn_journey::customers::list_signal::ListSignal;
+use sojourn_journey::customers::list_signal::RecipientListSignal;
 use sojourn_journey::data::signal::IMPORTED;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
@@ -39,8 +39,8 @@ pub(super) async fn read(
         name => Some(super::live_version(api, space, name)?.1),
     };
     let signal = match request.signal.as_str() {
-        "" => ListSignal::Entry,
-        kind => ListSignal::ToEnrolled(kind),
+        "" => RecipientListSignal::Entry,
+        kind => RecipientListSignal::ToEnrolled(kind),
     };
     let time_fields =
         journey.as_ref().map(|journey| signal.time_fields(journey)).unwrap_or_default();
@@ -135,7 +135,8 @@ pub(super) fn importable_topics(api: &ApiContext, space: &str) -> BTreeMap<Strin
 /// has used them.
 pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
     sync::pull_if_stale(&api.membership).await;
-    let mut hints = column_hints(api.shards.signal_types.types(space), None, ListSignal::Entry);
+    let mut hints =
+        column_hints(api.shards.signal_types.types(space), None, RecipientListSignal::Entry);
     if let Some(settings) = api.catalog.newest_view().identity(space) {
         hints.keys.splice(..0, settings.names.iter().cloned());
         hints.identifiers.extend(settings.names.iter().cloned());
@@ -146,7 +147,7 @@ pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
 fn column_hints(
     mut seen: v1::ListSignalTypesResponse,
     journey: Option<&CompiledJourney>,
-    signal: ListSignal<'_>,
+    signal: RecipientListSignal<'_>,
 ) -> ColumnHints {
     let is_entry =
         |kind: &String| journey.is_some_and(|j| j.entry.iter().any(|r| r.on.contains(kind)));
@@ -165,8 +166,10 @@ fn column_hints(
     let Some(journey) = journey else { return hints };
 
     let sent_types = seen.types.iter().filter(|seen| match signal {
-        ListSignal::ToEnrolled(kind) => seen.r#type == kind,
-        ListSignal::Entry | ListSignal::AudienceEntry(_) => is_entry(&seen.r#type),
+        RecipientListSignal::ToEnrolled(kind) => seen.r#type == kind,
+        RecipientListSignal::Entry | RecipientListSignal::AudienceEntry(_) => {
+            is_entry(&seen.r#type)
+        }
     });
     let kinds = top_level_fields(sent_types.flat_map(|seen| &seen.data));
     for name in signal.fields(journey) {

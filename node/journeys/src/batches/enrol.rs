@@ -2,7 +2,7 @@
 //! catalog's owner.
 
 use super::change::{check_new_batch, rate_or_default, require_accepting_work};
-use super::estimate::count_or_estimate;
+use super::estimate::count_or_estimate_reach;
 use super::validate::authorize_sending;
 use super::{BatchesService, reach, read};
 use crate::audiences::live_version;
@@ -11,7 +11,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{enrolment, new_enrolment_batch};
 use sojourn_engine::catalog::view::journey_state_from_proto;
 use sojourn_engine::clock;
-use sojourn_journey::customers::list_signal::{ListSignal, check_enrolment_data};
+use sojourn_journey::customers::list_signal::{RecipientListSignal, check_enrolment_data};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
@@ -57,7 +57,7 @@ pub(super) async fn enrol(
     let mut response = v1::EnrolAudienceResponse::default();
     let mut data_check = Ok(());
     if let Ok((_, journey)) = live_version(api, space, &request.journey) {
-        let signal = ListSignal::AudienceEntry(&request.audience);
+        let signal = RecipientListSignal::AudienceEntry(&request.audience);
         response.journey_fields = signal.fields(&journey);
         response.time_fields = signal.time_fields(&journey);
         data_check = check_enrolment_data(&journey, &data, clock::wall())
@@ -71,7 +71,7 @@ pub(super) async fn enrol(
         data_check?;
         wanted.enrol = Some(enrol);
         wanted.sample = request.estimate;
-        let (reach, estimate) = count_or_estimate(api, call, wanted).await?;
+        let (reach, estimate) = count_or_estimate_reach(api, call, wanted).await?;
         return Ok(v1::EnrolAudienceResponse { reach, estimate, ..response });
     }
 

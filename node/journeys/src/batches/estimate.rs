@@ -13,20 +13,20 @@ const MIN_SAMPLED_MEMBERS: u64 = 20;
 
 /// Returns the exact count if every customer was examined, and otherwise an estimate if the sample
 /// allows one. Only a request for a `sample` leaves customers out.
-pub(crate) async fn count_or_estimate(
+pub(crate) async fn count_or_estimate_reach(
     api: &BatchesService,
     call: &CallContext,
     wanted: CountMembers,
 ) -> Result<(Option<v1::AudienceReach>, Option<v1::ReachEstimate>), Status> {
     let answers = reach::gather_shard_counts(api, &wanted, call.time_left()).await?;
     if answers.iter().any(|answer| answer.next.is_some()) {
-        return Ok((None, extrapolate(&answers)));
+        return Ok((None, extrapolate_reach(&answers)));
     }
     Ok((Some(reach::combine_shard_counts(answers, &wanted).await?), None))
 }
 
 /// `answers` has one entry for each shard, in order.
-fn extrapolate(answers: &[BatchAnswer]) -> Option<v1::ReachEstimate> {
+fn extrapolate_reach(answers: &[BatchAnswer]) -> Option<v1::ReachEstimate> {
     let shards = answers.len() as u16;
     let mut sampled = 0.0;
     let mut members = 0_u64;
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_member_estimate_extrapolates_to_partly_read_and_unread_shards() {
-        let estimate = extrapolate(&[
+        let estimate = extrapolate_reach(&[
             shard_answer(1_003, 100, None),
             shard_answer(500, 50, Some(3 << 61)),
             shard_answer(500, 50, Some(5 << 61)),
@@ -81,6 +81,6 @@ mod tests {
 
     #[test]
     fn a_sample_with_few_members_gives_no_estimate() {
-        assert_eq!(extrapolate(&[shard_answer(19, 0, Some(1 << 58))]), None);
+        assert_eq!(extrapolate_reach(&[shard_answer(19, 0, Some(1 << 58))]), None);
     }
 }

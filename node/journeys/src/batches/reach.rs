@@ -268,7 +268,7 @@ pub(super) async fn count_in_shard(
         let reviewed = if is_for_sending {
             run_blocking_read(move || Ok(review())).await
         } else {
-            spare_cores::run(review).await
+            spare_cores::run_at_low_priority(review).await
         };
         answer = reviewed.map_err(|status| status.message().to_owned())??;
         if !should_continue(wanted, &answer, until) {

@@ -3,7 +3,7 @@
 use super::duration::expected_duration;
 use super::{email, find, read, resend};
 use crate::batches::change::{rate_or_default, require_accepting_work};
-use crate::batches::estimate::count_or_estimate;
+use crate::batches::estimate::count_or_estimate_reach;
 use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
 use crate::batches::{BatchesService, reach};
@@ -209,7 +209,7 @@ pub(super) async fn preview(
     let starts_at = record.starts_at;
     let time_zone = record.time_zone.clone();
     let sample = Box::pin(email::render_sample(api.api.clone(), record)).await?;
-    let (reach, estimate) = count_or_estimate(api, call, wanted).await?;
+    let (reach, estimate) = count_or_estimate_reach(api, call, wanted).await?;
     let duration = match &reach {
         // With local times, the recipients' time zones decide when sending ends.
         Some(reach) if !content.local => expected_duration(api, space, reach, entry_rate),
@@ -217,7 +217,7 @@ pub(super) async fn preview(
     };
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
-        untracked: !tracking::is_enabled(api, space),
+        untracked: !tracking::is_email_tracking_enabled(api, space),
         duration,
         reach,
         estimate,

@@ -10,7 +10,7 @@ use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::cmp::Reverse;
@@ -51,7 +51,7 @@ pub(super) async fn put(
         }
         prepare_save(all, draft, request.expected_revision.unwrap_or(revision))
     };
-    let id = TextId { kind: TextKind::BroadcastDraft, workspace: space, name };
+    let id = CatalogTextId { kind: TextKind::BroadcastDraft, workspace: space, name };
     let outcome = commit_text_edit(api, call, by, id, save).await?;
     Ok(v1::PutBroadcastDraftResponse {
         saved: !outcome.conflict,
@@ -83,7 +83,8 @@ pub(super) async fn delete(
 ) -> Result<v1::DeleteBroadcastDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
-    let id = TextId { kind: TextKind::BroadcastDraft, workspace: space, name: &request.name };
+    let id =
+        CatalogTextId { kind: TextKind::BroadcastDraft, workspace: space, name: &request.name };
     let outcome = delete_text(api, call, by, id, None).await?;
     Ok(v1::DeleteBroadcastDraftResponse { deleted: outcome.deleted })
 }

@@ -9,7 +9,7 @@ use sojourn_engine::actions::email::template::{
     Library, Recipient, Source, is_layout, layout_name, split_name,
 };
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::email::{own_email, template_name};
+use sojourn_engine::catalog::broadcasts::email::{own_email_as_template, template_name};
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_journey::customers::customer::Customer;
@@ -55,7 +55,7 @@ pub(super) fn check_feature_support_and_limits(
 
 /// Checks that the layout of a broadcast's own email exists and suits it.
 pub(super) fn check_layout(state: &CatalogState, record: &CatalogBroadcast) -> Result<(), String> {
-    own_email(record).map_or(Ok(()), |own| check_kinds(&state.templates, &own))
+    own_email_as_template(record).map_or(Ok(()), |own| check_kinds(&state.templates, &own))
 }
 
 /// Checks a broadcast's own email as saving a template would.
@@ -63,7 +63,7 @@ pub(super) async fn validate_inline_email(
     state: &CatalogState,
     record: &CatalogBroadcast,
 ) -> Result<(), Status> {
-    let Some(own) = own_email(record) else { return Ok(()) };
+    let Some(own) = own_email_as_template(record) else { return Ok(()) };
     let invalid = |why: String| invalid_field("content.email", why);
     if is_layout(&own) {
         return Err(invalid("expected header lines that end with `Subject: …`".to_owned()));
@@ -138,7 +138,7 @@ fn hash_template_and_layouts(library: &Library, template: &str) -> u64 {
 }
 
 /// The record with a copy of its email as it is now; `None` if it has one, or cannot store one.
-pub(super) async fn with_copy_of_current_email(
+pub(super) async fn with_new_email_copy_if_changed(
     api: &Arc<ApiContext>,
     record: &CatalogBroadcast,
 ) -> Option<CatalogBroadcast> {

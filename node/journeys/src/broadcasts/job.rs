@@ -103,7 +103,7 @@ async fn has_no_pending_emails(api: &BatchesService, broadcast: &CatalogBroadcas
 async fn update_record(api: &BatchesService, read: &CatalogBroadcast, step: Option<BroadcastStep>) {
     let is_starting = matches!(step, Some(BroadcastStep::Start));
     let copied = if is_starting || read.batch != 0 {
-        email::with_copy_of_current_email(&api.api, read).await
+        email::with_new_email_copy_if_changed(&api.api, read).await
     } else {
         None
     };
@@ -112,7 +112,7 @@ async fn update_record(api: &BatchesService, read: &CatalogBroadcast, step: Opti
     }
 
     let tracked = api.require_feature(Feature::BroadcastChoices).is_ok()
-        && crate::tracking::is_enabled(api, &read.workspace);
+        && crate::tracking::is_email_tracking_enabled(api, &read.workspace);
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {

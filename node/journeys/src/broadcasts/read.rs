@@ -30,7 +30,7 @@ async fn to_proto(
     };
     let counts = BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts;
     let untracked =
-        counts.opened == 0 && crate::tracking::started_without_tracking(state, broadcast);
+        counts.opened == 0 && crate::tracking::broadcast_started_without_tracking(state, broadcast);
     let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
     let (state, note) = match (broadcast.state(), &batch) {
         (BroadcastState::Sending, None) if is_scheduled => {

@@ -51,7 +51,7 @@ impl CustomersService {
                 let here = |shard: Arc<Shard>, _: ReadFreshness| {
                     let api = api.clone();
                     let request = request.clone();
-                    run_blocking_read(move || list_in_shard(&api, &shard, &request, walk))
+                    run_blocking_read(move || list_rows_in_shard(&api, &shard, &request, walk))
                 };
                 api.owners.read(&call, shard, &request, None, here, rpc::customers::ListRows).await
             }
@@ -79,7 +79,7 @@ fn add_heading_with_lowest_rank(page: &mut ListCustomerRowsResponse, heading: St
     *lowest = rank.min(*lowest);
 }
 
-fn list_in_shard(
+fn list_rows_in_shard(
     api: &ApiContext,
     shard: &Shard,
     request: &ListCustomerRowsRequest,

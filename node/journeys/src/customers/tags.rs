@@ -9,8 +9,10 @@ use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::scan::RecordDetail;
-use sojourn_journey::customers::lists::check_list_attribute;
-use sojourn_journey::data::list::{ListEdit, TAGS_ATTRIBUTE, check_item, item_key, items_of};
+use sojourn_journey::customers::lists::check_tag_attribute_name;
+use sojourn_journey::data::list::{
+    ListEdit, TAGS_ATTRIBUTE, check_item, item_comparison_key, items_of,
+};
 use sojourn_journey::data::signal::{TAGGED, TAGGED_SOURCE};
 use sojourn_journey::data::value::Value;
 use sojourn_node_runtime::access::signals::SourceCheck;
@@ -58,7 +60,7 @@ impl CustomersService {
         for (key, item) in keys.into_iter().zip(results) {
             match item.result {
                 Some(v1::item_result::Result::Error(error)) => {
-                    response.failures.push(to_failure(key, error))
+                    response.failures.push(to_tag_failure(key, error))
                 }
                 _ => response.done += 1,
             }
@@ -119,7 +121,7 @@ impl CustomersService {
             async move {
                 let here = |shard: Arc<Shard>, _: ReadFreshness| {
                     let request = request.clone();
-                    run_blocking_read(move || count_in_shard(&shard, &request, walk))
+                    run_blocking_read(move || count_tags_in_shard(&shard, &request, walk))
                 };
                 api.owners.read(&call, shard, &request, None, here, customers::ListTags).await
             }
@@ -140,7 +142,7 @@ impl CustomersService {
 
 fn resolve_tag_attribute(given: &str) -> Result<&str, Status> {
     let name = if given.is_empty() { TAGS_ATTRIBUTE } else { given };
-    check_list_attribute(name).map_err(|why| invalid_field("attribute", why))?;
+    check_tag_attribute_name(name).map_err(|why| invalid_field("attribute", why))?;
     Ok(name)
 }
 
@@ -161,7 +163,11 @@ fn tagging_signal(request: &v1::ChangeTagsRequest) -> Result<v1::Signal, Status>
 
     for tag in &edit.add {
         check_item(tag).map_err(|why| invalid_field("add", why))?;
-        if edit.remove.iter().any(|removed| item_key(removed) == item_key(tag)) {
+        if edit
+            .remove
+            .iter()
+            .any(|removed| item_comparison_key(removed) == item_comparison_key(tag))
+        {
             return Err(invalid_field("add", format!("{tag:?} cannot be both added and removed")));
         }
     }
@@ -178,7 +184,7 @@ fn tagging_signal(request: &v1::ChangeTagsRequest) -> Result<v1::Signal, Status>
     })
 }
 
-fn to_failure(customer: v1::Identifier, error: v1::ItemError) -> v1::TagFailure {
+fn to_tag_failure(customer: v1::Identifier, error: v1::ItemError) -> v1::TagFailure {
     let is_final = matches!(
         Code::from(error.code),
         Code::InvalidArgument | Code::FailedPrecondition | Code::NotFound
@@ -212,7 +218,7 @@ impl TagCounts {
     }
 }
 
-fn count_in_shard(
+fn count_tags_in_shard(
     shard: &Shard,
     request: &v1::ListTagsRequest,
     walk: CustomerWalk,
@@ -221,7 +227,7 @@ fn count_in_shard(
     let token = walk.visit(shard, &request.workspace, RecordDetail::Whole, |_, record| {
         let list = record.customer.attributes.get(&request.attribute);
         let tags = list.into_iter().flat_map(|list| items_of(&list.value));
-        for (key, tag) in BTreeMap::from_iter(tags.map(|tag| (item_key(&tag), tag))) {
+        for (key, tag) in BTreeMap::from_iter(tags.map(|tag| (item_comparison_key(&tag), tag))) {
             counts.add(v1::TagCount { tag, key, customers: 1 });
         }
         Ok(if counts.bytes >= MAX_PAGE_BYTES {

@@ -4,7 +4,7 @@
 use super::filter::{Filter, require_audiences, require_level};
 use super::ordered::{SortOrder, list_ordered};
 use super::read_error_status;
-use super::slots::SlotFilter;
+use super::slots::BroadcastSlotFilter;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to_proto;
@@ -237,7 +237,7 @@ fn visit_executions_up_to_hash(
     each: &mut dyn FnMut(&str, ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
     let mut known: Option<(u64, Arc<Bucket>)> = None;
-    let slot_filter = SlotFilter::new(shard, filter);
+    let slot_filter = BroadcastSlotFilter::new(shard, filter);
     loop {
         let remaining = after.unwrap_or_default().0..=last_hash;
         let (slots, next) = copy_slots(shard, remaining, slot_filter.buckets_per_read());

@@ -7,7 +7,7 @@ use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::catch_up::{
-    CatchUpWindow, MissedMove, RecalledHistory, explain_signals_before_visit,
+    CatchUpWindow, MissedMove, RecalledHistory, explain_unused_signals_before_visit,
 };
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::why::Explanation;
@@ -67,7 +67,8 @@ impl MissedSignalReader<'_> {
         window.occurred_after = since;
         window.decided_after = since;
         if let Some(history) = self.read_signals_in_window(window)? {
-            let unused = explain_signals_before_visit(self.compiled, self.execution, why, &history);
+            let unused =
+                explain_unused_signals_before_visit(self.compiled, self.execution, why, &history);
             response.out_of_order.extend(unused);
         }
         Ok(())

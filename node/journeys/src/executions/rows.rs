@@ -1,11 +1,12 @@
 //! A compact row for each execution, with the fields that are counted and sorted by. Ended
-//! broadcasts are in a [`BroadcastSummary`] instead, and a [`Selection`] covers both.
+//! broadcasts are in a [`EndedBroadcastSummary`] instead, and a [`Selection`] covers both.
 
 use super::filter::Filter;
 use super::list::{ListPosition, visit_executions, visit_executions_in_hash_range};
 use super::read_error_status;
 use crate::index::{
-    Block, BroadcastSummary, IndexPart, Indexes, Layouts, RecipientGroup, Row, RowValues, Table,
+    Block, EndedBroadcastSummary, ExecutionIndexRow, IndexPart, Indexes, RecipientGroup,
+    RowLayouts, RowValues, Table,
 };
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::filter::{ExecutionTimes, FilterableState};
@@ -34,7 +35,7 @@ impl ExecutionBlock {
         self.offsets.get(customer).map_or(self.packed.len(), |offset| *offset as usize)
     }
 
-    fn for_each_row(&self, layouts: &Layouts, mut visit: impl FnMut(Row<'_>)) {
+    fn for_each_row(&self, layouts: &RowLayouts, mut visit: impl FnMut(ExecutionIndexRow<'_>)) {
         let mut unread = self.packed.as_slice();
         for (customer, hash) in self.hashes.iter().enumerate() {
             let bytes_after_customer = self.packed.len() - self.offset(customer + 1);
@@ -51,7 +52,7 @@ pub(crate) struct ExecutionEntry {
     /// The workspace, and the state in it.
     state: (String, FilterableState<String>),
     times: ExecutionTimes,
-    /// Whether the execution belongs in the [`BroadcastSummary`].
+    /// Whether the execution belongs in the [`EndedBroadcastSummary`].
     pub is_ended_broadcast: bool,
 }
 
@@ -130,7 +131,7 @@ impl Block for ExecutionBlock {
 #[derive(Default)]
 pub(crate) struct Dictionaries {
     states: DistinctStates,
-    pub layouts: Layouts,
+    pub layouts: RowLayouts,
 }
 
 /// The distinct states in a table. There are few, however many executions there are.
@@ -166,7 +167,7 @@ pub(super) fn execution_id_as_position(
 /// The executions of one shard that match a filter.
 pub(super) struct Selection<'a> {
     table: &'a Table<ExecutionBlock>,
-    broadcasts: &'a BroadcastSummary,
+    broadcasts: &'a EndedBroadcastSummary,
     shard: &'a Shard,
     until: Instant,
     filter: &'a Filter,
@@ -262,7 +263,7 @@ impl Selection<'_> {
     }
 
     /// Visits the matching executions, apart from those in [groups](Self::candidate_groups).
-    pub fn for_each_row(&self, mut visit: impl FnMut(Row<'_>, &ExecutionTimes)) {
+    pub fn for_each_row(&self, mut visit: impl FnMut(ExecutionIndexRow<'_>, &ExecutionTimes)) {
         let is_wanted = self.matching_states();
         if !is_wanted.contains(&true) {
             return;
@@ -319,7 +320,7 @@ pub(super) fn select<T>(
     table.blocks.push(rows);
     let selection = Selection {
         table: &table,
-        broadcasts: &BroadcastSummary::default(),
+        broadcasts: &EndedBroadcastSummary::default(),
         shard,
         until,
         filter,

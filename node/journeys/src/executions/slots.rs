@@ -17,17 +17,17 @@ const BUCKETS_PER_SCAN: usize = 1_024;
 const BUCKETS_PER_LOOKUP_ROUND: usize = 24;
 
 /// The slots in which a filter can match.
-pub(super) enum SlotFilter {
+pub(super) enum BroadcastSlotFilter {
     Only(u64),
     AllExcept(BTreeSet<u64>),
 }
 
-impl SlotFilter {
-    pub fn new(shard: &Shard, filter: &Filter) -> SlotFilter {
+impl BroadcastSlotFilter {
+    pub fn new(shard: &Shard, filter: &Filter) -> BroadcastSlotFilter {
         match filter.journeys() {
-            [] => SlotFilter::AllExcept(BTreeSet::new()),
+            [] => BroadcastSlotFilter::AllExcept(BTreeSet::new()),
             [journey] if broadcast_of_journey(journey).is_some() => {
-                SlotFilter::Only(slot_hash(journey, None))
+                BroadcastSlotFilter::Only(slot_hash(journey, None))
             }
             wanted => {
                 let view = shard.view();
@@ -36,22 +36,22 @@ impl SlotFilter {
                     .map(|name| journey_name(name))
                     .filter(|journey| !wanted.contains(journey))
                     .map(|journey| slot_hash(&journey, None));
-                SlotFilter::AllExcept(unwanted.collect())
+                BroadcastSlotFilter::AllExcept(unwanted.collect())
             }
         }
     }
 
     pub fn accepts(&self, slot: u64) -> bool {
         match self {
-            SlotFilter::Only(wanted) => slot == *wanted,
-            SlotFilter::AllExcept(unwanted) => !unwanted.contains(&slot),
+            BroadcastSlotFilter::Only(wanted) => slot == *wanted,
+            BroadcastSlotFilter::AllExcept(unwanted) => !unwanted.contains(&slot),
         }
     }
 
     pub fn buckets_per_read(&self) -> usize {
         match self {
-            SlotFilter::Only(_) => BUCKETS_PER_LOOKUP_ROUND,
-            SlotFilter::AllExcept(_) => BUCKETS_PER_SCAN,
+            BroadcastSlotFilter::Only(_) => BUCKETS_PER_LOOKUP_ROUND,
+            BroadcastSlotFilter::AllExcept(_) => BUCKETS_PER_SCAN,
         }
     }
 
@@ -63,7 +63,7 @@ impl SlotFilter {
         (from, to): (RunKey, RunKey),
         limit: usize,
     ) -> Result<Vec<EndedRun>, ReadError> {
-        let &SlotFilter::Only(slot) = self else {
+        let &BroadcastSlotFilter::Only(slot) = self else {
             return read::ended_executions_in_slots(shard, (from, to), limit, &|slot| {
                 self.accepts(slot)
             });

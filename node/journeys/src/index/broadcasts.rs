@@ -10,11 +10,11 @@ use sojourn_engine::shard::queries::filter::ExecutionTimes;
 const MAX_CUSTOMERS_PER_BLOCK: usize = u128::BITS as usize;
 /// A group's executions start in one quarter of an hour, and end in one. Midnight then divides no
 /// group, in any time zone.
-const GROUP_INTERVAL_MICROS: i64 = 15 * 60 * 1_000_000;
+const RECIPIENT_GROUP_TIME_BUCKET_MICROS: i64 = 15 * 60 * 1_000_000;
 
 /// The ended broadcast executions of one shard.
 #[derive(Default)]
-pub(crate) struct BroadcastSummary {
+pub(crate) struct EndedBroadcastSummary {
     /// In hash order. No block is empty.
     blocks: Vec<RecipientBlock>,
 }
@@ -99,7 +99,8 @@ impl RecipientGroup {
     }
 
     fn can_merge_with(&self, other: &RecipientGroup) -> bool {
-        let interval = |bounds: TimeBounds| bounds.latest.div_euclid(GROUP_INTERVAL_MICROS);
+        let interval =
+            |bounds: TimeBounds| bounds.latest.div_euclid(RECIPIENT_GROUP_TIME_BUCKET_MICROS);
         self.state == other.state
             && self.run == other.run
             && interval(self.started) == interval(other.started)
@@ -107,7 +108,7 @@ impl RecipientGroup {
     }
 }
 
-impl BroadcastSummary {
+impl EndedBroadcastSummary {
     pub fn bytes(&self) -> usize {
         let bytes = |block: &RecipientBlock| {
             size_of_val(block.hashes.as_slice()) + size_of_val(block.groups.as_slice())
@@ -141,7 +142,7 @@ impl BroadcastSummary {
     /// Removes all executions of these customers.
     pub fn remove(&mut self, hashes: &[u64]) {
         for &hash in hashes {
-            let number = self.block_number(hash);
+            let number = self.block_index_for_hash(hash);
             let Some(block) = self.blocks.get_mut(number) else { return };
             block.remove(hash);
             if block.hashes.is_empty() {
@@ -150,12 +151,12 @@ impl BroadcastSummary {
         }
     }
 
-    fn block_number(&self, hash: u64) -> usize {
+    fn block_index_for_hash(&self, hash: u64) -> usize {
         self.blocks.partition_point(|block| block.hashes[0] <= hash).saturating_sub(1)
     }
 
     fn block_with_room_for(&mut self, hash: u64) -> &mut RecipientBlock {
-        let mut number = self.block_number(hash);
+        let mut number = self.block_index_for_hash(hash);
         if self.blocks.is_empty() {
             self.blocks.push(RecipientBlock::default());
         }
@@ -243,7 +244,7 @@ mod tests {
 
     #[test]
     fn a_broadcast_summary_keeps_each_execution_in_one_time_range_after_random_changes() {
-        let mut summary = BroadcastSummary::default();
+        let mut summary = EndedBroadcastSummary::default();
         let mut times = BTreeMap::new();
         for step in 0..5_000_u64 {
             let random = xxh3_64(&step.to_le_bytes());
@@ -273,8 +274,8 @@ mod tests {
     }
 
     /// Weekly broadcasts to 1,000 customers, whose executions start a microsecond apart.
-    fn year_of_newsletters() -> BroadcastSummary {
-        let mut summary = BroadcastSummary::default();
+    fn year_of_newsletters() -> EndedBroadcastSummary {
+        let mut summary = EndedBroadcastSummary::default();
         for hash in 0..1_000_u64 {
             for week in 0..52 {
                 let time = i64::from(week) * 7 * 86_400_000_000 + hash.cast_signed();
@@ -291,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_period_that_starts_during_one_broadcast_divides_only_that_broadcasts_group() {
+    fn only_one_summary_group_straddles_a_time_boundary_inside_a_broadcast() {
         let summary = year_of_newsletters();
         assert_eq!(
             summary.groups().filter(|(group, _)| group.straddles_boundary(&[300])).count(),

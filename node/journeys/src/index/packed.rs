@@ -1,8 +1,8 @@
 //! Packs the rows of the execution index without losing precision.
 //!
 //! Each field is stored as its difference from a likely value, in only the bytes that it needs. A
-//! row starts with the number of its [`Layout`], which many rows share. A query can therefore skip
-//! a row, or read one field, without decoding the others.
+//! row starts with the number of its [`RowLayout`], which many rows share. A query can therefore
+//! skip a row, or read one field, without decoding the others.
 
 use crate::executions::list::ListPosition;
 use prost::encoding::{decode_varint, encode_varint};
@@ -44,7 +44,7 @@ impl FieldEncoding {
         if self.width == 0 {
             return self.is_present.then_some(0);
         }
-        let word = read_word(&row[usize::from(self.offset)..]);
+        let word = read_padded_u64_le(&row[usize::from(self.offset)..]);
         let zigzag = word & (u64::MAX >> (64 - 8 * self.width));
         let scaled = (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed();
         Some(scaled * TIME_UNITS_MICROS[usize::from(self.unit)])
@@ -53,7 +53,7 @@ impl FieldEncoding {
 
 /// Reads up to eight bytes as a little-endian number.
 #[inline]
-fn read_word(bytes: &[u8]) -> u64 {
+fn read_padded_u64_le(bytes: &[u8]) -> u64 {
     match bytes.first_chunk::<8>() {
         Some(word) => u64::from_le_bytes(*word),
         None => bytes.iter().rfold(0, |word, byte| (word << 8) | u64::from(*byte)),
@@ -62,7 +62,7 @@ fn read_word(bytes: &[u8]) -> u64 {
 
 /// The state of some rows, and the positions of their fields.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Layout {
+struct RowLayout {
     state: u32,
     journey_slot: u64,
     /// Relative to the ID of the customer's first run of the journey.
@@ -85,15 +85,15 @@ pub(crate) struct RowValues {
 
 /// The distinct layouts of a table's rows.
 #[derive(Default)]
-pub(crate) struct Layouts {
-    all: Vec<Layout>,
-    numbers: HashMap<Layout, u64>,
+pub(crate) struct RowLayouts {
+    all: Vec<RowLayout>,
+    numbers: HashMap<RowLayout, u64>,
 }
 
-impl Layouts {
+impl RowLayouts {
     /// The approximate size in memory.
     pub fn bytes(&self) -> usize {
-        self.all.len() * (size_of::<Layout>() + size_of::<(Layout, u64)>())
+        self.all.len() * (size_of::<RowLayout>() + size_of::<(RowLayout, u64)>())
     }
 
     /// Appends a row to `packed`. The caller stores its hash.
@@ -104,7 +104,7 @@ impl Layouts {
         let mut fields = Vec::with_capacity(size_of::<RowValues>());
         let id = id.map(|part| FieldEncoding::write(Some(part.cast_signed()), &mut fields));
         let times = times.to_delta_encoding().map(|time| FieldEncoding::write(time, &mut fields));
-        let layout = Layout { state, journey_slot, id, times, width: fields.len() as u8 };
+        let layout = RowLayout { state, journey_slot, id, times, width: fields.len() as u8 };
 
         let number = *self.numbers.entry(layout).or_insert_with(|| {
             self.all.push(layout);
@@ -116,26 +116,26 @@ impl Layouts {
 
     /// Returns the first row in `packed`, and advances past it.
     #[inline]
-    pub fn read_row<'a>(&'a self, hash: u64, packed: &mut &'a [u8]) -> Row<'a> {
+    pub fn read_row<'a>(&'a self, hash: u64, packed: &mut &'a [u8]) -> ExecutionIndexRow<'a> {
         let number = decode_varint(packed).expect("a row starts with the number of its layout");
         let layout = &self.all[number as usize];
         let fields = *packed;
         *packed = &fields[usize::from(layout.width)..];
-        Row { hash, layout, fields }
+        ExecutionIndexRow { hash, layout, fields }
     }
 }
 
 /// One execution in the index.
 #[derive(Clone, Copy)]
-pub(crate) struct Row<'a> {
+pub(crate) struct ExecutionIndexRow<'a> {
     /// Its current customer. An adopted execution keeps the ID that it had before the merge.
     pub hash: u64,
-    layout: &'a Layout,
+    layout: &'a RowLayout,
     /// Continues past the row, because reading a whole word is faster than reading part of one.
     fields: &'a [u8],
 }
 
-impl Row<'_> {
+impl ExecutionIndexRow<'_> {
     /// The number of its state in the table.
     pub fn state(self) -> usize {
         self.layout.state as usize
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn packed_rows_keep_their_exact_states_ids_and_times() {
-        let mut layouts = Layouts::default();
+        let mut layouts = RowLayouts::default();
         let mut packed = Vec::new();
         for values in (0..5_000).map(random_row) {
             layouts.write_row(values, &mut packed);
@@ -211,7 +211,7 @@ mod tests {
             let times = ExecutionTimes::from_start_and_end(started, started + 86_400_000_001);
             let values = RowValues { hash: 5, state: 0, journey_slot: 77, id: (5, 77, 3), times };
             let mut packed = Vec::new();
-            Layouts::default().write_row(values, &mut packed);
+            RowLayouts::default().write_row(values, &mut packed);
             assert_eq!(packed.len(), bytes);
         }
     }

@@ -15,7 +15,7 @@ use sojourn_node_runtime::access::workspace_not_found;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, commit_text_edit};
+use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit};
 use sojourn_node_runtime::workspaces;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::{stored, v1};
@@ -53,7 +53,7 @@ impl JourneysService {
             call.caller.require(&self.api.catalog.access(), Permission::JourneysPublish, space)?;
         }
         let journey = compile_without_workspace(text.clone()).await?;
-        let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name };
+        let id = CatalogTextId { kind: TextKind::JourneyDraft, workspace: space, name };
         let outcome = commit_text_edit(&self.api, call, by, id, |all, revision| {
             drafts::prepare_save(all, draft, if request.replace { revision } else { 0 })
         })

@@ -11,7 +11,7 @@ use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextId, commit_text_edit};
+use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -65,7 +65,7 @@ pub(super) async fn copy(
             actor: by.to_owned(),
             ..Default::default()
         };
-        let id = TextId { kind: TextKind::Template, workspace: space, name };
+        let id = CatalogTextId { kind: TextKind::Template, workspace: space, name };
         let save = |all: &SavedTexts, _| {
             let expected = existing.map_or(0, |old| old.revision);
             templates::prepare_save(all, new, expected, with_history)
@@ -112,7 +112,7 @@ async fn copy_pictures(
             kept.push(format!("{SCHEME}{}", put.name));
             continue;
         }
-        let id = TextId { kind: TextKind::Picture, workspace: space, name: &put.name };
+        let id = CatalogTextId { kind: TextKind::Picture, workspace: space, name: &put.name };
         let save = |all: &SavedTexts, _| {
             pictures::prepare_save(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))

@@ -8,7 +8,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
@@ -75,7 +75,7 @@ pub(crate) async fn put(
         ..Default::default()
     };
     validate(&draft, "journey")?;
-    let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: journey };
+    let id = CatalogTextId { kind: TextKind::JourneyDraft, workspace: space, name: journey };
     let held = call.caller.permissions(&api.catalog.access(), space);
     let save = |all: &SavedTexts, _| match all.get(space, journey) {
         Some(current) if current.actor != by && !held.contains(Permission::JourneysDraft) => {
@@ -140,7 +140,8 @@ pub(crate) async fn delete(
 ) -> Result<v1::DeleteDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
-    let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: &request.journey };
+    let id =
+        CatalogTextId { kind: TextKind::JourneyDraft, workspace: space, name: &request.journey };
     let expected = Some(request.expected_revision).filter(|revision| *revision > 0);
 
     let outcome = delete_text(api, call, by, id, expected).await?;

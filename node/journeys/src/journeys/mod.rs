@@ -404,7 +404,7 @@ impl JourneysService {
         let total = counters.total(space, &request.journey, request.version);
         let mut report = report(&journey, request.version, &total, positions);
         add_transition_counts(&mut report, &journey, &counters, request.version);
-        let is_tracking = crate::tracking::is_enabled(&self.api, space);
+        let is_tracking = crate::tracking::is_email_tracking_enabled(&self.api, space);
         report.messages =
             messages::message_counts(&journey, &counters, request.version, is_tracking);
         let caps = self.api.catalog.state().entry_caps.clone();

@@ -17,7 +17,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish, check JourneysService::check_pause;
         Delete => JourneysService::delete, CatalogOwner, JourneysPublish, needs JourneyDeletion;
         Report => JourneysService::report, Receiver, ReportsRead;
-        GetStranded => stranded::count, Receiver, ReportsRead, needs EventOrder;
+        GetStranded => stranded::count_stranded_customers, Receiver, ReportsRead, needs EventOrder;
         GetDailyCounts => JourneysService::daily_counts, Receiver, ReportsRead, needs DailyCounts;
         PutEndpoint => JourneysService::put_endpoint, CatalogOwner, EndpointsWrite, check endpoints::definition::check_level;
         ListEndpoints => JourneysService::list_endpoints, Receiver, EndpointsRead;

@@ -28,9 +28,9 @@ const CALL_TIME_LIMIT: Duration = Duration::from_secs(2);
 const MAX_EXAMPLE_EXECUTIONS: usize = 5;
 
 /// The versions that lack `reorder_within`, by number.
-type VersionsWithoutReordering = BTreeMap<u32, Arc<CompiledJourney>>;
+type VersionsWithoutReorderWithin = BTreeMap<u32, Arc<CompiledJourney>>;
 
-pub(super) async fn count(
+pub(super) async fn count_stranded_customers(
     service: &JourneysService,
     call: CallContext,
     request: v1::GetStrandedRequest,
@@ -39,7 +39,7 @@ pub(super) async fn count(
     let space = validate_workspace(&request.workspace)?;
     let journey = find_published(api, space, &request.journey)?;
 
-    let mut versions = VersionsWithoutReordering::new();
+    let mut versions = VersionsWithoutReorderWithin::new();
     for (&number, version) in &journey.versions {
         if let Ok(compiled) = &version.compiled
             && compiled.reorder_within.is_none()
@@ -91,7 +91,7 @@ pub(super) async fn count(
 fn count_in_shard(
     shard: &Arc<Shard>,
     filter: &Filter,
-    versions: &VersionsWithoutReordering,
+    versions: &VersionsWithoutReorderWithin,
     until: Instant,
 ) -> Result<v1::GetStrandedResponse, ReadError> {
     let workspace = filter.workspace.as_str();

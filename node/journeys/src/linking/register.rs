@@ -13,7 +13,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Unlink => LinkingService::unlink, Receiver, ExecutionsOverride, needs Linking;
         Resolve => LinkingService::resolve, Receiver, ExecutionsRead;
         ListConflicts => scan::list_conflicts, Receiver, ExecutionsRead;
-        ListJoinedAccounts => scan::joined::list, Receiver, ExecutionsRead;
+        ListJoinedAccounts => scan::joined::list_joined_accounts, Receiver, ExecutionsRead;
         Backfill => scan::backfill, Receiver, ExecutionsOverride, needs Linking;
     });
 }

@@ -1,7 +1,7 @@
 //! Attaches a row's answers about consent to its signal, so that the customer's record keeps them
 //! as evidence.
 
-use sojourn_engine::convert::consent::signal_consent_field;
+use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
@@ -39,7 +39,7 @@ pub fn attach_consent_answers(
     topics: Vec<TopicAnswer>,
 ) {
     if overall != ConsentState::Unspecified || !topics.is_empty() {
-        signal.consent = signal_consent_field(Kind::Answers(Answers {
+        signal.consent = consent_statement_for_signal(Kind::Answers(Answers {
             source: ConsentSource::Import.into(),
             actor: uploader.to_owned(),
             overall: overall.into(),

@@ -17,7 +17,7 @@ const MAX_CONCURRENT_LOOKUPS: usize = 250;
 pub type RecordKeyResult = Result<Identifier, String>;
 
 /// Looks up the record keys for one request.
-pub struct KeyLookup<'a> {
+pub struct RecordKeyLookup<'a> {
     pub api: &'a ApiContext,
     pub call: &'a CallContext,
     pub workspace: &'a str,
@@ -25,7 +25,7 @@ pub struct KeyLookup<'a> {
     pub journey: Option<&'a str>,
 }
 
-impl KeyLookup<'_> {
+impl RecordKeyLookup<'_> {
     /// Returns a key for each row's identifiers. A forwarded row already has its key in front.
     ///
     /// # Errors

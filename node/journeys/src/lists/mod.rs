@@ -24,7 +24,7 @@ pub use sojourn_engine::catalog::subscriptions::IMPORT_ACTOR;
 ///
 /// # Errors
 /// The cluster cannot store them yet, or a topic does not exist.
-pub fn validate_row_lists_and_topics(
+pub fn validate_row_list_items_and_topics(
     api: &ApiContext,
     workspace: &str,
     lists: &[ImportedListItems],

@@ -4,7 +4,7 @@ use super::topics;
 use crate::executions::read_error_status;
 use sojourn_engine::audience::with_current_memberships;
 use sojourn_engine::clock;
-use sojourn_engine::erasure::old_rows::restores_erased_person;
+use sojourn_engine::erasure::old_rows::would_recreate_erased_person;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_engine::shard::queries::read;
@@ -65,7 +65,7 @@ impl<'a> RowTargetRecord<'a> {
 
     /// Whether the rules for new customers apply. They also apply to an unconfirmed sign-up, which
     /// says nothing about the owner of the address.
-    pub fn counts_as_new(&self) -> bool {
+    pub fn is_new_or_unconfirmed(&self) -> bool {
         self.customer.as_deref().is_none_or(is_unconfirmed)
     }
 
@@ -84,6 +84,6 @@ impl<'a> RowTargetRecord<'a> {
     /// Whether a row's signal would bring back someone who was erased on request.
     pub fn would_undo_erasure(&self, api: &ApiContext, row: &Signal) -> bool {
         let catalog = api.catalog.state();
-        restores_erased_person(&catalog, &self.key.workspace, row, self.customer.as_deref())
+        would_recreate_erased_person(&catalog, &self.key.workspace, row, self.customer.as_deref())
     }
 }

@@ -2,7 +2,9 @@
 
 use crate::limits::MAX_AUDIENCE_DATA_BYTES;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::list::{ListEdit, TAGS_ATTRIBUTE, check_item, item_key, items_of};
+use sojourn_journey::data::list::{
+    ListEdit, TAGS_ATTRIBUTE, check_item, item_comparison_key, items_of,
+};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_node_runtime::errors::invalid_field;
@@ -40,7 +42,10 @@ pub(crate) fn parse_shared_signal_data(json: &[u8]) -> Result<BTreeMap<String, V
 /// # Errors
 /// An item is invalid, the row gives an attribute twice, or one of its other attributes would be
 /// mistaken for a list edit.
-pub fn add_list_items(signal: &mut v1::Signal, lists: &[ImportedListItems]) -> Result<(), String> {
+pub fn add_list_items_to_signal(
+    signal: &mut v1::Signal,
+    lists: &[ImportedListItems],
+) -> Result<(), String> {
     if lists.iter().all(|list| list.items.is_empty()) {
         return Ok(());
     }
@@ -85,9 +90,9 @@ pub fn overwritten_list_items(
         }
 
         let kept: HashSet<String> =
-            new.into_iter().flat_map(items_of).map(|item| item_key(&item)).collect();
+            new.into_iter().flat_map(items_of).map(|item| item_comparison_key(&item)).collect();
         let mut items = items_of(old);
-        items.retain(|item| !kept.contains(&item_key(item)));
+        items.retain(|item| !kept.contains(&item_comparison_key(item)));
         (!items.is_empty()).then(|| ImportedListItems { attribute: name.clone(), items })
     };
     row.attributes.keys().filter_map(lost_from).collect()
@@ -102,7 +107,10 @@ mod tests {
     fn row_with_tags(attributes: &'static str, tags: &[&str]) -> Result<v1::Signal, String> {
         let mut signal = v1::Signal { attributes: attributes.into(), ..v1::Signal::default() };
         let items = tags.iter().map(ToString::to_string).collect();
-        add_list_items(&mut signal, &[ImportedListItems { attribute: "tags".to_owned(), items }])?;
+        add_list_items_to_signal(
+            &mut signal,
+            &[ImportedListItems { attribute: "tags".to_owned(), items }],
+        )?;
         Ok(signal)
     }
 

@@ -42,7 +42,7 @@ impl EmailOrigin {
         let is_blank = customer.runs.is_empty() && customer.attributes.is_empty();
         let lacks_sign_up = link
             .sign_up()
-            .is_some_and(|linked| customer.open_sign_up(linked.submitted_at).is_none());
+            .is_some_and(|linked| customer.find_open_sign_up(linked.submitted_at).is_none());
         is_forgotten && (is_blank || lacks_sign_up)
     }
 

@@ -8,7 +8,7 @@ use crate::suppressions::topics::{self, topic_answers};
 use crate::suppressions::{READER_ACTOR, listing};
 use sojourn_engine::catalog::consent::refused_all_messages_at;
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_engine::convert::consent::signal_consent_field;
+use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, resubscribed_at};
 use sojourn_journey::customers::contact::request::is_current_address;
@@ -54,7 +54,8 @@ impl<'a> SubscriptionOffer<'a> {
     /// Returns `None` if the contact policy has none of the link's topics.
     pub fn new(visit: &'a LinkVisit, named_topic: Option<&str>) -> Option<SubscriptionOffer<'a>> {
         let linked = visit.link.sign_up();
-        let sign_up = linked.as_ref().and_then(|l| visit.customer()?.open_sign_up(l.submitted_at));
+        let sign_up =
+            linked.as_ref().and_then(|l| visit.customer()?.find_open_sign_up(l.submitted_at));
         let hooks = visit.api.catalog.hooks();
         let form = linked
             .as_ref()
@@ -228,7 +229,9 @@ impl<'a> SubscriptionOffer<'a> {
             identifiers: vec![identifier_to_proto(&recipient.key)],
             data: data.into(),
             unless_erased_since: Some(recipient.known_since.0),
-            consent: signal_consent_field(consent_statement::Kind::Confirmation(confirmation)),
+            consent: consent_statement_for_signal(consent_statement::Kind::Confirmation(
+                confirmation,
+            )),
             ..v1::Signal::default()
         };
         if send_internal(api, &link.workspace, signal).await {

@@ -20,7 +20,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -88,7 +88,7 @@ impl PicturesService {
         let name = request.name.as_str();
         let data = &request.data;
         validate(name, data)?;
-        let id = TextId { kind: TextKind::Picture, workspace: space, name };
+        let id = CatalogTextId { kind: TextKind::Picture, workspace: space, name };
         let save = |all: &SavedTexts, _| prepare_save(all, request, space);
         let outcome = commit_text_edit(&self.api, call, by, id, save).await?;
         Ok(outcome.current.as_ref().map(to_proto).unwrap_or_default())
@@ -141,7 +141,7 @@ impl PicturesService {
             None => Ok(TextEdit::Unchanged),
         };
 
-        let id = TextId { kind: TextKind::Picture, workspace: space, name };
+        let id = CatalogTextId { kind: TextKind::Picture, workspace: space, name };
         let outcome = commit_text_edit(&self.api, call, by, id, remove).await?;
         Ok(v1::DeletePictureResponse { deleted: outcome.deleted })
     }

@@ -6,7 +6,7 @@ use super::{READER_ACTOR, listing, topics};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
-use sojourn_engine::convert::consent::signal_consent_field;
+use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::late::is_customer_erased;
 use sojourn_engine::request::{CustomerInput, Reply};
@@ -71,7 +71,7 @@ pub(crate) fn consent_statement_for_actor(
         READER_ACTOR => (v1::ConsentSource::Link, String::new()),
         operator => (v1::ConsentSource::Operator, operator.to_owned()),
     };
-    signal_consent_field(Kind::Answers(Answers {
+    consent_statement_for_signal(Kind::Answers(Answers {
         source: source.into(),
         actor,
         topics,

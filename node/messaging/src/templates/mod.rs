@@ -19,7 +19,7 @@ use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -94,8 +94,11 @@ impl TemplatesService {
         let by = validate_actor(&request.actor)?;
         let warnings = self.validate_policy(space, &request.text)?;
 
-        let id =
-            TextId { kind: TextKind::ContactPolicy, workspace: space, name: CONTACT_POLICY_NAME };
+        let id = CatalogTextId {
+            kind: TextKind::ContactPolicy,
+            workspace: space,
+            name: CONTACT_POLICY_NAME,
+        };
         let outcome = if request.text.trim().is_empty() {
             delete_text(&self.api, call, by, id, None).await?
         } else {

@@ -19,7 +19,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{TextEdit, TextId, commit_text_edit};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
@@ -116,7 +116,7 @@ impl TemplatesService {
         new.mjml = dialect.allows_mjml;
 
         let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
-        let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
+        let id = CatalogTextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {
             let unsent = self.api.catalog.state().broadcasts.unfinished_broadcast_emails(space);
             template::check_layout_pairing(&unsent, &new)?;
@@ -199,7 +199,7 @@ impl TemplatesService {
             Ok(TextEdit::Delete)
         };
 
-        let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
+        let id = CatalogTextId { kind: TextKind::Template, workspace: space, name: &name };
         let outcome = commit_text_edit(&self.api, call, by, id, remove).await?;
         Ok(v1::DeleteTemplateResponse { deleted: outcome.deleted })
     }

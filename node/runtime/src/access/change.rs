@@ -140,5 +140,12 @@ pub async fn fetch_peer_access_states(
     let until = call.until.min(Instant::now() + CONFIRM_TIMEOUT);
     let call = &CallContext { until, ..*call };
     let timeout = until.saturating_duration_since(Instant::now());
-    every_node::poll_members(api, call, &request, rpc::access::GetNodeState, timeout).await
+    every_node::forward_to_members_noting_failures(
+        api,
+        call,
+        &request,
+        rpc::access::GetNodeState,
+        timeout,
+    )
+    .await
 }

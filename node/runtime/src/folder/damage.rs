@@ -11,7 +11,7 @@ use std::path::Path;
 pub(super) const NOTE_FILE: &str = "damage-found";
 
 /// Starts the line that holds [`DamageNote::witness`].
-const WITNESS_LINE_PREFIX: &str = "\nwitness ";
+const WITNESS_ADDRESS_PREFIX: &str = "\nwitness ";
 
 /// Why a node has stopped.
 pub struct DamageNote {
@@ -25,14 +25,14 @@ impl DamageNote {
     /// The directory cannot be written.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
         let witness =
-            self.witness.as_ref().map(|address| format!("{WITNESS_LINE_PREFIX}{address}"));
+            self.witness.as_ref().map(|address| format!("{WITNESS_ADDRESS_PREFIX}{address}"));
         write_durably(dir, NOTE_FILE, &format!("{}{}", self.what, witness.unwrap_or_default()))
     }
 
     /// Reads the note, unless the node has started since it was written.
     pub fn read(dir: &Path) -> Option<DamageNote> {
         let text = fs::read_to_string(dir.join(NOTE_FILE)).ok()?;
-        let (what, witness) = match text.trim().rsplit_once(WITNESS_LINE_PREFIX) {
+        let (what, witness) = match text.trim().rsplit_once(WITNESS_ADDRESS_PREFIX) {
             Some((what, address)) => (what, Some(address.to_owned())),
             None => (text.trim(), None),
         };
@@ -41,7 +41,7 @@ impl DamageNote {
 }
 
 /// Deletes the note, if there is one.
-pub fn clear(dir: &Path) -> io::Result<()> {
+pub fn remove_note(dir: &Path) -> io::Result<()> {
     match fs::remove_file(dir.join(NOTE_FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,

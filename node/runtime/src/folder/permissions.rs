@@ -13,7 +13,7 @@ const PRIVATE_MODE: u32 = 0o700;
 const GROUP_READ_BITS: u32 = 0o050;
 const OTHER_READ_BITS: u32 = 0o005;
 /// The entries of a data directory that a node must be able to write to.
-const WRITABLE_ENTRIES: [&str; 4] = ["lock", "log", "checkpoints", "history"];
+const REQUIRED_WRITABLE_PATHS: [&str; 4] = ["lock", "log", "checkpoints", "history"];
 
 fn is_owned_by_current_user(metadata: &Metadata) -> bool {
     metadata.uid() == geteuid().as_raw()
@@ -24,7 +24,7 @@ fn is_owned_by_current_user(metadata: &Metadata) -> bool {
 ///
 /// # Errors
 /// It cannot be created.
-pub fn create_private(dir: &Path) -> io::Result<()> {
+pub fn create_private_dir(dir: &Path) -> io::Result<()> {
     if let Some(parent) = dir.parent() {
         fs::create_dir_all(parent)?;
     }
@@ -59,7 +59,7 @@ pub fn readable_by_others_warning(dir: &Path) -> Option<String> {
 }
 
 /// Explains why a node cannot use its data directory after another user has written it.
-pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
+pub(super) fn describe_file_ownership_problem(dir: &Path) -> Option<String> {
     let chown =
         format!("sudo chown -R {}:{} {}", geteuid().as_raw(), getegid().as_raw(), dir.display());
 
@@ -75,7 +75,7 @@ pub(super) fn ownership_problem(dir: &Path) -> Option<String> {
         return None;
     }
 
-    WRITABLE_ENTRIES.into_iter().find_map(|name| {
+    REQUIRED_WRITABLE_PATHS.into_iter().find_map(|name| {
         let owner = owner_if_inaccessible(&dir.join(name), Access::WRITE_OK)?;
         Some(format!(
             "it cannot be written, because `{name}` belongs to {owner}, as happens when that user runs `restore` or \

@@ -29,13 +29,13 @@ pub fn remove_marker(dir: &Path) -> io::Result<()> {
     std::fs::remove_file(dir.join(MARKER_FILE))
 }
 
-pub fn is_marked(dir: &Path) -> bool {
+pub fn has_marker(dir: &Path) -> bool {
     dir.join(MARKER_FILE).exists()
 }
 
 /// Deletes the marker once every replica has caught up.
 pub(crate) async fn remove_marker_when_rebuilt((dir, host): (PathBuf, Arc<Host>)) {
-    if !is_marked(&dir) {
+    if !has_marker(&dir) {
         return;
     }
     while !host.are_logs_confirmed() {

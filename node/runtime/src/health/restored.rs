@@ -56,7 +56,9 @@ pub(super) fn paused_notices(state: &CatalogState) -> Vec<HealthProblem> {
         }
     }
 
-    found.extend(state.cluster.undecided_definitions().map(changed_since_backup_notice));
+    found.extend(
+        state.cluster.definitions_awaiting_restore_decision().map(changed_since_backup_notice),
+    );
     found
 }
 

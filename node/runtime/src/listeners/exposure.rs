@@ -40,7 +40,7 @@ impl ExposureCause {
 }
 
 /// One node's evidence that other machines can reach its API.
-pub struct Exposure {
+pub struct ApiExposure {
     /// `access.open`: the operator intends this.
     is_intended: bool,
     is_trial: bool,
@@ -51,8 +51,8 @@ pub struct Exposure {
     was_forwarded: AtomicBool,
 }
 
-impl Exposure {
-    pub(super) fn new(config: &Config) -> Exposure {
+impl ApiExposure {
+    pub(super) fn new(config: &Config) -> ApiExposure {
         let listen = &config.listen;
         let has_public_port = listen.public.is_some();
 
@@ -66,7 +66,7 @@ impl Exposure {
         let address = exposed_address(listen).map(|address| address.to_string());
         let proxy = (!listen.trusted_proxies.is_empty()).then_some(ExposureCause::TrustedProxy);
 
-        Exposure {
+        ApiExposure {
             is_intended: config.access.open,
             is_trial: config.is_trial,
             configured: address.or(url).map(ExposureCause::Address).or(proxy),
@@ -134,7 +134,7 @@ pub(crate) fn notice(membership: &ClusterContext) -> Option<HealthProblem> {
 }
 
 /// The same notice as one line with its advice, or an empty string.
-pub fn warning(membership: &ClusterContext) -> String {
+pub fn no_login_warning(membership: &ClusterContext) -> String {
     let notice = notice(membership);
     notice.as_ref().map(format_problem).unwrap_or_default()
 }
@@ -175,10 +175,10 @@ mod tests {
 
     const URL: &str = "https://journeys.example.org";
 
-    fn exposure(configure: fn(&mut Config)) -> Exposure {
+    fn exposure(configure: fn(&mut Config)) -> ApiExposure {
         let mut config = Config::default();
         configure(&mut config);
-        Exposure::new(&config)
+        ApiExposure::new(&config)
     }
 
     fn request_with(name: &'static str) -> HeaderMap {

@@ -4,7 +4,7 @@
 //! A guarded cluster's node does not start without the first two. An open cluster only warns, so
 //! that configurations from before these rules keep working.
 
-use super::exposure::Exposure;
+use super::exposure::ApiExposure;
 use crate::config::{Config, Listen};
 use crate::folder::write_durably;
 use sojourn_engine::catalog::Catalog;
@@ -91,7 +91,7 @@ pub fn check_listener_security(config: &Config, guarded: bool) -> Result<Vec<Str
     if guarded {
         return require_no_security_problems(&found).map(|()| Vec::new());
     }
-    let Some(warning) = Exposure::new(config).startup_warning() else {
+    let Some(warning) = ApiExposure::new(config).startup_warning() else {
         return Ok(found);
     };
     if config.is_trial {

@@ -92,9 +92,10 @@ impl Timekeeper {
     async fn compare_with_peers(&mut self, membership: &ClusterContext) {
         let me = membership.me;
         let peers = every_node::other_members(&membership.topology);
-        let responses =
-            every_node::ask(&peers, Some(PEER_TIMEOUT), |peer| sample_peer_clock(membership, peer))
-                .await;
+        let responses = every_node::request_concurrently(&peers, Some(PEER_TIMEOUT), |peer| {
+            sample_peer_clock(membership, peer)
+        })
+        .await;
         let samples: Vec<PeerClockSample> =
             responses.into_iter().filter_map(|(_, sample)| sample).collect();
 

@@ -12,15 +12,15 @@ use std::time::Duration;
 const REBUILD_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Logs when this node gains or loses a shard or the catalog. Dropping it counts as a loss.
-pub(super) struct OwnershipLog {
+pub(super) struct OwnershipChangeLogger {
     group: GroupId,
     /// The Raft term in which this node owns the group, if it does.
     owned_term: Option<u64>,
 }
 
-impl OwnershipLog {
-    pub fn new(group: GroupId) -> OwnershipLog {
-        OwnershipLog { group, owned_term: None }
+impl OwnershipChangeLogger {
+    pub fn new(group: GroupId) -> OwnershipChangeLogger {
+        OwnershipChangeLogger { group, owned_term: None }
     }
 
     pub fn record_role(&mut self, role: &Role) {
@@ -53,7 +53,7 @@ impl OwnershipLog {
     }
 }
 
-impl Drop for OwnershipLog {
+impl Drop for OwnershipChangeLogger {
     fn drop(&mut self) {
         self.set_owned_term(None);
     }
@@ -66,7 +66,7 @@ pub(crate) async fn run(node: Arc<ClusterContext>) {
 
 async fn log_catalog_ownership(node: &ClusterContext) {
     let mut role = node.catalog.group().role();
-    let mut log = OwnershipLog::new(GroupId::CATALOG);
+    let mut log = OwnershipChangeLogger::new(GroupId::CATALOG);
     loop {
         let current = role.borrow_and_update().clone();
         log.record_role(&current);

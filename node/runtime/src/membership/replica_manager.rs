@@ -3,7 +3,7 @@
 //!
 //! It only makes sure that a replica exists. [`super::executor`] changes a group's voters.
 
-use super::event_log::OwnershipLog;
+use super::event_log::OwnershipChangeLogger;
 use super::shards::Shards;
 use super::topology::{Owner, Topology};
 use crate::node_error::NodeError;
@@ -427,7 +427,7 @@ impl ReplicaManager {
         let topology = self.topology.clone();
         let ended = stop.clone();
         let closed = self.closed.clone();
-        let mut ownership_log = OwnershipLog::new(shard.group.id());
+        let mut ownership_log = OwnershipChangeLogger::new(shard.group.id());
         tokio::spawn(async move {
             loop {
                 let current = role.borrow_and_update().clone();

@@ -27,7 +27,7 @@ use crate::metrics::Metrics;
 use crate::registry::Registry;
 use crate::router::signals::SignalRouter;
 use crate::signal_types::SignalTypes;
-use crate::traces::{NodeIdentity, Traces};
+use crate::traces::{NodeIdentity, NodeTracing};
 use crate::{grpc, limits};
 use parking_lot::Mutex;
 use sojourn_cluster::transport::peers::PeerTransport;
@@ -159,7 +159,7 @@ async fn run_phases(
     crate::logging::set_node_id(folder.node);
 
     let identity = NodeIdentity { cluster: &folder.cluster, id: folder.node, name: &me.name };
-    let traces = Traces::start(identity).await;
+    let traces = NodeTracing::start(identity).await;
 
     let timekeeper = Timekeeper::open(&folder.dir);
     let mut startup = Startup {
@@ -199,7 +199,7 @@ async fn run_phases(
     crate::register::register(&mut registry);
     (features.register)(&mut registry);
     if let Some(traces) = traces {
-        traces.register_metrics_and_flush(&mut registry);
+        traces.register_metrics_and_shutdown_flush(&mut registry);
     }
 
     // Other nodes send requests and forward calls before this one is ready, so serve them before
@@ -210,7 +210,7 @@ async fn run_phases(
     let grpc_ports = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
     let unwanted = startup.start_jobs(&storage, replicas, &mut registry, seeds).await?;
 
-    damage::clear(&config.data.dir).map_err(|error| startup.folder.write_error(&error))?;
+    damage::remove_note(&config.data.dir).map_err(|error| startup.folder.write_error(&error))?;
 
     let own_pages = same_origin_layer(config, &startup.listeners);
     public_pages.set(http::public_routes(&registry, own_pages.clone()));
@@ -276,7 +276,7 @@ impl<'a> Startup<'a> {
                 .iter()
                 .map(|known| known.node)
                 .collect(),
-            is_log_truncated: truncation::is_marked(&folder.dir),
+            is_log_truncated: truncation::has_marker(&folder.dir),
             ..HostConfig::default()
         };
         if host_config.is_log_truncated {

@@ -48,7 +48,12 @@ async fn ask_other_nodes<T, F: Future<Output = Result<Response<T>, Status>>>(
         });
         async move { response?.await.ok().map(Response::into_inner) }
     };
-    every_node::ask(&every_node::other_members(&cluster.topology), Some(within), send).await
+    every_node::request_concurrently(
+        &every_node::other_members(&cluster.topology),
+        Some(within),
+        send,
+    )
+    .await
 }
 
 /// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not

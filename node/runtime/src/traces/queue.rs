@@ -71,7 +71,7 @@ impl SpanQueue {
     }
 
     /// The number of spans with each outcome.
-    pub fn counts(&self) -> [(&'static str, u64); 3] {
+    pub fn counts_by_outcome(&self) -> [(&'static str, u64); 3] {
         let state = self.state.lock();
         [("exported", state.exported), ("failed", state.failed), ("dropped", state.dropped)]
     }

@@ -46,12 +46,12 @@ impl Settings {
 }
 
 /// A variable that is set and not empty.
-struct Variable {
+struct EnvVariable {
     name: String,
     value: String,
 }
 
-impl Variable {
+impl EnvVariable {
     fn equals_ignoring_case(&self, word: &str) -> bool {
         self.value.eq_ignore_ascii_case(word)
     }
@@ -87,26 +87,26 @@ impl Variable {
     }
 }
 
-fn parse_positive_number(variable: Option<Variable>, default: u32) -> Result<u32, String> {
+fn parse_positive_number(variable: Option<EnvVariable>, default: u32) -> Result<u32, String> {
     let Some(variable) = variable else { return Ok(default) };
     let number = variable.value.parse::<u32>().ok().filter(|number| *number > 0);
     number.ok_or_else(|| variable.invalid_value_error("a whole number above 0"))
 }
 
-fn parse_milliseconds(variable: Option<Variable>, default: u32) -> Result<Duration, String> {
+fn parse_milliseconds(variable: Option<EnvVariable>, default: u32) -> Result<Duration, String> {
     Ok(Duration::from_millis(parse_positive_number(variable, default)?.into()))
 }
 
 struct Environment<'a>(&'a dyn Fn(&str) -> Option<String>);
 
 impl Environment<'_> {
-    fn get(&self, name: &str) -> Option<Variable> {
+    fn get(&self, name: &str) -> Option<EnvVariable> {
         let value = (self.0)(name)?.trim().to_owned();
-        (!value.is_empty()).then(|| Variable { name: name.to_owned(), value })
+        (!value.is_empty()).then(|| EnvVariable { name: name.to_owned(), value })
     }
 
     /// An option of the exporter. Its form for traces overrides the general one.
-    fn exporter_option(&self, option: &str) -> Option<Variable> {
+    fn exporter_option(&self, option: &str) -> Option<EnvVariable> {
         self.get(&format!("OTEL_EXPORTER_OTLP_TRACES_{option}"))
             .or_else(|| self.get(&format!("OTEL_EXPORTER_OTLP_{option}")))
     }
@@ -164,7 +164,7 @@ impl Environment<'_> {
             Protocol::Grpc => "http://localhost:4317",
             Protocol::HttpProtobuf => "http://localhost:4318",
         };
-        let mut endpoint = self.exporter_option("ENDPOINT").unwrap_or_else(|| Variable {
+        let mut endpoint = self.exporter_option("ENDPOINT").unwrap_or_else(|| EnvVariable {
             name: BASE_ENDPOINT_VARIABLE.to_owned(),
             value: default.to_owned(),
         });

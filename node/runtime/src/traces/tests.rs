@@ -141,7 +141,7 @@ async fn the_queue_releases_full_batches_at_once_and_counts_the_spans_that_do_no
     for _ in 0..8 {
         drop(tracer.start("signal", spans::SpanKind::Server, None));
     }
-    assert_eq!(queue.counts(), [("exported", 0), ("failed", 0), ("dropped", 3)]);
+    assert_eq!(queue.counts_by_outcome(), [("exported", 0), ("failed", 0), ("dropped", 3)]);
 
     let start = tokio::time::Instant::now();
     for expected in [(0, 2), (0, 2), (5, 1)] {

@@ -7,7 +7,7 @@ use sojourn_cluster::transport::dial::describe_error_chain;
 use std::time::Duration;
 
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-const CLUSTER_ANNOTATION: &str = "sojourn/cluster";
+const CLUSTER_ID_ANNOTATION: &str = "sojourn/cluster";
 const SHRINKING_ANNOTATION: &str = "sojourn/shrinking-from";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -36,7 +36,7 @@ impl StatefulSet {
             resource_version: metadata["resourceVersion"].as_str()?.to_owned(),
             replicas: u32::try_from(replicas).ok()?,
             has_reached_replicas: is_status_current && status["replicas"] == replicas,
-            cluster: annotations[CLUSTER_ANNOTATION].as_str().map(str::to_owned),
+            cluster: annotations[CLUSTER_ID_ANNOTATION].as_str().map(str::to_owned),
             shrinking_from: annotations[SHRINKING_ANNOTATION].as_str().and_then(|n| n.parse().ok()),
         })
     }
@@ -94,7 +94,8 @@ impl KubernetesApi {
         set: &StatefulSet,
         id: &str,
     ) -> Result<(), String> {
-        self.patch(set, json!({ "metadata": { "annotations": { CLUSTER_ANNOTATION: id } } })).await
+        self.patch(set, json!({ "metadata": { "annotations": { CLUSTER_ID_ANNOTATION: id } } }))
+            .await
     }
 
     pub(super) async fn annotate_shrinking_from(

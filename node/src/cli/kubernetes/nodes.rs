@@ -14,7 +14,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request};
 
 /// The author of the job's membership changes.
-const ACTOR: &str = "helm";
+const MEMBERSHIP_CHANGE_ACTOR: &str = "helm";
 /// The pods that exist at every size.
 const SEED_POD_COUNT: u32 = 3;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
@@ -32,7 +32,7 @@ impl PodAddresses {
     }
 
     /// Returns `None` for an address outside the StatefulSet.
-    pub(super) fn pod_at(&self, address: &str) -> Option<u32> {
+    pub(super) fn pod_ordinal_of(&self, address: &str) -> Option<u32> {
         let name = address.strip_suffix(self.domain.as_str())?.strip_suffix('.')?;
         name.strip_prefix(self.stateful_set.as_str())?.strip_prefix('-')?.parse().ok()
     }
@@ -80,7 +80,7 @@ impl NodesClient {
     }
 
     /// Returns the change's ID. Fails if the layout has changed since `status`.
-    pub(super) async fn start_change(
+    pub(super) async fn start_membership_change(
         &self,
         status: &ClusterStatus,
         wishes: Vec<Wish>,
@@ -88,7 +88,7 @@ impl NodesClient {
     ) -> Result<Option<String>, String> {
         let request = v1::ApplyRequest {
             wishes: wishes.into_iter().map(|wish| v1::Wish { wish: Some(wish) }).collect(),
-            actor: ACTOR.to_owned(),
+            actor: MEMBERSHIP_CHANGE_ACTOR.to_owned(),
             reason: format!("scaling to {target} pods"),
             expected_layout: status.layout,
         };
@@ -99,7 +99,7 @@ impl NodesClient {
         }
     }
 
-    pub(super) async fn cancel_change(
+    pub(super) async fn cancel_membership_change(
         &self,
         status: &ClusterStatus,
         id: String,
@@ -108,7 +108,7 @@ impl NodesClient {
         let request = v1::ControlRequest {
             id,
             kind: v1::ControlKind::Cancel.into(),
-            actor: ACTOR.to_owned(),
+            actor: MEMBERSHIP_CHANGE_ACTOR.to_owned(),
             reason: format!("scaling to {target} pods instead"),
         };
         let mut client = ClusterClient::new(self.connect(catalog_owner_address(status)?)?);

@@ -12,7 +12,7 @@ use std::fmt;
 use std::ops::Range;
 
 #[derive(Debug, PartialEq)]
-pub(super) enum Step {
+pub(super) enum ScaleDownStep {
     /// Wait until this has happened.
     Wait(String),
     /// Record the current size, so that a later job can finish or undo the scale-down.
@@ -24,14 +24,16 @@ pub(super) enum Step {
     DeleteClaimsAndFinish(Range<u32>),
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for ScaleDownStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Step::Wait(condition) => write!(f, "waiting until {condition}"),
-            Step::BeginShrinking => f.write_str("scaling down"),
-            Step::SetReplicas(pods) => write!(f, "setting the number of pods to {pods}"),
-            Step::CancelDrain(id) => write!(f, "cancelling change {id}, which drains too many"),
-            Step::ChangeNodes(wishes) => {
+            ScaleDownStep::Wait(condition) => write!(f, "waiting until {condition}"),
+            ScaleDownStep::BeginShrinking => f.write_str("scaling down"),
+            ScaleDownStep::SetReplicas(pods) => write!(f, "setting the number of pods to {pods}"),
+            ScaleDownStep::CancelDrain(id) => {
+                write!(f, "cancelling change {id}, which drains too many")
+            }
+            ScaleDownStep::ChangeNodes(wishes) => {
                 let parts = wishes.iter().map(|wish| match wish {
                     Wish::Drain(node) => format!("draining node {node}"),
                     Wish::Activate(node) => format!("activating node {node}"),
@@ -41,7 +43,9 @@ impl fmt::Display for Step {
                 });
                 f.write_str(&Vec::from_iter(parts).join(", "))
             }
-            Step::DeleteClaimsAndFinish(_) => f.write_str("deleting the surplus volume claims"),
+            ScaleDownStep::DeleteClaimsAndFinish(_) => {
+                f.write_str("deleting the surplus volume claims")
+            }
         }
     }
 }
@@ -62,7 +66,7 @@ fn stateful_set_nodes(status: &ClusterStatus, addresses: &PodAddresses) -> Vec<P
         let in_shards = status.shards.iter().flat_map(|s| s.layout.iter().chain(&s.voters));
         Some(PodNode {
             node: info.id,
-            pod: addresses.pod_at(&info.peer)?,
+            pod: addresses.pod_ordinal_of(&info.peer)?,
             state: info.state(),
             is_reachable: node.reachable,
             is_voter: in_shards.chain(&status.catalog_voters).any(|voter| *voter == info.id),
@@ -77,28 +81,28 @@ pub(super) fn next_step(
     set: &StatefulSet,
     status: &ClusterStatus,
     addresses: &PodAddresses,
-) -> Step {
+) -> ScaleDownStep {
     let members = stateful_set_nodes(status, addresses);
 
     // Pods that were stopped without a drain come back first.
     let last_voter = members.iter().filter(|member| member.is_voter).map(|member| member.pod).max();
     if let Some(pod) = last_voter.filter(|pod| *pod >= set.replicas) {
-        return Step::SetReplicas(pod + 1);
+        return ScaleDownStep::SetReplicas(pod + 1);
     }
     // Any other node's view may be out of date.
     if status.node != status.catalog_owner {
-        return Step::Wait("the catalog has an owner".to_owned());
+        return ScaleDownStep::Wait("the catalog has an owner".to_owned());
     }
 
     let (staying, leaving): (Vec<PodNode>, Vec<PodNode>) =
         members.into_iter().partition(|member| member.pod < target);
     if set.shrinking_from.is_some()
-        && let Some(step) = undo_drain(&staying, status)
+        && let Some(step) = step_to_undo_drain(&staying, status)
     {
         return step;
     }
-    if let Some(condition) = unmet_precondition(target, &staying, status) {
-        return Step::Wait(condition);
+    if let Some(condition) = unmet_scale_down_precondition(target, &staying, status) {
+        return ScaleDownStep::Wait(condition);
     }
     next_scale_down_step(target, set, &leaving)
 }
@@ -108,21 +112,28 @@ fn change_in_progress(status: &ClusterStatus) -> Option<&Change> {
 }
 
 /// Takes back the nodes that an unfinished scale-down to a smaller size has begun to drain.
-fn undo_drain(staying: &[PodNode], status: &ClusterStatus) -> Option<Step> {
+fn step_to_undo_drain(staying: &[PodNode], status: &ClusterStatus) -> Option<ScaleDownStep> {
     if let Some(change) = change_in_progress(status) {
         let is_drained = |member: &PodNode| {
             change.wishes.iter().any(|wish| wish.wish == Some(Wish::Drain(member.node)))
         };
-        return staying.iter().any(is_drained).then(|| Step::CancelDrain(change.id.clone()));
+        return staying
+            .iter()
+            .any(is_drained)
+            .then(|| ScaleDownStep::CancelDrain(change.id.clone()));
     }
 
     let drained = staying.iter().filter(|m| m.state == NodeState::Draining && m.is_reachable);
     let wishes = Vec::from_iter(drained.map(|member| Wish::Activate(member.node)));
-    (!wishes.is_empty()).then_some(Step::ChangeNodes(wishes))
+    (!wishes.is_empty()).then_some(ScaleDownStep::ChangeNodes(wishes))
 }
 
 /// Names what must happen before the cluster can spare a node.
-fn unmet_precondition(target: u32, staying: &[PodNode], status: &ClusterStatus) -> Option<String> {
+fn unmet_scale_down_precondition(
+    target: u32,
+    staying: &[PodNode],
+    status: &ClusterStatus,
+) -> Option<String> {
     if let Some(change) = change_in_progress(status) {
         let Change { id, moved, moves, .. } = change;
         return Some(format!("change {id} has ended ({moved} of {moves} shards moved)"));
@@ -139,29 +150,31 @@ fn unmet_precondition(target: u32, staying: &[PodNode], status: &ClusterStatus) 
     Some(format!("shard {} has an owner", ownerless.shard))
 }
 
-fn next_scale_down_step(target: u32, set: &StatefulSet, leaving: &[PodNode]) -> Step {
+fn next_scale_down_step(target: u32, set: &StatefulSet, leaving: &[PodNode]) -> ScaleDownStep {
     let former_size = set.shrinking_from.unwrap_or(target);
     if set.replicas > former_size {
-        return Step::BeginShrinking;
+        return ScaleDownStep::BeginShrinking;
     }
 
     let undrained = leaving.iter().filter(|m| m.is_voter || m.state == NodeState::Active);
     let drains = Vec::from_iter(undrained.map(|member| Wish::Drain(member.node)));
     if !drains.is_empty() {
-        return Step::ChangeNodes(drains);
+        return ScaleDownStep::ChangeNodes(drains);
     }
 
     if set.replicas > target {
-        return Step::SetReplicas(target);
+        return ScaleDownStep::SetReplicas(target);
     }
     if !set.has_reached_replicas || leaving.iter().any(|member| member.is_reachable) {
-        return Step::Wait("the surplus pods have stopped".to_owned());
+        return ScaleDownStep::Wait("the surplus pods have stopped".to_owned());
     }
 
     if !leaving.is_empty() {
-        return Step::ChangeNodes(leaving.iter().map(|m| Wish::RemoveUnused(m.node)).collect());
+        return ScaleDownStep::ChangeNodes(
+            leaving.iter().map(|m| Wish::RemoveUnused(m.node)).collect(),
+        );
     }
-    Step::DeleteClaimsAndFinish(target..former_size)
+    ScaleDownStep::DeleteClaimsAndFinish(target..former_size)
 }
 
 #[cfg(test)]

@@ -59,11 +59,11 @@ pub(super) struct LogDamage {
     pub offset: u64,
     pub what: String,
     pub can_be_cut: bool,
-    pub losses: Vec<GroupLoss>,
+    pub losses: Vec<LostLogEntries>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct GroupLoss {
+pub(super) struct LostLogEntries {
     pub group: String,
     /// The last entry that is kept, in the log or in a checkpoint.
     pub kept_to: Option<u64>,
@@ -71,7 +71,7 @@ pub(super) struct GroupLoss {
     pub lost_to: u64,
 }
 
-impl GroupLoss {
+impl LostLogEntries {
     pub(super) fn is_empty(&self) -> bool {
         self.kept_to >= Some(self.lost_to)
     }
@@ -95,7 +95,7 @@ impl Findings {
     }
 
     /// Whether anything is damaged that the node cannot rebuild by itself without a loss.
-    pub(super) fn needs_peers(&self) -> bool {
+    pub(super) fn has_damage_outside_checkpoints(&self) -> bool {
         self.log.damage.is_some()
             || self.history.damage.is_some()
             || self.identity_damage.is_some()
@@ -124,7 +124,7 @@ pub(super) fn inspect(
         None => (peers.node, peers.cluster.clone()),
     };
 
-    let (checkpoints, history) = inspect_stores(dir);
+    let (checkpoints, history) = inspect_checkpoints_and_history(dir);
     let had_log = folder.as_ref().is_some_and(Folder::had_log);
     let log = inspect_log(dir, had_log, &checkpoints.covered)?;
 
@@ -143,7 +143,8 @@ pub(super) fn inspect(
         peers: None,
         applied: Vec::new(),
     };
-    findings.whole = !findings.needs_peers() && findings.checkpoints.damage.is_none();
+    findings.whole =
+        !findings.has_damage_outside_checkpoints() && findings.checkpoints.damage.is_none();
     Ok((folder, findings))
 }
 
@@ -165,7 +166,7 @@ fn open_data_directory(dir: &Path, peers: &PeersFile) -> Result<Folder, NodeErro
 }
 
 /// Reads the checkpoints and the history, and compares them with each other.
-fn inspect_stores(dir: &Path) -> (CheckpointFindings, HistoryFindings) {
+fn inspect_checkpoints_and_history(dir: &Path) -> (CheckpointFindings, HistoryFindings) {
     let mut checkpoints = stores::inspect_checkpoints(dir);
     let mut history = stores::inspect_history(dir);
     if checkpoints.damage.is_some() {
@@ -226,7 +227,7 @@ fn summarise_log_scan(report: &Report, covered: &BTreeMap<u64, u64>) -> LogFindi
         }
         _ => None,
     });
-    let losses = report.losses.iter().map(|loss| GroupLoss {
+    let losses = report.losses.iter().map(|loss| LostLogEntries {
         group: loss.group.to_string(),
         // Entries that a checkpoint covers are not needed.
         kept_to: loss.kept_to.max(covered.get(&loss.group.0).copied()),

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 /// How long a peer has to answer.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the peers have to elect new owners, in case the damaged node has only just stopped.
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
+const OWNER_ELECTION_WAIT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What the other nodes hold. This is part of the `--json` output.
@@ -50,7 +50,7 @@ pub(super) async fn check_copies(
     let mut addresses = addresses.clone();
     addresses.extend(join_all(known).await.into_iter().flatten().flatten());
 
-    let deadline = Instant::now() + ELECTION_TIMEOUT;
+    let deadline = Instant::now() + OWNER_ELECTION_WAIT;
     loop {
         let calls = addresses.iter().map(async |address| {
             (address.clone(), fetch_status(&dialer, address, &findings.cluster).await)

@@ -7,7 +7,7 @@ use crate::calendar::Calendar;
 use crate::filter::Selector;
 use crate::log::{Case, Log};
 use crate::report::QueryScope;
-use crate::report::merge::{Extremes, merge_fields};
+use crate::report::merge::{MinMax, merge_fields};
 use crate::report::statistics::format_timestamp;
 use crate::report::totals::DistinctCounter;
 use crate::report::types::AxisEntry;
@@ -24,14 +24,14 @@ merge_fields!(KeyCounts { cases, events });
 /// Collects the codes that occur on an axis.
 pub(crate) struct AxisTally<'a> {
     axis: &'a Axis,
-    periods: Extremes<i64>,
+    periods: MinMax<i64>,
     /// By code, unless it is a time axis.
     counts: Vec<KeyCounts>,
 }
 
 impl<'a> AxisTally<'a> {
     pub fn new(axis: &'a Axis) -> AxisTally<'a> {
-        AxisTally { axis, periods: Extremes::default(), counts: Vec::new() }
+        AxisTally { axis, periods: MinMax::default(), counts: Vec::new() }
     }
 
     /// Records that a code occurs in a case. Cases must be numbered from 1.
@@ -93,7 +93,7 @@ impl<'a> AxisTally<'a> {
 /// The keys that occur on an axis. Each kind of axis uses one of the fields.
 #[derive(Clone, Default)]
 pub(crate) struct AxisKeys {
-    periods: Extremes<i64>,
+    periods: MinMax<i64>,
     versions: BTreeSet<usize>,
     named: HashMap<Box<str>, KeyCounts>,
 }
@@ -155,11 +155,7 @@ impl AxisLayout {
     }
 
     /// Includes empty periods, both between events and up to the bounds of the query's `during`.
-    fn for_periods(
-        calendar: &Calendar,
-        periods: Extremes<i64>,
-        scope: QueryScope<'_>,
-    ) -> AxisLayout {
+    fn for_periods(calendar: &Calendar, periods: MinMax<i64>, scope: QueryScope<'_>) -> AxisLayout {
         let Some((oldest, mut last)) = periods.0 else {
             return AxisLayout::default();
         };

@@ -9,7 +9,7 @@ use crate::report::{QueryScope, ReportError};
 
 /// The earlier period is `before..since` and the recent one `since..until`. Each includes its end.
 #[derive(Clone, Copy)]
-pub(super) struct Periods {
+pub(super) struct ComparedPeriods {
     pub before: i64,
     pub since: i64,
     pub until: i64,
@@ -17,8 +17,8 @@ pub(super) struct Periods {
     pub stray_events: usize,
 }
 
-impl Periods {
-    pub fn find(scope: QueryScope<'_>, options: &Drift) -> Result<Periods, ReportError> {
+impl ComparedPeriods {
+    pub fn find(scope: QueryScope<'_>, options: &Drift) -> Result<ComparedPeriods, ReportError> {
         let days = |days: u32| i64::from(days.max(1)).saturating_mul(MICROS_PER_DAY);
         let (until, stray_events) = match scope.query.as_of {
             Some(_) => (scope.as_of(), 0),
@@ -29,7 +29,7 @@ impl Periods {
         };
         let since = until.saturating_sub(days(options.days));
         let before = since.saturating_sub(days(options.before));
-        Ok(Periods { before, since, until, stray_events })
+        Ok(ComparedPeriods { before, since, until, stray_events })
     }
 
     /// 0 for the earlier period and 1 for the recent one.

@@ -1,7 +1,7 @@
 //! Counts how often an activity was not followed by another within the usual time, which is the
 //! 95th percentile of its waits in the earlier period.
 
-use super::periods::Periods;
+use super::periods::ComparedPeriods;
 use crate::log::Log;
 use crate::report::counts::key_by_activity_name;
 use crate::report::durations::Durations;
@@ -11,7 +11,7 @@ use crate::report::{QueryScope, ReportError};
 use std::collections::BTreeMap;
 
 /// The stalls after one activity.
-pub(super) struct Stalls {
+pub(super) struct ActivityStallCounts {
     pub activity: String,
     pub usual_wait: i64,
     pub due: CountPerSide,
@@ -51,9 +51,9 @@ pub(super) fn find_usual_waits(
 
 pub(super) fn fold_stalls(
     scope: QueryScope<'_>,
-    periods: Periods,
+    periods: ComparedPeriods,
     usual_waits: &BTreeMap<String, UsualWait>,
-) -> Result<Vec<Stalls>, ReportError> {
+) -> Result<Vec<ActivityStallCounts>, ReportError> {
     if usual_waits.is_empty() {
         return Ok(Vec::new());
     }
@@ -62,7 +62,7 @@ pub(super) fn fold_stalls(
         scope.fold("stalls", || count_due_and_stalled(scope.log, periods, &usual_waits))?;
     let stalls = usual_waits.into_iter().map(|(activity, usual_wait)| {
         let (due, stalled) = counts.get(&activity).copied().unwrap_or_default();
-        Stalls { activity, usual_wait, due, stalled }
+        ActivityStallCounts { activity, usual_wait, due, stalled }
     });
     Ok(stalls.collect())
 }
@@ -71,7 +71,7 @@ pub(super) fn fold_stalls(
 /// that was slightly too low would turn them all into stalls.
 fn fold_exact_usual_waits(
     scope: QueryScope<'_>,
-    periods: Periods,
+    periods: ComparedPeriods,
     usual_waits: &BTreeMap<String, UsualWait>,
 ) -> Result<BTreeMap<String, i64>, ReportError> {
     let mut exact: BTreeMap<String, i64> =
@@ -82,7 +82,8 @@ fn fold_exact_usual_waits(
             || count_waits_near_estimates(scope.log, periods, usual_waits),
             |counts| -> Vec<(String, i64)> {
                 let each = counts.into_iter();
-                each.filter_map(|(name, waits)| Some((name, select_usual_wait(&waits)?))).collect()
+                each.filter_map(|(name, waits)| Some((name, usual_wait_from_histogram(&waits)?)))
+                    .collect()
             },
         )?;
         exact.extend(corrected.iter().cloned());
@@ -94,7 +95,7 @@ fn fold_exact_usual_waits(
 /// count as the nearest bound, which keeps the ranks but takes little memory.
 fn count_waits_near_estimates(
     log: &Log,
-    periods: Periods,
+    periods: ComparedPeriods,
     usual_waits: &BTreeMap<String, UsualWait>,
 ) -> BTreeMap<String, WaitHistogram> {
     let known = log.names().iter().map(|name| usual_waits.get(&**name));
@@ -114,7 +115,7 @@ fn count_waits_near_estimates(
     key_by_activity_name(log, counts, Some)
 }
 
-fn select_usual_wait(waits: &WaitHistogram) -> Option<i64> {
+fn usual_wait_from_histogram(waits: &WaitHistogram) -> Option<i64> {
     let rank = usual_wait_rank(waits.values().sum());
     let mut seen = 0;
     waits.iter().find_map(|(wait, count)| {
@@ -125,7 +126,7 @@ fn select_usual_wait(waits: &WaitHistogram) -> Option<i64> {
 
 fn count_due_and_stalled(
     log: &Log,
-    periods: Periods,
+    periods: ComparedPeriods,
     usual_waits: &BTreeMap<String, i64>,
 ) -> BTreeMap<String, (CountPerSide, CountPerSide)> {
     let usual_waits = Vec::from_iter(log.names().iter().map(|name| usual_waits.get(&**name)));

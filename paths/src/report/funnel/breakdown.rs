@@ -4,7 +4,7 @@
 //! counts the best attempt from its own entries. The row then equals the funnel with that filter.
 
 use super::matcher::{Attempt, FunnelMatcher};
-use super::step_counts::StepCounts;
+use super::step_counts::FurthestStepCounts;
 use crate::log::Case;
 use crate::query::{Counts, Funnel, GroupBy, SplitAt};
 use crate::report::axis::{Axis, AxisEntryFinder, AxisKeys, AxisLayout, AxisTally};
@@ -18,7 +18,11 @@ use std::sync::Arc;
 /// The step at which a funnel reads `by`. The default becomes step 1 if that has the property
 /// anywhere in the period, so that a group never mixes cases that entered with its value and cases
 /// that got it only by continuing. Filters have no influence.
-pub(crate) fn resolve_split_at(scope: QueryScope<'_>, options: &Funnel, by: &GroupBy) -> SplitAt {
+pub(crate) fn resolve_breakdown_step(
+    scope: QueryScope<'_>,
+    options: &Funnel,
+    by: &GroupBy,
+) -> SplitAt {
     let (SplitAt::First, Some(property), Some(first_step)) =
         (options.split_at, by.property(), options.steps.first())
     else {
@@ -47,7 +51,7 @@ pub(crate) fn resolve_split_at(scope: QueryScope<'_>, options: &Funnel, by: &Gro
 }
 
 /// Whether each of a case's entries decides its own row on an axis. Otherwise, the case is only in
-/// the row of its best attempt. `split_at` must come from [`resolve_split_at`].
+/// the row of its best attempt. `split_at` must come from [`resolve_breakdown_step`].
 pub(crate) fn is_grouped_per_funnel_entry(axis: &Axis, split_at: SplitAt) -> bool {
     matches!((axis, split_at), (Axis::Time(_), _) | (Axis::Property(_), SplitAt::Step(1)))
 }
@@ -62,16 +66,16 @@ pub(super) struct Breakdown {
 /// The counts of each row, in the order of the layouts.
 #[derive(Clone, Default)]
 pub(super) struct BreakdownCounts {
-    groups: Vec<StepCounts>,
-    periods: Vec<StepCounts>,
-    periods_by_group: Vec<Vec<StepCounts>>,
+    groups: Vec<FurthestStepCounts>,
+    periods: Vec<FurthestStepCounts>,
+    periods_by_group: Vec<Vec<FurthestStepCounts>>,
 }
 merge_fields!(BreakdownCounts { groups, periods, periods_by_group });
 
 impl Breakdown {
     /// Chooses the rows. This takes a pass of its own, because the row for all remaining values
     /// must count a case once, however many of them it has.
-    pub fn lay_out(
+    pub fn choose_rows(
         scope: QueryScope<'_>,
         options: &Funnel,
         matcher: &mut FunnelMatcher,
@@ -81,8 +85,10 @@ impl Breakdown {
         let by = options.by.as_ref().map(to_axis);
         let over = options.over.map(|unit| to_axis(&GroupBy::Time(unit)));
 
-        let split_at =
-            options.by.as_ref().map_or(options.split_at, |by| resolve_split_at(scope, options, by));
+        let split_at = options
+            .by
+            .as_ref()
+            .map_or(options.split_at, |by| resolve_breakdown_step(scope, options, by));
         let mut fold_rows = |label: &str, axis: Axis, periods: Option<&Axis>| {
             let layout = scope.fold_and_finish(
                 label,
@@ -106,7 +112,7 @@ impl Breakdown {
     pub fn count(&self, scope: QueryScope<'_>, matcher: &mut FunnelMatcher) -> BreakdownCounts {
         let [groups, periods] = [&self.groups, &self.periods].map(|rows| {
             let row_count = rows.as_ref().map_or(0, |rows| rows.layout.entries.len());
-            vec![StepCounts::new(self.step_count); row_count]
+            vec![FurthestStepCounts::new(self.step_count); row_count]
         });
         let periods_by_group = vec![periods.clone(); groups.len()];
         let mut counts = BreakdownCounts { groups, periods, periods_by_group };
@@ -203,7 +209,11 @@ impl BreakdownAxis {
         });
     }
 
-    fn to_funnel_groups(&self, counts: &[StepCounts], with_progress: bool) -> Vec<FunnelGroup> {
+    fn to_funnel_groups(
+        &self,
+        counts: &[FurthestStepCounts],
+        with_progress: bool,
+    ) -> Vec<FunnelGroup> {
         let rows = self.layout.entries.iter().zip(counts);
         rows.map(|(entry, counts)| counts.to_funnel_group(entry, with_progress)).collect()
     }

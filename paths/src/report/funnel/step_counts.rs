@@ -6,17 +6,17 @@ use crate::report::statistics::share;
 use crate::report::types::{AxisEntry, FunnelGroup};
 
 #[derive(Clone, Default)]
-pub(super) struct StepCounts {
+pub(super) struct FurthestStepCounts {
     /// For each step, the cases that got no further. The other two lists are parts of this one.
     pub stopped: Vec<u64>,
     pub in_progress: Vec<u64>,
     pub finished: Vec<u64>,
 }
-merge_fields!(StepCounts { stopped, in_progress, finished });
+merge_fields!(FurthestStepCounts { stopped, in_progress, finished });
 
-impl StepCounts {
-    pub fn new(steps: usize) -> StepCounts {
-        StepCounts {
+impl FurthestStepCounts {
+    pub fn new(steps: usize) -> FurthestStepCounts {
+        FurthestStepCounts {
             stopped: vec![0; steps],
             in_progress: vec![0; steps],
             finished: vec![0; steps],

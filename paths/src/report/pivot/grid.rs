@@ -13,7 +13,7 @@ use crate::report::totals::{CustomerNumbering, DistinctCounter};
 use crate::report::types::PivotCell;
 
 /// A row and a column.
-type Position = (usize, usize);
+type CellPosition = (usize, usize);
 
 /// Which of the costlier metrics to count.
 #[derive(Clone, Copy)]
@@ -131,7 +131,7 @@ impl GridShape<'_> {
     #[inline]
     fn cell_and_total_indexes(
         self,
-        (row, column): Position,
+        (row, column): CellPosition,
     ) -> impl Iterator<Item = usize> + use<> {
         let indexes = [
             self.index(row, column),
@@ -145,7 +145,7 @@ impl GridShape<'_> {
     /// Merged repeats share one wait. It counts once for each value of a property, as it would with
     /// that value in `where`, and once across any other axis. Returns the cell or total within
     /// which it counts once.
-    fn wait_deduplication_cell(self, (row, column): Position) -> Position {
+    fn wait_deduplication_cell(self, (row, column): CellPosition) -> CellPosition {
         let splits_rows = self.row_axis.is_varying_property();
         let splits_columns = self.column_axis.is_some_and(Axis::is_varying_property);
         (
@@ -155,12 +155,12 @@ impl GridShape<'_> {
     }
 
     /// Counts the cases. `locate` gives the row and column of an event.
-    pub fn count(
+    pub fn count_cells(
         self,
         scope: QueryScope<'_>,
         counter: &EventCounter,
         metrics: OptionalMetrics,
-        locate: impl Fn(&Case<'_>, usize) -> Option<Position>,
+        locate: impl Fn(&Case<'_>, usize) -> Option<CellPosition>,
     ) -> Grid {
         let goals = scope.goals();
         let exits = metrics.drop_offs.then(|| scope.explicit_exit_rules()).flatten();
@@ -207,8 +207,12 @@ impl GridShape<'_> {
                         let groups =
                             self.cell_and_total_indexes(self.wait_deduplication_cell(position));
                         for (index, group) in self.cell_and_total_indexes(position).zip(groups) {
-                            let wait =
-                                waits[group].wait_after(counter, case, number, counted.event);
+                            let wait = waits[group].uncounted_wait_after_event(
+                                counter,
+                                case,
+                                number,
+                                counted.event,
+                            );
                             cells[index].waits.extend(wait);
                         }
                     }
@@ -250,7 +254,7 @@ impl WaitDeduplicator {
     /// The wait after an event, unless an earlier repeat in the group has counted it. `number` is
     /// that of the case.
     #[inline]
-    fn wait_after(
+    fn uncounted_wait_after_event(
         &mut self,
         counter: &EventCounter,
         case: &Case<'_>,

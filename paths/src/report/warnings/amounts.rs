@@ -301,7 +301,7 @@ fn find_other_currencies(
     let texts: Vec<&str> = log.values().collect();
     let mut summed = Vec::new();
     let mut others = BTreeSet::<&str>::new();
-    let since = query.earliest_needed_event();
+    let since = query.earliest_needed_event_time();
 
     scope.for_each_case(|case| {
         find(case, &mut summed);

@@ -60,7 +60,7 @@ async fn trace_export_over_grpc_and_http_supports_mutual_tls_headers_and_compres
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_collector_that_never_responds_blocks_neither_signals_nor_a_stop() -> Result<()> {
+async fn a_collector_that_never_responds_blocks_neither_signals_nor_shutdown() -> Result<()> {
     for protocol in [GRPC, HTTP] {
         let silent = TcpListener::bind("127.0.0.1:0").await?;
         let setup = exporting_to(&format!("http://{}", silent.local_addr()?), protocol);

@@ -119,7 +119,7 @@ fn applicable_corrections(candidates: &[(Correction, bool)]) -> Vec<Correction> 
 
 /// The corrections for a journey's version, whose source is `text`. A version that is not `in_use`
 /// has only ended executions, which still appear in reports.
-pub(super) fn affecting_journey(
+pub(super) fn corrections_for_journey(
     journey: &CompiledJourney,
     text: &str,
     in_use: bool,
@@ -131,7 +131,7 @@ pub(super) fn affecting_journey(
 
     let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
     applicable_corrections(&[
-        (Correction::ExitRules, has_exit_on_any_signal(journey)),
+        (Correction::ExitRules, has_signal_exit_rule_without_types(journey)),
         (Correction::QuietChanges, !audiences_affected_by_quiet_changes(journey).is_empty()),
         (Correction::MessagesBetweenStages, has_only_in_stage_on_transition_or_leave(journey)),
         (Correction::ConfirmationEmails, has_subscribe_link(text)),
@@ -146,7 +146,7 @@ fn has_neutral_outcome(journey: &CompiledJourney) -> bool {
     ends.chain(exits).flatten().any(|outcome| outcome == NEUTRAL_OUTCOME)
 }
 
-fn has_exit_on_any_signal(journey: &CompiledJourney) -> bool {
+fn has_signal_exit_rule_without_types(journey: &CompiledJourney) -> bool {
     let untyped = journey.exit.iter().filter(|exit| exit.on.is_empty());
     untyped.filter_map(|exit| exit.when.as_ref()).any(|when| when.reads_builtin("signal"))
 }
@@ -188,24 +188,29 @@ fn awaited_signal_types(trigger: &Trigger) -> &[String] {
 }
 
 /// The corrections for a card in a dashboard's JSON. `neutral_journeys` can end as `neutral`.
-pub(super) fn affecting_card(card: &Value, neutral_journeys: &BTreeSet<String>) -> Vec<Correction> {
+pub(super) fn corrections_for_card(
+    card: &Value,
+    neutral_journeys: &BTreeSet<String>,
+) -> Vec<Correction> {
     let has_neutral_ends =
         card["stages_of"].as_str().is_some_and(|journey| neutral_journeys.contains(journey));
     applicable_corrections(&[
         (Correction::SplitFunnels, is_funnel_split_at_first_step(card)),
         (Correction::NeutralEnds, has_neutral_ends && counts_drop_offs(card)),
-        (Correction::EmailRates, reads_email_tracking(card)),
+        (Correction::EmailRates, uses_email_opens_or_clicks(card)),
     ])
 }
 
 /// The corrections for the saved view with this address in the console.
-pub(super) fn affecting_view(
+pub(super) fn corrections_for_view(
     address: &str,
     neutral_journeys: &BTreeSet<String>,
 ) -> Vec<Correction> {
     let Some(view) = SavedPathView::parse(address) else { return Vec::new() };
-    let mut corrections = affecting_card(&view.to_card(), neutral_journeys);
-    corrections.extend(view.can_override_source_repeat_rule().then_some(Correction::MergedRepeats));
+    let mut corrections = corrections_for_card(&view.to_card(), neutral_journeys);
+    corrections.extend(
+        view.can_merge_repeats_differently_from_source().then_some(Correction::MergedRepeats),
+    );
     corrections
 }
 
@@ -226,7 +231,7 @@ fn counts_drop_offs(card: &Value) -> bool {
     has_metric || card["type"] == "funnel" || contains_any_key_or_string(&card["filter"], &["lost"])
 }
 
-fn reads_email_tracking(card: &Value) -> bool {
+fn uses_email_opens_or_clicks(card: &Value) -> bool {
     card["type"] == "emails"
         || (card["messages"] == true
             && contains_any_key_or_string(card, &["event.opened", "event.clicked"]))
@@ -244,7 +249,7 @@ fn contains_any_key_or_string(value: &Value, names: &[&str]) -> bool {
     }
 }
 
-pub(super) fn affecting_template(template: &v1::Template) -> Vec<Correction> {
+pub(super) fn corrections_for_template(template: &v1::Template) -> Vec<Correction> {
     let has_sample_sender = template.text.lines().any(|line| line == "From: Acme Homes");
     applicable_corrections(&[
         (Correction::SampleLayout, template.is_layout && has_sample_sender),
@@ -252,7 +257,7 @@ pub(super) fn affecting_template(template: &v1::Template) -> Vec<Correction> {
     ])
 }
 
-pub(super) fn affecting_integration(integration: &v1::Integration) -> Option<Correction> {
+pub(super) fn correction_for_integration(integration: &v1::Integration) -> Option<Correction> {
     let preset = integration.preset.as_ref().filter(|_| integration.incoming)?;
     match preset.name.as_str() {
         "hubspot" | "shopify" | "zendesk" | "zoho_crm" => Some(Correction::JoinedAccounts),

@@ -89,7 +89,10 @@ impl UpgradeImpact {
             }
             Ok(workspaces) => {
                 for workspace in workspaces {
-                    Box::pin(impact.check_workspace(&client.with_workspace(workspace.name))).await;
+                    Box::pin(
+                        impact.find_affected_in_workspace(&client.with_workspace(workspace.name)),
+                    )
+                    .await;
                 }
             }
             Err(error) => impact.unchecked.push(format!("all workspaces: {error}")),
@@ -97,7 +100,7 @@ impl UpgradeImpact {
         Some(impact)
     }
 
-    async fn check_workspace(&mut self, client: &Client) {
+    async fn find_affected_in_workspace(&mut self, client: &Client) {
         let workspace = client.workspace();
         self.workspaces.push(workspace.to_owned());
 
@@ -105,12 +108,12 @@ impl UpgradeImpact {
         let results = [
             (
                 "journeys (or the audiences, cards and views that depend on them)",
-                self.check_journeys(client).await,
+                self.find_affected_journeys(client).await,
             ),
-            ("dashboards", self.check_cards(client).await),
-            ("saved views", self.check_views(client).await),
-            ("templates", self.check_templates(client).await),
-            ("integrations", self.check_integrations(client).await),
+            ("dashboards", self.find_affected_cards(client).await),
+            ("saved views", self.find_affected_views(client).await),
+            ("templates", self.find_affected_templates(client).await),
+            ("integrations", self.find_affected_integrations(client).await),
         ];
         for (kind, result) in results {
             if let Err(error) = result {
@@ -119,17 +122,17 @@ impl UpgradeImpact {
         }
     }
 
-    async fn check_journeys(&mut self, client: &Client) -> Result<(), Error> {
+    async fn find_affected_journeys(&mut self, client: &Client) -> Result<(), Error> {
         for journey in client.journeys().await? {
             for version in &journey.versions {
                 let saved = client.journey(&journey.name, Some(version.version)).await?;
-                self.check_journey_version(client, &journey, version, &saved.text);
+                self.assess_journey_version(client, &journey, version, &saved.text);
             }
         }
         Ok(())
     }
 
-    fn check_journey_version(
+    fn assess_journey_version(
         &mut self,
         client: &Client,
         journey: &v1::JourneyInfo,
@@ -145,12 +148,12 @@ impl UpgradeImpact {
         };
 
         let in_use = is_version_in_use(journey, version);
-        for correction in corrections::affecting_journey(&checked.compiled, text, in_use) {
-            self.add(correction, definition());
+        for correction in corrections::corrections_for_journey(&checked.compiled, text, in_use) {
+            self.record_affected(correction, definition());
         }
         if in_use {
             for audience in corrections::audiences_affected_by_quiet_changes(&checked.compiled) {
-                self.add(
+                self.record_affected(
                     Correction::QuietChanges,
                     AffectedDefinition::new(client, "audience", audience),
                 );
@@ -158,7 +161,7 @@ impl UpgradeImpact {
         }
     }
 
-    async fn check_cards(&mut self, client: &Client) -> Result<(), Error> {
+    async fn find_affected_cards(&mut self, client: &Client) -> Result<(), Error> {
         let workspace = client.workspace();
         let neutral_journeys = self.journeys_with_neutral_ends(workspace);
 
@@ -172,22 +175,25 @@ impl UpgradeImpact {
 
             for (index, card) in cards.iter().enumerate() {
                 let title = card["title"].as_str().unwrap_or_default();
-                for correction in corrections::affecting_card(card, &neutral_journeys) {
+                for correction in corrections::corrections_for_card(card, &neutral_journeys) {
                     let mut definition = AffectedDefinition::new(client, "card", title);
                     definition.dashboard = Some(name.clone());
                     definition.position = Some(index + 1);
-                    self.add(correction, definition);
+                    self.record_affected(correction, definition);
                 }
             }
         }
         Ok(())
     }
 
-    async fn check_views(&mut self, client: &Client) -> Result<(), Error> {
+    async fn find_affected_views(&mut self, client: &Client) -> Result<(), Error> {
         let neutral_journeys = self.journeys_with_neutral_ends(client.workspace());
         for view in client.views().await? {
-            for correction in corrections::affecting_view(&view.address, &neutral_journeys) {
-                self.add(correction, AffectedDefinition::new(client, "view", &view.name));
+            for correction in corrections::corrections_for_view(&view.address, &neutral_journeys) {
+                self.record_affected(
+                    correction,
+                    AffectedDefinition::new(client, "view", &view.name),
+                );
             }
         }
         Ok(())
@@ -202,14 +208,17 @@ impl UpgradeImpact {
     }
 
     /// Checks the templates and layouts. A journey is affected along with those that it sends.
-    async fn check_templates(&mut self, client: &Client) -> Result<(), Error> {
+    async fn find_affected_templates(&mut self, client: &Client) -> Result<(), Error> {
         for listed in client.templates().await? {
             let Some(template) = client.template(&listed.name).await? else { continue };
-            for correction in corrections::affecting_template(&template) {
-                self.add(correction, AffectedDefinition::new(client, "template", &template.name));
+            for correction in corrections::corrections_for_template(&template) {
+                self.record_affected(
+                    correction,
+                    AffectedDefinition::new(client, "template", &template.name),
+                );
                 for usage in &template.used_by {
                     for version in &usage.versions {
-                        self.add(
+                        self.record_affected(
                             correction,
                             AffectedDefinition::journey(client, &usage.journey, *version),
                         );
@@ -220,10 +229,10 @@ impl UpgradeImpact {
         Ok(())
     }
 
-    async fn check_integrations(&mut self, client: &Client) -> Result<(), Error> {
+    async fn find_affected_integrations(&mut self, client: &Client) -> Result<(), Error> {
         for integration in client.integrations().await? {
-            if let Some(correction) = corrections::affecting_integration(&integration) {
-                self.add(
+            if let Some(correction) = corrections::correction_for_integration(&integration) {
+                self.record_affected(
                     correction,
                     AffectedDefinition::new(client, "integration", &integration.name),
                 );
@@ -232,7 +241,7 @@ impl UpgradeImpact {
         Ok(())
     }
 
-    fn add(&mut self, correction: Correction, definition: AffectedDefinition) {
+    fn record_affected(&mut self, correction: Correction, definition: AffectedDefinition) {
         self.affected.entry(correction).or_default().insert(definition);
     }
 

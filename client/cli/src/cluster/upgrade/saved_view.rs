@@ -33,7 +33,7 @@ impl SavedPathView {
 
     /// Whether *Merge repeats* can differ from the rule of the view's data source. Without a path
     /// definition, that rule is to keep repeats.
-    pub fn can_override_source_repeat_rule(&self) -> bool {
+    pub fn can_merge_repeats_differently_from_source(&self) -> bool {
         let counts_like_a_card = self.is_records_page
             || self.parameter("config").is_some()
             || matches!(self.parameter("view"), Some("funnel" | "figures"));

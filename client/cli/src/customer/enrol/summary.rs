@@ -117,7 +117,7 @@ impl EnrolmentSummary {
         text
     }
 
-    pub fn rejected_table(&self) -> Table {
+    pub fn rejected_rows_table(&self) -> Table {
         let mut table =
             Table::new(&[("line", Align::Right), ("person", Align::Left), ("reason", Align::Left)]);
         for (line, key, reason) in self.rejected.iter().take(MAX_REJECTED_ROWS_SHOWN) {

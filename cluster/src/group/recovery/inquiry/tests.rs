@@ -73,11 +73,11 @@ fn a_replica_with_a_truncated_log_follows_a_leader_elected_without_the_absent_no
     assert_eq!(inquiry.peers_to_ask(entry(9)), [2, 3, 4]);
 
     let vote = Vote::new_committed(5, 2);
-    assert!(!inquiry.may_follow(vote.leader_id));
+    assert!(!inquiry.may_follow_leader(vote.leader_id));
 
     let supporter = || Some(Presence { vote, ..follower(entry(9)) });
     run_round(&mut inquiry, supporter(), supporter());
-    assert!(inquiry.may_follow(vote.leader_id));
+    assert!(inquiry.may_follow_leader(vote.leader_id));
 }
 
 #[test]
@@ -135,11 +135,11 @@ fn a_recovering_replica_delays_following_a_leader_while_another_voter_is_unreach
     let mut inquiry = inquiry();
     let vote = Vote::new_committed(5, 3);
     for _ in 0..5 {
-        assert!(!inquiry.may_follow(vote.leader_id));
+        assert!(!inquiry.may_follow_leader(vote.leader_id));
         run_round(&mut inquiry, None, Some(Presence { vote, leads: true, ..follower(entry(10)) }));
     }
 
-    assert!(inquiry.may_follow(vote.leader_id));
+    assert!(inquiry.may_follow_leader(vote.leader_id));
 }
 
 #[test]
@@ -158,13 +158,13 @@ fn recovery_skips_a_silent_node_if_the_leader_has_a_majority_without_this_replic
 fn a_leader_whose_term_is_older_than_a_peers_vote_is_not_followed() {
     let mut inquiry = inquiry();
     let deposed = Vote::new_committed(5, 2);
-    assert!(!inquiry.may_follow(deposed.leader_id), "nobody has been asked yet");
+    assert!(!inquiry.may_follow_leader(deposed.leader_id), "nobody has been asked yet");
 
     let second = Presence { vote: deposed, ..follower(entry(9)) };
     let third = Presence { vote: Vote::new(6, 3), ..follower(entry(9)) };
     run_round(&mut inquiry, Some(second), Some(third));
 
-    assert!(!inquiry.may_follow(deposed.leader_id));
+    assert!(!inquiry.may_follow_leader(deposed.leader_id));
     assert!(!inquiry.is_complete(own_vote(), entry(9)));
     assert!(inquiry.is_complete(Vote::new(6, 3), entry(9)));
 }

@@ -13,11 +13,11 @@ const RETRY_DELAY_AFTER_REFUSAL: Duration = Duration::from_secs(60);
 pub(super) struct ConnectionLimit {
     initial: u32,
     maximum: u32,
-    refusal: Option<Refusal>,
+    refusal: Option<ConnectionRefusal>,
 }
 
 #[derive(Clone, Copy)]
-struct Refusal {
+struct ConnectionRefusal {
     /// The connections that were open when the relay refused another.
     accepted: u32,
     retry_at: Instant,
@@ -41,7 +41,7 @@ impl ConnectionLimit {
     /// The connections that a long backlog can count on. Beyond the initial ones, a quarter of the
     /// relay's limit stays free, because other nodes and programs may share it.
     pub fn sustainable_connections(&self) -> u32 {
-        let Some(Refusal { accepted, .. }) = self.refusal else { return self.maximum };
+        let Some(ConnectionRefusal { accepted, .. }) = self.refusal else { return self.maximum };
         (accepted * 3 / 4).max(accepted.min(self.initial)).clamp(1, self.maximum)
     }
 
@@ -69,11 +69,11 @@ impl ConnectionLimit {
     pub fn record_refusal(&mut self, accepted: u32, now: Instant) {
         let retry_at =
             self.recent_refusal(now).map_or(now + RETRY_DELAY_AFTER_REFUSAL, |last| last.retry_at);
-        self.refusal = Some(Refusal { accepted, retry_at });
+        self.refusal = Some(ConnectionRefusal { accepted, retry_at });
     }
 
     /// Forgets the relay's limit if it has now accepted more connections than that.
-    pub fn record_acceptance(&mut self, open: u32, now: Instant) {
+    pub fn forget_refusal_if_disproved(&mut self, open: u32, now: Instant) {
         self.refusal.take_if(|refusal| refusal.retry_at <= now && open > refusal.accepted);
     }
 
@@ -81,7 +81,7 @@ impl ConnectionLimit {
         self.refusal = None;
     }
 
-    fn recent_refusal(&self, now: Instant) -> Option<Refusal> {
+    fn recent_refusal(&self, now: Instant) -> Option<ConnectionRefusal> {
         self.refusal.filter(|refusal| now < refusal.retry_at)
     }
 }
@@ -121,10 +121,10 @@ mod tests {
         let later = start + RETRY_DELAY_AFTER_REFUSAL;
         assert!(limit.allows_another_connection(3, 0, later));
         assert!(!limit.allows_another_connection(3, 1, later));
-        limit.record_acceptance(3, later);
+        limit.forget_refusal_if_disproved(3, later);
         assert_eq!(limit.baseline_connections(), 3);
 
-        limit.record_acceptance(4, later);
+        limit.forget_refusal_if_disproved(4, later);
         assert_eq!((limit.baseline_connections(), limit.sustainable_connections()), (8, 64));
     }
 }

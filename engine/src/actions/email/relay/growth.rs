@@ -13,7 +13,7 @@ impl Relay {
     /// accepted email at most doubles the connections in the time that one email takes.
     pub(in crate::actions::email) fn add_connection_if_needed(self: &Arc<Self>) {
         let waiting = self.limiter.count_waiting_for_slot(&self.limits);
-        if self.inbox().is_some() || !self.pool.begin_opening_extra_connection(waiting) {
+        if self.inbox().is_some() || !self.pool.begin_opening_extra_connection_if_needed(waiting) {
             return;
         }
 

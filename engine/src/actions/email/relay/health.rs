@@ -123,7 +123,7 @@ impl Relay {
         }
         // Some relays report too many connections only later in a message, with code 432.
         if is_throttling || error.code == Some(432) {
-            self.pool.back_off();
+            self.pool.reduce_connections_after_overload();
         }
 
         let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK_QUEUE_THRESHOLD);

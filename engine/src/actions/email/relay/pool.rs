@@ -15,7 +15,7 @@ use tokio::time::Instant;
 const BORROW_TIMEOUT: Duration = Duration::from_secs(60);
 /// Connections are added once the relay has accepted this many emails in a row while others waited
 /// for a connection. A shorter burst is over before they would help.
-const EMAILS_BEFORE_ADDING_CONNECTION: u32 = 24;
+const BACKLOGGED_EMAILS_BEFORE_ADDING_CONNECTION: u32 = 24;
 /// A connection beyond the baseline is closed when it has been idle for this long.
 const EXTRA_CONNECTION_IDLE_TIMEOUT: Span = Span::from_seconds(2);
 
@@ -155,7 +155,7 @@ impl ConnectionPool {
     }
 
     /// Stops growing and gives up some extra connections, because the relay is overloaded.
-    pub fn back_off(&self) {
+    pub fn reduce_connections_after_overload(&self) {
         let mut state = self.state.lock();
         let open = self.open_count();
         state.backlog_streak = 0;
@@ -166,12 +166,12 @@ impl ConnectionPool {
 
     /// Decides after an accepted email whether to open an extra connection for the `waiting` ones.
     /// If so, the caller must report to [`ConnectionPool::finish_opening_extra_connection`].
-    pub fn begin_opening_extra_connection(&self, waiting: usize) -> bool {
+    pub fn begin_opening_extra_connection_if_needed(&self, waiting: usize) -> bool {
         let mut state = self.state.lock();
         state.backlog_streak =
             if waiting == 0 { 0 } else { state.backlog_streak.saturating_add(1) };
 
-        let has_lasted = state.backlog_streak >= EMAILS_BEFORE_ADDING_CONNECTION;
+        let has_lasted = state.backlog_streak >= BACKLOGGED_EMAILS_BEFORE_ADDING_CONNECTION;
         let should_open = (has_lasted || state.limit.is_reduced_below_initial())
             && waiting > state.opening as usize + state.idle.len()
             && !state.is_extra_refused
@@ -194,7 +194,7 @@ impl ConnectionPool {
             state.opening -= 1;
             state.is_extra_refused |= connection.is_none();
             if !state.is_extra_refused {
-                state.limit.record_acceptance(open, now);
+                state.limit.forget_refusal_if_disproved(open, now);
             } else if state.opening == 0 {
                 state.is_extra_refused = false;
                 let accepted = open.max(state.limit.baseline_connections());

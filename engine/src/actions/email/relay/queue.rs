@@ -11,7 +11,7 @@ const SETTINGS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Waits until the rate, the connections and the circuit breaker of an email's relay allow another
 /// message. `key` is the same for every attempt at one email. Returns `None` if there is no relay.
-pub(in crate::actions::email) async fn wait_for_turn(
+pub(in crate::actions::email) async fn wait_for_send_permit(
     current_relay: impl Fn() -> Option<Arc<Relay>>,
     key: &str,
     priority: Priority,

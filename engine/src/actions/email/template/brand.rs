@@ -24,8 +24,8 @@ pub const BRAND_LAYOUT: &str = "@brand";
 pub const CONFIRMATION_TEMPLATE: &str = "@confirmation";
 
 /// A logo without a chosen width is scaled down to fit these limits.
-const FITTED_LOGO_WIDTH_PIXELS: usize = 180;
-const FITTED_LOGO_HEIGHT_PIXELS: usize = 64;
+const DEFAULT_MAX_LOGO_WIDTH_PIXELS: usize = 180;
+const DEFAULT_MAX_LOGO_HEIGHT_PIXELS: usize = 64;
 /// Requests can name workspaces that do not exist, so the cache needs a limit of its own.
 const MAX_CACHED_WORKSPACES: usize = 1_024;
 const DEFAULT_FONT: &str = "Helvetica, Arial, sans-serif";
@@ -89,11 +89,11 @@ impl BrandSettings {
             return self.brand.logo_width as usize;
         }
         let Ok(size) = imagesize::blob_size(picture) else {
-            return FITTED_LOGO_WIDTH_PIXELS;
+            return DEFAULT_MAX_LOGO_WIDTH_PIXELS;
         };
         let at_full_height =
-            size.width.saturating_mul(FITTED_LOGO_HEIGHT_PIXELS) / size.height.max(1);
-        size.width.min(at_full_height).clamp(1, FITTED_LOGO_WIDTH_PIXELS)
+            size.width.saturating_mul(DEFAULT_MAX_LOGO_HEIGHT_PIXELS) / size.height.max(1);
+        size.width.min(at_full_height).clamp(1, DEFAULT_MAX_LOGO_WIDTH_PIXELS)
     }
 }
 
@@ -177,7 +177,7 @@ impl BuiltInBrandTemplates {
 pub(super) struct BrandCache(Arc<Mutex<BTreeMap<String, Arc<BuiltInBrandTemplates>>>>);
 
 impl BrandCache {
-    pub fn texts(
+    pub fn get_or_build_templates(
         &self,
         workspace: &str,
         settings: BrandSettings,

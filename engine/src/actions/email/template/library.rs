@@ -13,7 +13,7 @@ use crate::actions::email::compose::RenderedContent;
 use crate::actions::email::entities::decode;
 use crate::actions::email::pictures;
 use crate::catalog::SavedTexts;
-use crate::catalog::broadcasts::{Broadcasts, email::own_email};
+use crate::catalog::broadcasts::{Broadcasts, email::own_email_as_template};
 use parking_lot::Mutex;
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::language::expr::allowance;
@@ -76,7 +76,7 @@ impl Library {
         brand: BrandSettings,
         cache: TemplateCache,
     ) -> Library {
-        let built_in = cache.brands.texts(workspace, brand, &pictures);
+        let built_in = cache.brands.get_or_build_templates(workspace, brand, &pictures);
         Library {
             workspace: workspace.to_owned(),
             texts,
@@ -96,7 +96,7 @@ impl Library {
     /// This library with the own email of a broadcast that need not have been saved.
     #[must_use]
     pub fn with_broadcast_email(self, broadcast: &CatalogBroadcast) -> Library {
-        let Some(own) = own_email(broadcast) else { return self };
+        let Some(own) = own_email_as_template(broadcast) else { return self };
         let mut broadcast_emails = SavedTexts::default();
         broadcast_emails.put(own);
         // In the shared cache, concurrent reviews would keep evicting each other's email.

@@ -38,7 +38,7 @@ pub fn is_mjml(text: &str) -> bool {
 }
 
 /// A warning if the HTML of a message still has MJML elements in it.
-pub(super) fn uncompiled_warning(html: &str) -> Option<String> {
+pub(super) fn uncompiled_mjml_warning(html: &str) -> Option<String> {
     let is_mjml_tag = |token| matches!(token, Token::Tag(tag) if tag.name.starts_with("mj-"));
     html::tokens(html).any(is_mjml_tag).then(|| {
         "mail clients cannot show MJML elements: put the whole message inside <mjml><mj-body>"

@@ -4,7 +4,7 @@
 use super::error::SyntaxError;
 use super::header::{HeaderName, Sections};
 use super::markdown::{Format, is_only_html};
-use super::mjml::{MjmlLayout, MjmlTemplate, is_mjml, uncompiled_warning};
+use super::mjml::{MjmlLayout, MjmlTemplate, is_mjml, uncompiled_mjml_warning};
 use super::sender::Addresses;
 use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
@@ -234,7 +234,7 @@ impl Source {
             {
                 warnings.push("the HTML document is read as Markdown, because it is not at the start of the message: remove the text before it".to_owned());
             }
-            warnings.extend(uncompiled_warning(&html));
+            warnings.extend(uncompiled_mjml_warning(&html));
             warnings.extend(link_warnings(&html));
             warnings.extend(
                 part.concatenated_link_warnings(&marked, &html).into_iter().map(link_warning),

@@ -1,7 +1,7 @@
 //! Reconstructs the quiet changes that earlier feature levels did not store. They take effect like
 //! an edit, so that an upgrade sends nothing.
 
-use super::{QuietChange, QuietTiming};
+use super::{QuietChange, QuietChangeTiming};
 use crate::customers::audience::{
     AudienceKey, Audiences, ChangeCause, Membership, TallyBackfill, joined_signal_type,
     left_signal_type, parse_notice_type,
@@ -95,7 +95,8 @@ impl Audiences {
                     .map(|kind| notices.get(kind).copied().flatten());
                 let was_member = version.requires_membership(audience)
                     || (came >= Some(run.started.occurred) && came > went);
-                let leave = QuietChange::new(key, false, run.started.at, QuietTiming::Redefined);
+                let leave =
+                    QuietChange::new(key, false, run.started.at, QuietChangeTiming::Redefined);
                 found.get_or_insert_default().extend(was_member.then_some(leave));
             }
         }
@@ -130,34 +131,37 @@ impl Audiences {
         }
 
         for (index, change) in stored.quiet_changes.iter().enumerate() {
-            if change.timing != QuietTiming::Settled {
+            if change.timing != QuietChangeTiming::Settled {
                 continue;
             }
 
             let mut runs = record.executions.iter();
             let has_exit = runs.any(|run| change.triggers_exit(catalog, record.customer, run, now));
-            Arc::make_mut(customer).audiences.edit().quiet_changes[index].timing =
-                if has_exit { QuietTiming::SettledBeforeUpgrade } else { QuietTiming::Redefined };
+            Arc::make_mut(customer).audiences.edit().quiet_changes[index].timing = if has_exit {
+                QuietChangeTiming::SettledBeforeUpgrade
+            } else {
+                QuietChangeTiming::Redefined
+            };
         }
     }
 
     /// Adds the quiet joins from before feature level 11 to a record, if it has any.
     pub(crate) fn reconstruct_pre_upgrade_joins(&self, customer: &mut Arc<Customer>) {
-        if !self.untracked_joins(customer).is_empty() {
-            self.start_tracking_joins(Arc::make_mut(customer));
+        if !self.untracked_quiet_joins(customer).is_empty() {
+            self.start_tracking_quiet_joins(Arc::make_mut(customer));
         }
     }
 
     /// Marks a record as listing its quiet joins, and adds those that it lacks.
-    pub(super) fn start_tracking_joins(&self, customer: &mut Customer) {
-        let joins = self.untracked_joins(customer);
+    pub(super) fn start_tracking_quiet_joins(&self, customer: &mut Customer) {
+        let joins = self.untracked_quiet_joins(customer);
         let record = customer.audiences.edit();
         record.quiet_changes.extend(joins);
         record.tracks_joins = true;
     }
 
     /// The quiet joins during a run in progress that only the memberships themselves show.
-    fn untracked_joins(&self, customer: &Customer) -> Vec<QuietChange> {
+    fn untracked_quiet_joins(&self, customer: &Customer) -> Vec<QuietChange> {
         let record = customer.audiences.record();
         if self.only_follows_leaves || record.tracks_joins {
             return Vec::new();
@@ -176,7 +180,9 @@ impl Audiences {
             .entries
             .iter()
             .filter(was_quiet)
-            .map(|entry| QuietChange::new(entry.key, true, entry.since, QuietTiming::Redefined))
+            .map(|entry| {
+                QuietChange::new(entry.key, true, entry.since, QuietChangeTiming::Redefined)
+            })
             .filter(|join| join.affected_runs(customer).any(|run| run.started < join.at))
             .collect()
     }

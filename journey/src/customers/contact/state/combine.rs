@@ -11,7 +11,7 @@ use crate::data::value::Value;
 use std::sync::Arc;
 
 /// Whether `theirs` replaces `ours`. An opt-out wins a tie.
-fn is_newer(theirs: &ConsentEvidence, ours: Option<&ConsentEvidence>) -> bool {
+fn supersedes_evidence(theirs: &ConsentEvidence, ours: Option<&ConsentEvidence>) -> bool {
     ours.is_none_or(|ours| (theirs.at, theirs.state) > (ours.at, ours.state))
 }
 
@@ -27,16 +27,18 @@ fn has_consented_at_same_address(subscriber: &Customer, undecided: &Customer) ->
 
 impl ConsentRecord {
     fn add_newer_evidence(&mut self, other: &ConsentRecord) {
-        if let Some(theirs) = other.overall.clone().filter(|e| is_newer(e, self.overall.as_ref())) {
+        if let Some(theirs) =
+            other.overall.clone().filter(|e| supersedes_evidence(e, self.overall.as_ref()))
+        {
             self.set_overall_evidence(theirs);
         }
         if let Some(theirs) = &other.earlier_consent
-            && is_newer(theirs, self.earlier_consent.as_ref())
+            && supersedes_evidence(theirs, self.earlier_consent.as_ref())
         {
             self.earlier_consent = Some(theirs.clone());
         }
         for (topic, theirs) in &other.topics {
-            if is_newer(theirs, self.topics.get(topic)) {
+            if supersedes_evidence(theirs, self.topics.get(topic)) {
                 self.topics.insert(topic.clone(), theirs.clone());
             }
         }

@@ -2,7 +2,8 @@
 
 use crate::customers::customer::Customer;
 use crate::executions::catch_up::{
-    RecalledHistory, decide_and_catch_up, is_progress, predict_catch_up, timer_event_time,
+    RecalledHistory, decide_and_catch_up, may_make_signals_usable, predict_catch_up,
+    timer_event_time,
 };
 use crate::executions::decide::{DecisionBuilder, ExecutionInput, Moment, Refusal};
 use crate::executions::event::{Attribution, Event, EventKind};
@@ -30,9 +31,9 @@ pub(crate) fn simulate_migration(
     if let Some(history) = &mut history {
         history.add_predicted_events(state, &deciding.events);
         let missed = predict_catch_up(versions.new, &deciding.state, customer, history, moment);
-        catches_up = missed
-            .iter()
-            .any(|event| is_progress(event) || matches!(event.what, EventKind::Ended { .. }));
+        catches_up = missed.iter().any(|event| {
+            may_make_signals_usable(event) || matches!(event.what, EventKind::Ended { .. })
+        });
         if !deciding.must_queue_input() {
             deciding.append_predicted_events(missed, history);
         }
@@ -42,7 +43,7 @@ pub(crate) fn simulate_migration(
         let due = next_timer(&deciding.state).filter(|timer| timer.due <= moment.at);
         let Some(timer) = due.filter(|_| !deciding.must_queue_input()).cloned() else { break };
         match &mut history {
-            Some(history) => deciding.fire_and_catch_up(&timer, history, moment)?,
+            Some(history) => deciding.fire_timer_and_catch_up(&timer, history, moment)?,
             None => deciding.fire(&timer),
         }
     }
@@ -52,7 +53,7 @@ pub(crate) fn simulate_migration(
 }
 
 impl DecisionBuilder<'_> {
-    fn fire_and_catch_up(
+    fn fire_timer_and_catch_up(
         &mut self,
         timer: &Timer,
         history: &mut RecalledHistory,

@@ -34,7 +34,7 @@ pub(super) struct SurvivingReplicas {
 }
 
 #[derive(Default)]
-pub(super) struct Gaps {
+pub(super) struct RestoreGaps {
     /// Every restored shard has the signals up to this time, so senders must resend the later ones.
     pub complete_until: i64,
     /// What is or may be missing.
@@ -46,9 +46,10 @@ pub(super) struct Gaps {
 }
 
 /// Compares the survivors with the cluster's nodes and layout, as the newest catalog has them.
-pub(super) fn find(cluster: &ClusterState, coverage: &SurvivingReplicas) -> Gaps {
+pub(super) fn find(cluster: &ClusterState, coverage: &SurvivingReplicas) -> RestoreGaps {
     let times = coverage.shards.iter().flatten().map(|shard| shard.last_at);
-    let mut gaps = Gaps { complete_until: times.max().unwrap_or(0), ..Gaps::default() };
+    let mut gaps =
+        RestoreGaps { complete_until: times.max().unwrap_or(0), ..RestoreGaps::default() };
 
     let mut missing = Vec::new();
     let mut outdated = Vec::new();

@@ -4,7 +4,7 @@
 //! A longer log from an earlier term may end in entries that were never committed.
 
 use super::gaps::ReplicaHolder;
-use super::survivor::{ReplayedState, Survivor};
+use super::survivor::{ReplayedState, SurvivingNodeData};
 use crate::backups::BackupError::{self, Damaged};
 use sojourn_cluster::{Machine, NodeId, Position};
 use sojourn_engine::backup::import::empty_shard;
@@ -25,7 +25,7 @@ pub(super) struct ChosenReplica<M> {
 }
 
 /// A replica that could be replayed.
-struct Candidate<M> {
+struct ReplayedReplica<M> {
     /// The number of its survivor.
     survivor: usize,
     machine: Arc<M>,
@@ -34,7 +34,7 @@ struct Candidate<M> {
 
 /// Chooses replicas one group at a time, and remembers what it had to skip.
 pub(super) struct ReplicaSelector<'a> {
-    survivors: &'a [Survivor],
+    survivors: &'a [SurvivingNodeData],
     /// The new cluster's history.
     history: Arc<Store>,
     /// For each survivor, the latest time in any of its shards; `None` if it has none.
@@ -47,7 +47,7 @@ pub(super) struct ReplicaSelector<'a> {
 
 impl<'a> ReplicaSelector<'a> {
     pub(super) fn new(
-        survivors: &'a [Survivor],
+        survivors: &'a [SurvivingNodeData],
         history: Arc<Store>,
         unreadable: Vec<String>,
     ) -> ReplicaSelector<'a> {
@@ -64,20 +64,22 @@ impl<'a> ReplicaSelector<'a> {
     pub(super) fn select_catalog(&mut self) -> Result<ChosenReplica<CatalogMachine>, BackupError> {
         const GROUP: &str = "the catalog";
         let history = self.history.clone();
-        let copy_audit_trail = |_: &Survivor, candidate: &Candidate<CatalogMachine>| {
-            let target = CatalogMachine::new(history.clone());
-            if let Some(mut rows) = candidate.machine.history_after(None, candidate.position)? {
-                while let Some(piece) = rows.next_piece()? {
-                    target.take_history(&piece)?;
+        let copy_audit_trail =
+            |_: &SurvivingNodeData, candidate: &ReplayedReplica<CatalogMachine>| {
+                let target = CatalogMachine::new(history.clone());
+                if let Some(mut rows) = candidate.machine.history_after(None, candidate.position)? {
+                    while let Some(piece) = rows.next_piece()? {
+                        target.take_history(&piece)?;
+                    }
                 }
-            }
-            Ok(candidate.machine.clone())
-        };
+                Ok(candidate.machine.clone())
+            };
 
         let mut damage = Vec::new();
-        let candidates = self.replay_candidates(GROUP, Survivor::replay_catalog, &mut damage);
+        let candidates =
+            self.replay_candidates(GROUP, SurvivingNodeData::replay_catalog, &mut damage);
         let chosen =
-            self.transfer_newest_usable(GROUP, &candidates, copy_audit_trail, &mut damage)?;
+            self.transfer_newest_usable_replica(GROUP, &candidates, copy_audit_trail, &mut damage)?;
         self.fail_if_only_damaged_replicas(GROUP, chosen, damage)?.ok_or_else(|| {
             let nodes = sojourn_node_runtime::health::format_numbered_list(
                 "node",
@@ -95,7 +97,7 @@ impl<'a> ReplicaSelector<'a> {
     ) -> Result<Option<ChosenReplica<ShardMachine>>, BackupError> {
         let group = format!("shard {shard}");
         let history = self.history.clone();
-        let transfer = |survivor: &Survivor, candidate: &Candidate<ShardMachine>| {
+        let transfer = |survivor: &SurvivingNodeData, candidate: &ReplayedReplica<ShardMachine>| {
             // An attempt with another replica may have left part of its history.
             if history.highest_possible_index(shard).map_err(|e| e.to_string())? > 0 {
                 history.forget_shard(shard).map_err(|e| e.to_string())?;
@@ -108,7 +110,8 @@ impl<'a> ReplicaSelector<'a> {
         };
 
         let mut damage = Vec::new();
-        let replay_shard = |survivor: &Survivor| survivor.replay_shard(shard, &survivor.history);
+        let replay_shard =
+            |survivor: &SurvivingNodeData| survivor.replay_shard(shard, &survivor.history);
         let candidates = self.replay_candidates(&group, replay_shard, &mut damage);
         for candidate in &candidates {
             let last_at = candidate.machine.state.lock().last_at.0;
@@ -116,7 +119,8 @@ impl<'a> ReplicaSelector<'a> {
             *heard_at = Some(last_at).max(*heard_at);
         }
 
-        let chosen = self.transfer_newest_usable(&group, &candidates, transfer, &mut damage)?;
+        let chosen =
+            self.transfer_newest_usable_replica(&group, &candidates, transfer, &mut damage)?;
         let chosen = self.fail_if_only_damaged_replicas(&group, chosen, damage)?;
         if chosen.is_none() {
             history.forget_shard(shard).map_err(BackupError::store)?;
@@ -128,14 +132,14 @@ impl<'a> ReplicaSelector<'a> {
     fn replay_candidates<M>(
         &self,
         group: &str,
-        replay: impl Fn(&Survivor) -> Result<Option<ReplayedState<M>>, String>,
+        replay: impl Fn(&SurvivingNodeData) -> Result<Option<ReplayedState<M>>, String>,
         damage: &mut Vec<String>,
-    ) -> Vec<Candidate<M>> {
+    ) -> Vec<ReplayedReplica<M>> {
         let mut candidates = Vec::new();
         for (number, survivor) in self.survivors.iter().enumerate() {
             match replay(survivor) {
                 Ok(Some((machine, position))) => {
-                    candidates.push(Candidate { survivor: number, machine, position })
+                    candidates.push(ReplayedReplica { survivor: number, machine, position })
                 }
                 Ok(None) => {}
                 Err(why) => damage.push(unusable_replica_message(group, survivor, &why)),
@@ -146,11 +150,11 @@ impl<'a> ReplicaSelector<'a> {
     }
 
     /// Returns the first candidate whose history `transfer` can move to the new cluster.
-    fn transfer_newest_usable<M>(
+    fn transfer_newest_usable_replica<M>(
         &self,
         group: &str,
-        candidates: &[Candidate<M>],
-        transfer: impl Fn(&Survivor, &Candidate<M>) -> Result<Arc<M>, String>,
+        candidates: &[ReplayedReplica<M>],
+        transfer: impl Fn(&SurvivingNodeData, &ReplayedReplica<M>) -> Result<Arc<M>, String>,
         damage: &mut Vec<String>,
     ) -> Result<Option<ChosenReplica<M>>, BackupError> {
         for candidate in candidates {
@@ -207,13 +211,13 @@ impl<'a> ReplicaSelector<'a> {
         )))
     }
 
-    fn replica_holder<M>(&self, candidate: &Candidate<M>) -> ReplicaHolder {
+    fn replica_holder<M>(&self, candidate: &ReplayedReplica<M>) -> ReplicaHolder {
         let survivor = &self.survivors[candidate.survivor];
         ReplicaHolder { node: survivor.node, was_truncated: survivor.was_truncated }
     }
 
     /// The time of the survivor that is furthest behind, once all shards have been selected.
-    pub(super) fn stalest_survivor_change_time(&self) -> Option<i64> {
+    pub(super) fn last_change_time_of_stalest_survivor(&self) -> Option<i64> {
         self.heard_at.iter().flatten().copied().min()
     }
 
@@ -241,7 +245,7 @@ impl<'a> ReplicaSelector<'a> {
     }
 }
 
-fn unusable_replica_message(group: &str, survivor: &Survivor, why: &str) -> String {
+fn unusable_replica_message(group: &str, survivor: &SurvivingNodeData, why: &str) -> String {
     let dir = survivor.dir.display();
     format!("{group} in {dir} cannot be used: {why}")
 }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub(super) type ReplayedState<M> = (Arc<M>, Position);
 
 /// An open copy of a node's data directory.
-pub(super) struct Survivor {
+pub(super) struct SurvivingNodeData {
     /// The original directory.
     pub dir: PathBuf,
     pub node: NodeId,
@@ -24,7 +24,7 @@ pub(super) struct Survivor {
     host: Host,
 }
 
-impl Survivor {
+impl SurvivingNodeData {
     /// Copies a node's log and checkpoints into `copy`, and its history to `history`.
     pub(super) fn copy(folder: &Folder, copy: &Path, history: &Path) -> io::Result<()> {
         for (part, to) in [
@@ -43,12 +43,12 @@ impl Survivor {
         Ok(())
     }
 
-    /// Opens what [`Survivor::copy`] has copied.
+    /// Opens what [`SurvivingNodeData::copy`] has copied.
     pub(super) async fn open(
         folder: &Folder,
         copy: &Path,
         history: &Path,
-    ) -> Result<Survivor, String> {
+    ) -> Result<SurvivingNodeData, String> {
         let dir = folder.dir.clone();
         let damaged = |why: String| format!("{} cannot be read: {why}", dir.display());
         let history = Store::open(history).map_err(|e| damaged(e.to_string()))?;
@@ -60,10 +60,16 @@ impl Survivor {
         .await
         .map_err(|e| damaged(e.to_string()))?;
         let was_truncated = !host.report().torn.is_empty()
-            || was_repaired(&dir.join("log"))
-            || truncation::is_marked(&dir)
+            || log_was_cut_by_repair(&dir.join("log"))
+            || truncation::has_marker(&dir)
             || host.has_lost_entries();
-        Ok(Survivor { dir, was_truncated, node: folder.node, history: Arc::new(history), host })
+        Ok(SurvivingNodeData {
+            dir,
+            was_truncated,
+            node: folder.node,
+            history: Arc::new(history),
+            host,
+        })
     }
 
     pub(super) async fn close(self) {
@@ -110,7 +116,7 @@ impl Survivor {
 }
 
 /// Whether `repair` has set part of a log aside.
-fn was_repaired(log: &Path) -> bool {
+fn log_was_cut_by_repair(log: &Path) -> bool {
     std::fs::read_dir(log)
         .into_iter()
         .flatten()

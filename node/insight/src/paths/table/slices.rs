@@ -21,12 +21,12 @@ const RECORD_OVERHEAD_BYTES: usize = 64;
 const SLICE_MEMORY_DIVISOR: usize = 16;
 
 /// The hashes and locations of a slice's records.
-type Slice = Vec<(u64, RecordLocation)>;
+type SliceRecordLocations = Vec<(u64, RecordLocation)>;
 
 /// A spilled table as of one refresh. Later signals and merges do not change it.
 pub(super) struct TableSlices {
     /// There is at least one, even if it is empty.
-    slices: Vec<Slice>,
+    slices: Vec<SliceRecordLocations>,
     reader: SpillReader,
     /// The names and stage mappings of the whole table.
     shared_names: Records,
@@ -59,9 +59,13 @@ impl TableSlices {
 }
 
 /// Puts each record in one slice, together with all records that are connected to it.
-fn divide_into_slices(records: &Records, file: &SpillFile, slice_bytes: usize) -> Vec<Slice> {
+fn divide_into_slices(
+    records: &Records,
+    file: &SpillFile,
+    slice_bytes: usize,
+) -> Vec<SliceRecordLocations> {
     let mut slices = Vec::new();
-    let mut current = Slice::new();
+    let mut current = SliceRecordLocations::new();
     let mut current_bytes = 0;
     let mut placed_early = HashSet::new();
 
@@ -108,7 +112,7 @@ impl SlicedLog {
     }
 
     /// Whether two logs of one request have the same cases and columns.
-    pub fn is_same_as(&self, other: &SlicedLog) -> bool {
+    pub fn has_same_cases_and_columns(&self, other: &SlicedLog) -> bool {
         Arc::ptr_eq(&self.table, &other.table)
             && self.wanted == other.wanted
             && self.missing_shards == other.missing_shards

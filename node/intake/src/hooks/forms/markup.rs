@@ -21,7 +21,10 @@ pub(super) fn form_element(form: &PublicForm, action: Option<&str>) -> String {
     }
 
     if !form.wording.is_empty() {
-        lines.push(format!(r#"<p dir="auto"><small>{}</small></p>"#, escape_lines(&form.wording)));
+        lines.push(format!(
+            r#"<p dir="auto"><small>{}</small></p>"#,
+            escape_html_with_line_breaks(&form.wording)
+        ));
     }
     lines.push(format!(
         "<button>{}</button>",
@@ -31,7 +34,7 @@ pub(super) fn form_element(form: &PublicForm, action: Option<&str>) -> String {
 }
 
 /// Plain text as HTML, with its line breaks.
-pub(super) fn escape_lines(text: &str) -> String {
+pub(super) fn escape_html_with_line_breaks(text: &str) -> String {
     Vec::from_iter(text.trim().lines().map(escape_html)).join("<br>")
 }
 

@@ -1,6 +1,6 @@
 //! Renders a form's pages in the sender's brand. They have no scripts.
 
-use super::markup::{escape_lines, form_element};
+use super::markup::{escape_html_with_line_breaks, form_element};
 use super::text_or_default;
 use crate::hooks::deliver::{HookIntake, Refusal};
 use axum::http::{HeaderName, StatusCode, header};
@@ -12,8 +12,8 @@ use sojourn_proto::v1::PublicForm;
 
 const STYLE: &str = include_str!("page.css");
 /// How many directories below the public URL each page is.
-const FORM_PAGE_DEPTH: usize = 1;
-const THANKS_PAGE_DEPTH: usize = 2;
+const FORM_PAGE_URL_DEPTH: usize = 1;
+const THANKS_PAGE_URL_DEPTH: usize = 2;
 /// The policy has no `form-action`, which would block the redirect to another site, and any site
 /// may show the page in a frame.
 const RESPONSE_HEADERS: [(HeaderName, &str); 3] = [
@@ -39,7 +39,10 @@ impl<'a> FormPage<'a> {
     }
 
     pub fn render_blank_form(&self) -> Response {
-        let description = format!(r#"<p dir="auto">{}</p>"#, escape_lines(&self.form.description));
+        let description = format!(
+            r#"<p dir="auto">{}</p>"#,
+            escape_html_with_line_breaks(&self.form.description)
+        );
         self.respond_with_form(StatusCode::OK, &description)
     }
 
@@ -61,14 +64,14 @@ impl<'a> FormPage<'a> {
                  <p><small>If you can’t find it, look in your spam folder. We send at most one such email a day.</small></p>",
             ),
         };
-        self.respond(StatusCode::OK, THANKS_PAGE_DEPTH, heading, content)
+        self.respond(StatusCode::OK, THANKS_PAGE_URL_DEPTH, heading, content)
     }
 
     fn respond_with_form(&self, status: StatusCode, introduction: &str) -> Response {
         let content = format!("{introduction}\n{}", form_element(self.form, None));
         self.respond(
             status,
-            FORM_PAGE_DEPTH,
+            FORM_PAGE_URL_DEPTH,
             text_or_default(&self.form.title, "Sign up"),
             &content,
         )

@@ -2,7 +2,7 @@
 //! up.
 
 use super::markup::form_element;
-use super::validate::check_references;
+use super::validate::check_against_workspace;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read_links;
 use sojourn_journey::customers::contact::consent::CONFIRMED_SIGNAL;
@@ -44,7 +44,7 @@ pub fn setup_warnings(api: &ApiContext, workspace: &str, hook: &Hook) -> Vec<Str
     if form.confirmation.is_some() {
         warnings.extend(confirmation_email_problem(api, workspace).map(str::to_owned));
     }
-    warnings.extend(check_references(api, workspace, form).err().map(|(_, why)| why));
+    warnings.extend(check_against_workspace(api, workspace, form).err().map(|(_, why)| why));
 
     // Removal can be a day late, and needs the record's whole history.
     let history_days = api.catalog.newest_view().workspace_or_empty(workspace).history_days;
@@ -81,15 +81,16 @@ pub fn traffic_warnings(api: &ApiContext, workspace: &str, form: &str) -> Vec<St
 
 /// Counts a form's people in the shards that a call concerns. The counts are absent unless every
 /// shard has finished in time.
-pub async fn count_people(
+pub async fn count_waiting_and_confirmed(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
     request: &GetHookRequest,
 ) -> Result<FormDetails, Status> {
     api.require_feature(Feature::ConsentEvidence)?;
-    let here =
-        |shard, until| count_in_shard(shard, workspace.to_owned(), request.name.clone(), until);
+    let here = |shard, until| {
+        count_sign_ups_in_shard(shard, workspace.to_owned(), request.name.clone(), until)
+    };
     let (parts, missing) = every_shard(api, call, request, here, rpc::hooks::Get).await?;
     if !missing.is_empty() {
         return Ok(FormDetails::default());
@@ -101,7 +102,7 @@ pub async fn count_people(
     })
 }
 
-async fn count_in_shard(
+async fn count_sign_ups_in_shard(
     shard: Arc<Shard>,
     workspace: String,
     form: String,

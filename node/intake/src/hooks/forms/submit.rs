@@ -35,7 +35,7 @@ impl Submission<'_> {
             self.report_problem(FormProblem::Flood);
         }
 
-        let Err(refusal) = self.accept(body).await else { return Ok(()) };
+        let Err(refusal) = self.validate_and_deliver(body).await else { return Ok(()) };
         let refusal = self.intake.record_refusal(refusal);
         if refusal.status != StatusCode::TOO_MANY_REQUESTS {
             return Err(refusal);
@@ -45,7 +45,10 @@ impl Submission<'_> {
         Err(vague)
     }
 
-    async fn accept(&self, body: Result<Bytes, BytesRejection>) -> Result<(), Refusal> {
+    async fn validate_and_deliver(
+        &self,
+        body: Result<Bytes, BytesRejection>,
+    ) -> Result<(), Refusal> {
         let intake = self.intake;
         intake.require_restore_decision()?;
         let body = body.map_err(|rejection| {
@@ -65,7 +68,7 @@ impl Submission<'_> {
 
         let mut limits = vec![SubmissionLimit::for_source(&intake.hook, self.form, self.source)];
         if let Some(event) = items.items.first_mut().and_then(|item| item.event.as_mut().ok()) {
-            event.signal.consent = consent::signal_consent_field(self.consent_evidence());
+            event.signal.consent = consent::consent_statement_for_signal(self.consent_evidence());
             let address = &event.signal.identifiers[0].value;
             limits.push(SubmissionLimit::for_address(&intake.hook, self.form, address));
         }

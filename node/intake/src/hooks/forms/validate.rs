@@ -174,7 +174,7 @@ fn is_protected_attribute(api: &ApiContext, workspace: &str, name: &str) -> bool
 
 /// Checks the form's fields, topics and template against the workspace. The error has the setting
 /// and the reason.
-pub fn check_references(
+pub fn check_against_workspace(
     api: &ApiContext,
     workspace: &str,
     form: &PublicForm,

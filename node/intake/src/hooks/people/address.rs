@@ -16,7 +16,7 @@ use tonic::Status;
 
 /// The time of a copied address of unknown age. It replaces other such copies, but never a dated
 /// address.
-const UNDATED_ADDRESS_TIME: i64 = UNKNOWN_ADDRESS_TIME.0 + 1;
+const UNDATED_COPIED_ADDRESS_TIME: i64 = UNKNOWN_ADDRESS_TIME.0 + 1;
 
 fn has_link_from_signal(customer: &Customer, cause: &str) -> bool {
     customer
@@ -27,12 +27,12 @@ fn has_link_from_signal(customer: &Customer, cause: &str) -> bool {
 }
 
 /// A signal type without its last word, such as `zoho_crm.deal`.
-fn record_type(kind: &str) -> &str {
+fn record_type_of_signal_type(kind: &str) -> &str {
     kind.rsplit_once('.').map_or(kind, |(record, _)| record)
 }
 
 /// Whether the customer has a current address of this kind, and it is not `address`.
-fn has_other_address(customer: &Customer, address: &Identifier) -> bool {
+fn has_different_current_address(customer: &Customer, address: &Identifier) -> bool {
     customer
         .address(&address.name)
         .is_some_and(|current| !current.eq_ignore_ascii_case(&address.value))
@@ -64,7 +64,7 @@ impl PersonLinker<'_> {
             return Ok(());
         }
 
-        let ours = self.customer(&self.strongest_id()).await?;
+        let ours = self.customer(&self.account_or_application_id()).await?;
         self.warn_if_id_is_unlinked(&ours);
 
         let mut email_owner = None;
@@ -74,7 +74,7 @@ impl PersonLinker<'_> {
                 continue;
             }
             let theirs = self.customer(address).await?;
-            self.drop_address_if_foreign(&ours, (address, &theirs)).await?;
+            self.drop_address_if_conflicting_or_weaker(&ours, (address, &theirs)).await?;
             if address.name == EMAIL_CHANNEL {
                 email_owner = Some(theirs);
             }
@@ -127,7 +127,7 @@ impl PersonLinker<'_> {
     }
 
     /// The account that the event names, if any, or else its application's ID.
-    fn strongest_id(&self) -> Identifier {
+    fn account_or_application_id(&self) -> Identifier {
         let id = &self.person.id;
         self.settings
             .names
@@ -159,7 +159,7 @@ impl PersonLinker<'_> {
 
     /// Removes an address that our customer does not own from the signal, if it would take the
     /// event to someone else or replace a protected address. It remains in the signal's data.
-    async fn drop_address_if_foreign(
+    async fn drop_address_if_conflicting_or_weaker(
         &mut self,
         ours: &Customer,
         (address, theirs): (&Identifier, &Customer),
@@ -176,9 +176,9 @@ impl PersonLinker<'_> {
         let is_identified = ours.owned_identifiers().any(|one| one.name != self.person.id.name);
         let would_divert = is_identified
             && conflict.is_some()
-            && !settings.keeps_key(&self.strongest_id(), address);
+            && !settings.keeps_key(&self.account_or_application_id(), address);
         let would_replace = self.has_address_from_stronger_source(ours, &address.name)
-            && has_other_address(ours, address);
+            && has_different_current_address(ours, address);
         if !would_divert && !would_replace {
             return Ok(());
         }
@@ -232,7 +232,7 @@ impl PersonLinker<'_> {
                     self.event.notes.extend(note);
                 }
                 // The ID is new to a customer who has their address from elsewhere.
-                if is_protected || has_other_address(&theirs, address) {
+                if is_protected || has_different_current_address(&theirs, address) {
                     ours = theirs;
                 }
             }
@@ -246,7 +246,7 @@ impl PersonLinker<'_> {
         let time = if is_duplicate || is_protected || (is_known && is_former_lead) {
             UNKNOWN_ADDRESS_TIME.0
         } else if self.person.is_copy {
-            self.copied_address_time(&ours, is_known).unwrap_or(UNKNOWN_ADDRESS_TIME.0)
+            self.effective_time_of_copied_address(&ours, is_known).unwrap_or(UNKNOWN_ADDRESS_TIME.0)
         } else {
             self.person.as_of.unwrap_or_else(|| self.event_time())
         };
@@ -256,7 +256,7 @@ impl PersonLinker<'_> {
 
     /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
     /// copy with the same time.
-    fn copied_address_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
+    fn effective_time_of_copied_address(&self, customer: &Customer, is_known: bool) -> Option<i64> {
         let origin = self.address_source_record_type(customer);
         match self.person.as_of {
             // The date orders this application's addresses, but it may not have heard of a change
@@ -265,8 +265,10 @@ impl PersonLinker<'_> {
                 (!is_known || origin.is_some()).then_some(time - 1)
             }
             _ if is_known => None,
-            Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
-            Some(_) => Some(UNDATED_ADDRESS_TIME),
+            Some(_) if origin != Some(record_type_of_signal_type(&self.event.signal.r#type)) => {
+                None
+            }
+            Some(_) => Some(UNDATED_COPIED_ADDRESS_TIME),
             None => Some(self.event_time().saturating_sub(1)),
         }
     }
@@ -279,7 +281,7 @@ impl PersonLinker<'_> {
         let mut links = customer.links.linked.iter();
         match &links.find(|link| link.identifier == *linked)?.cause {
             LinkCause::Signal { source, kind, .. } if *source == self.event.signal.source => {
-                Some(record_type(kind))
+                Some(record_type_of_signal_type(kind))
             }
             _ => None,
         }

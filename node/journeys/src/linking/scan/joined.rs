@@ -19,21 +19,21 @@ use std::sync::Arc;
 use tonic::Status;
 
 #[derive(Clone)]
-struct MergeFinder {
+struct JoinedAccountsFinder {
     settings: Settings,
     /// The name of each hook's own ID, by the hook's name.
     id_names: BTreeMap<String, String>,
 }
 
-impl MergeFinder {
+impl JoinedAccountsFinder {
     /// Parses the hooks' documents, which blocks.
-    fn new(settings: Settings, hooks: &[Arc<CatalogHook>]) -> MergeFinder {
+    fn new(settings: Settings, hooks: &[Arc<CatalogHook>]) -> JoinedAccountsFinder {
         let id_names = hooks.iter().filter_map(|hook| {
             let document = v1::Hook::decode(hook.hook.clone()).ok()?.document;
             let definition = Definition::parse(&document).ok()?;
             Some((hook.name.clone(), definition.application_id_name()?.to_owned()))
         });
-        MergeFinder { settings, id_names: id_names.collect() }
+        JoinedAccountsFinder { settings, id_names: id_names.collect() }
     }
 
     fn find_merges(&self, customer: &Customer) -> Vec<v1::JoinedAccounts> {
@@ -61,7 +61,7 @@ impl MergeFinder {
     }
 }
 
-pub(crate) async fn list(
+pub(crate) async fn list_joined_accounts(
     service: &LinkingService,
     call: CallContext,
     request: v1::ListJoinedAccountsRequest,
@@ -74,7 +74,8 @@ pub(crate) async fn list(
     };
 
     let hooks = Vec::from_iter(api.catalog.state().hooks.in_workspace(space).cloned());
-    let finder = &run_blocking_read(move || Ok(MergeFinder::new(settings, &hooks))).await?;
+    let finder =
+        &run_blocking_read(move || Ok(JoinedAccountsFinder::new(settings, &hooks))).await?;
 
     let here = |shard: Arc<Shard>, _| async move {
         let filter = finder.clone();

@@ -49,42 +49,42 @@ impl FourPods {
         self.status.nodes[3].info.as_mut().expect("the node's details")
     }
 
-    fn step_towards(&self, target: u32) -> Step {
+    fn step_towards(&self, target: u32) -> ScaleDownStep {
         next_step(target, &self.set, &self.status, &addresses())
     }
 }
 
-fn wait_step(condition: &str) -> Step {
-    Step::Wait(condition.to_owned())
+fn wait_step(condition: &str) -> ScaleDownStep {
+    ScaleDownStep::Wait(condition.to_owned())
 }
 
 #[test]
 fn a_surplus_node_is_drained_stopped_and_removed_before_its_claim_is_deleted() {
     let mut pods = FourPods::healthy();
-    assert_eq!(pods.step_towards(3), Step::BeginShrinking);
+    assert_eq!(pods.step_towards(3), ScaleDownStep::BeginShrinking);
     pods.set.shrinking_from = Some(4);
-    assert_eq!(pods.step_towards(3), Step::ChangeNodes(vec![Wish::Drain(13)]));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::ChangeNodes(vec![Wish::Drain(13)]));
 
     let mut pods = FourPods::with_last_drained();
-    assert_eq!(pods.step_towards(3), Step::SetReplicas(3));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::SetReplicas(3));
     pods.set.replicas = 3;
     pods.status.nodes[3].reachable = false;
     assert_eq!(pods.step_towards(3), wait_step("the surplus pods have stopped"));
     pods.set.has_reached_replicas = true;
-    assert_eq!(pods.step_towards(3), Step::ChangeNodes(vec![Wish::RemoveUnused(13)]));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::ChangeNodes(vec![Wish::RemoveUnused(13)]));
     pods.status.nodes.pop();
-    assert_eq!(pods.step_towards(3), Step::DeleteClaimsAndFinish(3..4));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::DeleteClaimsAndFinish(3..4));
 }
 
 #[test]
 fn a_pod_is_not_stopped_while_its_node_votes_in_a_shard_or_the_catalog() {
     let mut pods = FourPods::with_last_drained();
     pods.status.shards[0].voters.push(13);
-    assert_eq!(pods.step_towards(3), Step::ChangeNodes(vec![Wish::Drain(13)]));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::ChangeNodes(vec![Wish::Drain(13)]));
 
     let mut pods = FourPods::with_last_drained();
     pods.status.catalog_voters.push(13);
-    assert_eq!(pods.step_towards(3), Step::ChangeNodes(vec![Wish::Drain(13)]));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::ChangeNodes(vec![Wish::Drain(13)]));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_pod_that_was_stopped_without_a_drain_is_started_again() {
     let mut pods = FourPods::healthy();
     pods.set.replicas = 3;
     pods.status.catalog_owner = 0;
-    assert_eq!(pods.step_towards(3), Step::SetReplicas(4));
+    assert_eq!(pods.step_towards(3), ScaleDownStep::SetReplicas(4));
 }
 
 #[test]
@@ -113,9 +113,9 @@ fn scaling_back_up_during_a_scale_down_cancels_the_drain_and_reactivates_the_nod
     pods.status.change =
         Some(Change { id: "c1".to_owned(), wishes, moves: 1, ..Default::default() });
     assert_eq!(pods.step_towards(3), wait_step("change c1 has ended (0 of 1 shards moved)"));
-    assert_eq!(pods.step_towards(4), Step::CancelDrain("c1".to_owned()));
+    assert_eq!(pods.step_towards(4), ScaleDownStep::CancelDrain("c1".to_owned()));
     pods.status.change = None;
-    assert_eq!(pods.step_towards(4), Step::ChangeNodes(vec![Wish::Activate(13)]));
+    assert_eq!(pods.step_towards(4), ScaleDownStep::ChangeNodes(vec![Wish::Activate(13)]));
 }
 
 #[test]
@@ -130,5 +130,7 @@ fn nodes_in_another_namespace_and_claims_from_before_the_scale_down_are_left_alo
     let mut pods = FourPods::healthy();
     pods.set = StatefulSet { replicas: 3, has_reached_replicas: true, ..Default::default() };
     pods.last_node().peer = "crm-3.crm-nodes.other.svc:7412".to_owned();
-    assert!(matches!(pods.step_towards(3), Step::DeleteClaimsAndFinish(pods) if pods.is_empty()));
+    assert!(
+        matches!(pods.step_towards(3), ScaleDownStep::DeleteClaimsAndFinish(pods) if pods.is_empty())
+    );
 }

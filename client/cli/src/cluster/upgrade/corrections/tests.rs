@@ -10,7 +10,7 @@ fn journey_corrections(exits: &str, stage: &str, in_use: bool) -> Vec<Correction
          stages: [{{ stage: open, {stage} }}, {{ stage: done, end: converted }}]"
     );
     let journey = Journey::compile_published(&text).expect("a valid journey").compiled;
-    affecting_journey(&journey, &text, in_use)
+    corrections_for_journey(&journey, &text, in_use)
 }
 
 const WAIT_FOR_PAYMENT: &str = "transitions: [{ to: done, on: shop.paid }]";
@@ -79,7 +79,7 @@ fn only_cards_whose_figures_can_change_are_reported() {
         (json!({ "messages": true, "where": { "event.opened": false } }), vec![EmailRates]),
         (json!({ "variable": "event.opened" }), vec![]),
     ] {
-        assert_eq!(affecting_card(&card, &neutral_journeys), expected, "{card}");
+        assert_eq!(corrections_for_card(&card, &neutral_journeys), expected, "{card}");
     }
 }
 
@@ -101,6 +101,6 @@ fn only_saved_views_whose_figures_can_change_are_reported() {
         ("/paths#of=checkout&view=flow&repeats=yes", vec![MergedRepeats]),
         ("/executions#journey=trial", vec![]),
     ] {
-        assert_eq!(affecting_view(address, &neutral_journeys), expected, "{address}");
+        assert_eq!(corrections_for_view(address, &neutral_journeys), expected, "{address}");
     }
 }

@@ -19,11 +19,11 @@ const GIF_PALETTE_RANGE: Range<usize> = 13..13 + 64 * 3;
 /// The grey that becomes the brand's colour. Darker ones blend into black, lighter ones into white.
 const GREY_LEVEL_OF_BRAND_COLOUR: u16 = 96;
 /// Precedes the colour, so that the URL has the same form as an uploaded picture's.
-const URL_TOKEN_PADDING: &str = "00000000000000000000000000";
+const COLOUR_TOKEN_PREFIX: &str = "00000000000000000000000000";
 
 /// The illustrations, as if a workspace with this colour had uploaded them.
 pub(super) fn as_uploaded_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDraft>> {
-    let token = colour.to_string().replace('#', URL_TOKEN_PADDING);
+    let token = colour.to_string().replace('#', COLOUR_TOKEN_PREFIX);
     Vec::from(GREY_PICTURES.map(|(name, data)| {
         Arc::new(CatalogDraft {
             workspace: workspace.to_owned(),
@@ -39,7 +39,7 @@ pub(super) fn as_uploaded_pictures(workspace: &str, colour: Colour) -> Vec<Arc<C
 pub fn tinted_illustration(token: &str, name: &str) -> Option<Bytes> {
     let (_, grey) = GREY_PICTURES.iter().find(|(own, _)| *own == name)?;
     let mut channels = [0_u8; 3];
-    hex::decode_to_slice(token.strip_prefix(URL_TOKEN_PADDING)?, &mut channels).ok()?;
+    hex::decode_to_slice(token.strip_prefix(COLOUR_TOKEN_PREFIX)?, &mut channels).ok()?;
 
     let mut gif = grey.to_vec();
     for (value, channel) in gif[GIF_PALETTE_RANGE].iter_mut().zip(channels.into_iter().cycle()) {

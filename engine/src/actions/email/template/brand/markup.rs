@@ -15,20 +15,20 @@ pub(super) fn layout(
     logo_width: Option<usize>,
     unsubscribe: &str,
 ) -> String {
-    let header = header_lines(settings);
+    let header = colour_and_sender_headers(settings);
     let colour = settings.background().small_print_colour();
     let link = format!(r#"<p><a href="unsubscribe:" style="color:{colour}">{unsubscribe}</a></p>"#);
-    format!("{header}\n{}", document(settings, logo_width, "{{ content }}", &link))
+    format!("{header}\n{}", branded_mjml_document(settings, logo_width, "{{ content }}", &link))
 }
 
 /// Its reader has not subscribed, so it has no unsubscribe link.
 pub(super) fn confirmation(settings: &BrandSettings, logo_width: Option<usize>) -> String {
-    let header = header_lines(settings);
-    let body = document(settings, logo_width, CONFIRMATION_CONTENT, "");
+    let header = colour_and_sender_headers(settings);
+    let body = branded_mjml_document(settings, logo_width, CONFIRMATION_CONTENT, "");
     [header.as_str(), "Subject: {{ vars.heading }}\n\n", body.as_str()].concat()
 }
 
-fn header_lines(settings: &BrandSettings) -> String {
+fn colour_and_sender_headers(settings: &BrandSettings) -> String {
     let brand = &settings.brand;
     let names = [brand.sender_name.as_str(), settings.company.name.as_str()];
     let name = names.into_iter().find(|name| !name.is_empty() && is_valid_sender_name(name));
@@ -51,7 +51,7 @@ fn header_lines(settings: &BrandSettings) -> String {
     lines.concat()
 }
 
-fn document(
+fn branded_mjml_document(
     settings: &BrandSettings,
     logo_width: Option<usize>,
     content: &str,

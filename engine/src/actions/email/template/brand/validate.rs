@@ -25,21 +25,25 @@ pub fn validate(brand: &Brand) -> Result<Brand, InvalidBrand> {
         return Err(InvalidBrand { field: "logo_width", why });
     }
     Ok(Brand {
-        logo: read_field("logo", &brand.logo, parse_logo)?,
+        logo: parse_optional_field("logo", &brand.logo, parse_logo)?,
         logo_width: brand.logo_width,
-        colour: read_field("colour", &brand.colour, parse_colour)?,
-        background: read_field("background", &brand.background, parse_colour)?,
-        font: read_field("font", &brand.font, parse_font)?,
-        sender_name: read_field("sender_name", &brand.sender_name, parse_sender_name)?,
-        sender_address: read_field("sender_address", &brand.sender_address, parse_address)?,
-        reply_to: read_field("reply_to", &brand.reply_to, parse_address)?,
+        colour: parse_optional_field("colour", &brand.colour, parse_colour)?,
+        background: parse_optional_field("background", &brand.background, parse_colour)?,
+        font: parse_optional_field("font", &brand.font, parse_font)?,
+        sender_name: parse_optional_field("sender_name", &brand.sender_name, parse_sender_name)?,
+        sender_address: parse_optional_field(
+            "sender_address",
+            &brand.sender_address,
+            parse_address,
+        )?,
+        reply_to: parse_optional_field("reply_to", &brand.reply_to, parse_address)?,
     })
 }
 
 /// A field's stored form, or what was expected instead.
 type ParsedField = Result<String, &'static str>;
 
-fn read_field(
+fn parse_optional_field(
     field: &'static str,
     text: &str,
     parse: fn(&str) -> ParsedField,
@@ -79,17 +83,18 @@ fn parse_sender_name(text: &str) -> ParsedField {
 
 fn parse_address(text: &str) -> ParsedField {
     let mailbox = parse_mailbox("address", text).ok();
-    let bare = mailbox.filter(|mailbox| mailbox.name.is_none() && is_literal_line(text));
+    let bare =
+        mailbox.filter(|mailbox| mailbox.name.is_none() && is_single_line_without_liquid(text));
     bare.map(|mailbox| mailbox.email.to_string())
         .ok_or("an email address, such as hello@example.com")
 }
 
 /// Whether a `From:` line would show this text as the sender's name.
 pub(super) fn is_valid_sender_name(text: &str) -> bool {
-    !text.contains(['@', '<', '>']) && is_literal_line(text)
+    !text.contains(['@', '<', '>']) && is_single_line_without_liquid(text)
 }
 
-fn is_literal_line(text: &str) -> bool {
+fn is_single_line_without_liquid(text: &str) -> bool {
     !text.contains(char::is_control)
         && Template::parse_as(text, Syntax::Liquid).is_ok_and(|line| line.is_plain())
 }

@@ -10,15 +10,15 @@ const ATTRIBUTE_OVERHEAD_BYTES: usize = 256;
 
 /// The default attributes that a head declares.
 #[derive(Default)]
-pub(super) struct Cascade {
+pub(super) struct AttributeDefaults {
     by_element: BTreeMap<String, Attributes>,
     by_class: BTreeMap<String, Attributes>,
     budget: Budget,
 }
 
-impl Cascade {
-    pub fn from_head(head: &[Element]) -> Cascade {
-        let mut cascade = Cascade::default();
+impl AttributeDefaults {
+    pub fn from_head(head: &[Element]) -> AttributeDefaults {
+        let mut cascade = AttributeDefaults::default();
         for defaults in head.iter().flat_map(|element| &element.children) {
             let mut attributes = defaults.attributes.clone();
             let entry = if defaults.name == "mj-class" {
@@ -32,7 +32,7 @@ impl Cascade {
     }
 
     /// The `mj-all` element. It is left to `mrml`, because it yields to inherited attributes.
-    pub fn global_defaults(&self) -> Element {
+    pub fn mj_all_element(&self) -> Element {
         let attributes = self.by_element.get("mj-all").cloned().unwrap_or_default();
         let mut all = Element { name: "mj-all".to_owned(), attributes, ..Element::default() };
         normalise_attributes(&mut all);

@@ -46,11 +46,11 @@ const ALLOWED_CHILDREN: [(&str, &[&str]); 14] = [
     ("mj-social", &["mj-social-element", "mj-raw"]),
     ("mj-navbar", &["mj-navbar-link", "mj-raw"]),
     ("mj-accordion", &["mj-accordion-element", "mj-raw"]),
-    ("mj-accordion-element", &ACCORDION_PARTS),
+    ("mj-accordion-element", &ACCORDION_ELEMENT_CHILDREN),
     ("mj-carousel", &["mj-carousel-image"]),
 ];
 
-const ACCORDION_PARTS: [&str; 2] = ["mj-accordion-title", "mj-accordion-text"];
+const ACCORDION_ELEMENT_CHILDREN: [&str; 2] = ["mj-accordion-title", "mj-accordion-text"];
 
 /// The elements that contain HTML, CSS or text.
 pub(super) const TEXT_CONTENT_ELEMENTS: [&str; 11] = [
@@ -187,7 +187,7 @@ pub(super) fn check_children(element: &Element) -> Result<(), SyntaxError> {
         {
             Err(element.error("needs one <mj-body>, and can have one <mj-head>"))
         }
-        "mj-accordion-element" if names.len() > 1 && names != ACCORDION_PARTS => {
+        "mj-accordion-element" if names.len() > 1 && names != ACCORDION_ELEMENT_CHILDREN => {
             Err(element.error("can have only one title, followed by one text"))
         }
         "mj-carousel" if !(1..=MAX_CAROUSEL_IMAGES).contains(&names.len()) => {

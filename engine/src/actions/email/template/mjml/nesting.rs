@@ -2,7 +2,7 @@
 //! from its layout, so the two are compiled as one document. The HTML is then cut apart again, so that
 //! each keeps its own Liquid variables.
 
-use super::cascade::Cascade;
+use super::cascade::AttributeDefaults;
 use super::parse::{self, DocumentRole};
 use super::{CONTENT_SLOT_ELEMENT_NAME, Document, Element, SyntaxError, render};
 use crate::actions::email::entities::decode;
@@ -15,7 +15,7 @@ use sojourn_journey::language::template::{Syntax, Template};
 use std::sync::{Arc, Weak};
 
 /// Keeps the pictures and tables of a Markdown message in shape.
-const MARKDOWN_STYLES: &str = ".sojourn-message img { max-width: 100% } \
+const MARKDOWN_MESSAGE_CSS: &str = ".sojourn-message img { max-width: 100% } \
     .sojourn-message table th, .sojourn-message table td { padding: 6px 16px 6px 0 }";
 
 /// The elements of an MJML layout.
@@ -59,8 +59,8 @@ impl MjmlLayout {
         text.content.push_str(CONTENT_PLACEHOLDER);
         let column = Element::with_children("mj-column", vec![text]);
         let mut filled = document.clone();
-        fill_slot(&mut filled.body, &[Element::with_children("mj-section", vec![column])]);
-        filled.head.insert(0, Element::with_content("mj-style", MARKDOWN_STYLES));
+        fill_content_slot(&mut filled.body, &[Element::with_children("mj-section", vec![column])]);
+        filled.head.insert(0, Element::with_content("mj-style", MARKDOWN_MESSAGE_CSS));
 
         let html = parse_liquid(&[&document.preamble, &render::to_html(filled)?], &["content"])?;
         if split_at_slot(&html.source).is_none() {
@@ -129,7 +129,7 @@ fn compile_with_layout(
 ) -> Result<CompiledTemplateAndLayout, SyntaxError> {
     let boundary = [Element::with_content("mj-raw", CONTENT_MARKER)];
     let mut whole = layout.clone();
-    fill_slot(
+    fill_content_slot(
         &mut whole.body,
         &[&boundary[..], &template.body.children[..], &boundary[..]].concat(),
     );
@@ -154,12 +154,12 @@ fn compile_with_layout(
     })
 }
 
-fn fill_slot(parent: &mut Element, sections: &[Element]) {
+fn fill_content_slot(parent: &mut Element, sections: &[Element]) {
     for mut child in std::mem::take(&mut parent.children) {
         if child.name == CONTENT_SLOT_ELEMENT_NAME {
             parent.children.extend_from_slice(sections);
         } else {
-            fill_slot(&mut child, sections);
+            fill_content_slot(&mut child, sections);
             parent.children.push(child);
         }
     }
@@ -186,7 +186,7 @@ fn parse_liquid(pieces: &[&str], slots: &[&str]) -> Result<Template, String> {
 /// MJML draws a button without `href` like any other, so the HTML does not show the mistake.
 fn unlinked_button_warnings(document: &Document) -> Vec<String> {
     let mut body = document.body.clone();
-    if Cascade::from_head(&document.head).apply(&mut body).is_err() {
+    if AttributeDefaults::from_head(&document.head).apply(&mut body).is_err() {
         return Vec::new();
     }
     let buttons = body.descendants("mj-button").into_iter();

@@ -118,7 +118,7 @@ impl<'a> Reader<'a> {
             let line = self.line;
 
             let item = if let Some(liquid) = self.liquid.get(&self.at).copied() {
-                liquid_item(self.advance(liquid.len()))
+                classify_liquid(self.advance(liquid.len()))
             } else if rest.starts_with("<!--") {
                 let comment = self.advance(rest.find("-->").map_or(rest.len(), |end| end + 3));
                 let is_active =
@@ -312,7 +312,7 @@ impl<'a> Reader<'a> {
 }
 
 /// The item for a Liquid tag or output; `None` for a comment.
-fn liquid_item(liquid: &str) -> Option<MarkupItem<'_>> {
+fn classify_liquid(liquid: &str) -> Option<MarkupItem<'_>> {
     let Some(inner) = liquid.strip_prefix("{%") else {
         return Some(MarkupItem::Text(liquid));
     };

@@ -2,7 +2,7 @@
 //! author's text, because it would alter HTML, Liquid and some characters, and recurse into nested
 //! tags.
 
-use super::cascade::Cascade;
+use super::cascade::AttributeDefaults;
 use super::{Document, Element, SyntaxError};
 use mrml::prelude::render::RenderOptions;
 use sojourn_journey::language::template::MAX_MARKUP_BYTES;
@@ -11,13 +11,13 @@ use std::collections::HashMap;
 /// Encloses the number of a placeholder. `mrml` never writes this character itself.
 const PLACEHOLDER_DELIMITER: char = '`';
 /// A longer value gets a placeholder, so that repeating it cannot inflate the output of `mrml`.
-const MAX_PLAIN_VALUE_BYTES: usize = 64;
+const MAX_INLINE_ATTRIBUTE_VALUE_BYTES: usize = 64;
 const OUTLOOK_ONLY_START: &str = "<!--[if mso | IE]>";
 const OUTLOOK_ONLY_END: &str = "<![endif]-->";
 
 /// The HTML of a document without its preamble, with Liquid left as it is written.
 pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
-    let root = prepare_root(document)?;
+    let root = root_with_defaults_applied(document)?;
     let mut skeleton = MjmlWithPlaceholders::default();
     skeleton.write_element(&root);
 
@@ -34,11 +34,11 @@ pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
 }
 
 /// The `<mjml>` element, with its defaults applied.
-fn prepare_root(mut document: Document) -> Result<Element, SyntaxError> {
-    let cascade = Cascade::from_head(&document.head);
+fn root_with_defaults_applied(mut document: Document) -> Result<Element, SyntaxError> {
+    let cascade = AttributeDefaults::from_head(&document.head);
     cascade.apply(&mut document.body)?;
 
-    let mut head = vec![Element::with_children("mj-attributes", vec![cascade.global_defaults()])];
+    let mut head = vec![Element::with_children("mj-attributes", vec![cascade.mj_all_element()])];
     head.extend(document.head.into_iter().filter_map(|element| match element.name.as_str() {
         "mj-attributes" => None,
         "mj-font" => Some(font_link(element.attribute("href"))),
@@ -71,7 +71,7 @@ impl MjmlWithPlaceholders {
             element.attributes.iter().filter(|(name, _)| is_valid_attribute_name(name))
         {
             self.mjml.extend([" ", name.as_str(), "=\""]);
-            if is_plain_attribute_value(value) {
+            if can_inline_attribute_value(value) {
                 self.mjml.push_str(value);
             } else {
                 self.write_placeholder(value);
@@ -144,7 +144,7 @@ fn is_valid_attribute_name(name: &str) -> bool {
     !name.starts_with('-') && name.chars().all(|c| c.is_ascii_lowercase() || c == '-')
 }
 
-fn is_plain_attribute_value(value: &str) -> bool {
-    value.len() <= MAX_PLAIN_VALUE_BYTES
+fn can_inline_attribute_value(value: &str) -> bool {
+    value.len() <= MAX_INLINE_ATTRIBUTE_VALUE_BYTES
         && value.chars().all(|c| c.is_ascii_alphanumeric() || " #%(),.-_".contains(c))
 }
