@@ -98,7 +98,7 @@ impl Customer {
         occurred: Time,
     ) -> Option<ListUpdate> {
         let edit = signal.list_edit(value).filter(|_| !ADDRESS_NAMES.contains(&name));
-        if edit.is_none() && !self.list_times.has_times_for_list(name) {
+        if edit.is_none() && !self.has_edited_list(name) {
             return None;
         }
         if occurred < self.list_replaced_at(name) {
@@ -121,34 +121,42 @@ impl Customer {
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
     }
 
-    /// A list without these edits, which are in event order; `None` if there is no list. The last
-    /// edit of each item is taken to have changed it.
-    pub(crate) fn list_with_edits_undone(
-        &self,
-        name: &str,
-        edits: impl Iterator<Item = ListEdit>,
-    ) -> Option<Value> {
-        let current = self.attributes.get(name)?.value.clone();
-        Some(edits.fold(current, |list, edit| edit.inverse().apply_to(&list)))
+    /// Whether any single item of an attribute has been added or removed.
+    pub(crate) fn has_edited_list(&self, name: &str) -> bool {
+        self.list_times.has_times_for_list(name)
     }
 
-    /// The part of `list` that was added to an attribute after its whole value was last set; `None`
-    /// if nothing was.
-    pub(crate) fn items_added_since_replacement(&self, name: &str, list: &Value) -> Option<Value> {
-        let current = &self.attributes.get(name)?.value;
-        let replaced_at = self.list_replaced_at(name);
+    /// An attribute without the effect of these signals, which are in event order; `None` if
+    /// nothing is known to remain. The last edit of each item is taken to have changed it, and the
+    /// items of a whole value to have been absent before.
+    pub(crate) fn attribute_with_signals_undone<'a>(
+        &self,
+        name: &str,
+        signals: impl Iterator<Item = &'a Signal>,
+    ) -> Option<Value> {
+        let mut list = self.attributes.get(name)?.value.clone();
+        let mut whole_values = Vec::new();
 
-        let mut added = elements_of(list);
-        added.retain(|element| {
-            let item = element.to_text();
-            self.list_times.is_edited_after(name, &item, replaced_at) && has_item(current, &item)
-        });
-        (!added.is_empty()).then_some(Value::List(added))
+        for signal in signals {
+            let Some(value) = signal.attributes.get(name) else { continue };
+            match signal.list_edit(value) {
+                Some(edit) => list = edit.inverse().apply_to(&list),
+                None if self.has_edited_list(name) => whole_values.push(value),
+                None => return None,
+            }
+        }
+        if whole_values.is_empty() {
+            return Some(list);
+        }
+
+        let supplied = whole_values.into_iter().flat_map(items_of).collect();
+        let remaining = ListEdit::removing(supplied).apply_to(&list);
+        (!elements_of(&remaining).is_empty()).then_some(remaining)
     }
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
     pub(crate) fn merged_list(&self, other: &Customer, name: &str) -> Option<ListUpdate> {
-        if !self.list_times.has_times_for_list(name) && !other.list_times.has_times_for_list(name) {
+        if !self.has_edited_list(name) && !other.has_edited_list(name) {
             return None;
         }
         let mut times = ListItemEditTimes::default();
@@ -233,9 +241,8 @@ impl Customer {
         concat_distinct(given, self.list_elements(name).into_iter().filter(is_edited_later))
     }
 
-    /// When an attribute's whole value was last set. If that is forgotten, the oldest known edit
-    /// stands in.
-    pub(crate) fn list_replaced_at(&self, name: &str) -> Time {
+    /// When the whole list was last set. If that is forgotten, the oldest known edit stands in.
+    fn list_replaced_at(&self, name: &str) -> Time {
         let recorded = self.list_times.0.get(&list_hash(name)).copied();
         recorded
             .or_else(|| self.list_times.item_times(name).min())

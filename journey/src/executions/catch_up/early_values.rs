@@ -170,12 +170,11 @@ impl InputOutcome<'_> {
 
     /// What is known of an attribute as of `time`, before early signals changed it.
     fn attribute_value_as_of(&self, name: &str, time: Time) -> Option<Value> {
-        let since = || self.history.signals.values().filter(|early| early.occurred_at() > time);
-        let edits = since().filter_map(|early| early.list_edit_for(name));
-        let mut list = self.customer.list_with_edits_undone(name, edits);
-        if since().any(|early| early.is_last_to_replace_attribute(name, self.customer)) {
-            list = list.and_then(|list| self.customer.items_added_since_replacement(name, &list));
-        }
+        let sources = self.history.signals.values().filter(|early| {
+            early.occurred_at() > time && early.is_source_of_attribute(name, self.customer)
+        });
+        let signals = sources.map(|early| &early.signal);
+        let list = self.customer.attribute_with_signals_undone(name, signals);
 
         // The late signal is direct evidence of the value at its own time.
         let Some(late) = self.signal else { return list };

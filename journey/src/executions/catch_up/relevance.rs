@@ -4,7 +4,6 @@
 use super::EarlySignal;
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
-use crate::data::list::ListEdit;
 use crate::data::signal::Signal;
 use crate::language::compiled::CompiledJourney;
 use crate::language::expr::{Expression, Scope};
@@ -93,24 +92,10 @@ impl EarlySignal {
 
     /// Whether the signal has set an attribute's current value, or some of a list's items.
     pub(super) fn is_source_of_attribute(&self, attribute: &str, customer: &Customer) -> bool {
-        self.is_last_to_replace_attribute(attribute, customer)
-            || self.list_edit_for(attribute).is_some()
-    }
-
-    /// Whether the signal is the newest that has set an attribute's whole value. Single items may
-    /// have changed since.
-    pub(super) fn is_last_to_replace_attribute(
-        &self,
-        attribute: &str,
-        customer: &Customer,
-    ) -> bool {
-        self.signal.attributes.contains_key(attribute)
-            && self.list_edit_for(attribute).is_none()
-            && customer.list_replaced_at(attribute) == self.occurred_at()
-    }
-
-    pub(super) fn list_edit_for(&self, attribute: &str) -> Option<ListEdit> {
-        self.signal.list_edit(self.signal.attributes.get(attribute)?)
+        let Some(sent) = self.signal.attributes.get(attribute) else { return false };
+        let is_list = self.signal.list_edit(sent).is_some() || customer.has_edited_list(attribute);
+        let current = customer.attributes.get(attribute);
+        is_list || current.is_some_and(|current| current.occurred == self.occurred_at())
     }
 }
 

@@ -94,8 +94,15 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
         ("has_tag('vip')", "opened0 paid5,tag=vip paid3,untag=vip failed2", "thanks"),
         ("has_tag('owes') == false", "opened0 paid3,untag=owes failed2,tag=owes", "thanks"),
         ("has_tag('a') || customer.plan == 'b'", "opened0 paid3,untag=a,plan=b failed2", "thanks"),
+        ("has(customer.tags)", "opened0 paid3,tags=vip paid4,tag=buyer failed2", "thanks"),
+        ("size(customer.tags) == 0", "opened0,tag=owes paid3,tags= failed2", "thanks"),
         // The condition was already true, so the true order sends both messages too.
         ("has_tag('owes') == false", "opened0 paid3,untag=owes failed2", "demand thanks"),
+        (
+            "has_tag('owes') == false",
+            "opened0 paid3,tags=owes paid4,untag=owes failed2",
+            "demand thanks",
+        ),
         ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tag=vip", "demand thanks"),
         ("has_tag('vip')", "opened0 paid3,tag=vip failed2,tags=vip", "demand thanks"),
         (
@@ -115,11 +122,13 @@ fn a_stage_left_at_once_because_of_an_early_signals_value_counts_as_passed_throu
 }
 
 #[test]
-fn an_early_signals_tags_count_whatever_users_and_imports_do_to_the_list() {
+fn an_early_signals_tags_still_count_after_a_user_or_an_import_changes_an_edited_list() {
     for (script, expected) in [
         ("opened0 paid3,tags=vip tagged4,tag=buyer failed2", "thanks"),
         ("opened0 tagged4,tag=buyer paid3,tags=vip failed2", "thanks"),
         ("opened0 paid3,tags=vip paid4,untag=vip paid5,tag=vip failed2", "thanks"),
+        ("opened0 paid3,tags=vip paid4,tag=buyer uploaded5,tags=vip failed2", "thanks"),
+        ("opened0 paid3,tags=vip paid4,tag=buyer tagged5,tag=vip failed2", "thanks"),
         ("opened0 paid3,tag=vip uploaded5,tags=vip failed2", "thanks"),
         ("opened0 uploaded5,tags=vip paid3,tag=vip failed2", "thanks"),
         // No signal that can be offered has added `vip`.
@@ -138,6 +147,7 @@ fn an_early_signals_tag_counts_after_a_merge_a_hold_or_a_migration_but_not_as_hi
     for (script, expected) in [
         ("opened0 paid3,tag=vip,device merge failed2", "thanks"),
         ("opened0,tag=vip paid3,tag=buyer,device merge failed2", "demand thanks"),
+        ("opened0,tag=vip paid3,tags=buyer,device merge tagged4,tag=x failed2", "demand thanks"),
         ("opened0 hold paid3,tag=vip failed2 resume", "thanks"),
         ("opened0 paid3,tag=vip,imported failed2", "demand thanks"),
     ] {
