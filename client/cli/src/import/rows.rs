@@ -95,14 +95,15 @@ impl RowSender<'_> {
                 match source.next_row() {
                     Ok(None) => more = false,
                     Err(e) => {
-                        // The rest of the file is unreadable, but wait for the rows in flight.
-                        let end = self.drain_pending_rows(&mut ahead, progress).await;
-                        return match end {
-                            ImportOutcome::Complete => ImportOutcome::Stopped(CliError::failure(e)),
-                            other => other,
-                        };
+                        return self.stop_after(&mut ahead, progress, CliError::failure(e)).await;
                     }
                     Ok(Some(PositionedRow { file, place, row, also_ends })) => {
+                        if row.signal.as_ref().is_ok_and(|signal| signal.wire.edit_lists)
+                            && let Err(error) = self.require_list_edits().await
+                        {
+                            return self.stop_after(&mut ahead, progress, error).await;
+                        }
+
                         let ImportState { opt_outs, unwoken, .. } = &mut *self.seen;
                         if let Err(error) = opt_outs.flush_before_row(unwoken, output).await {
                             return ImportOutcome::Stopped(error);
@@ -180,9 +181,6 @@ impl RowSender<'_> {
         mut signal: Signal,
         also_ends: BTreeSet<Identifier>,
     ) -> Result<(Pending, Vec<Pending>), CliError> {
-        if signal.wire.edit_lists {
-            self.require_list_edits().await?;
-        }
         signal.wire.unless_erased = true;
 
         let lanes = match &mut self.seen.linked {
@@ -214,10 +212,12 @@ impl RowSender<'_> {
         Ok(())
     }
 
-    async fn drain_pending_rows(
+    /// Waits for the rows in flight, so that they are counted, and then stops with `error`.
+    async fn stop_after(
         &mut self,
         ahead: &mut VecDeque<PendingRow>,
         progress: &mut Progress,
+        error: CliError,
     ) -> ImportOutcome {
         while let Some(row) = ahead.pop_front() {
             if let Err(failure) = self.await_result(row).await {
@@ -225,7 +225,7 @@ impl RowSender<'_> {
             }
             progress.count_row();
         }
-        ImportOutcome::Complete
+        ImportOutcome::Stopped(error)
     }
 
     fn timeout_error(&self, row: u64) -> CliError {
