@@ -20,7 +20,7 @@ pub(crate) use value::parse_latest_possible_time;
 
 use column::{Column, ConsentStatement};
 use heading::ColumnKind;
-use partly_understood::PartlyUnderstoodColumn;
+use partly_understood::PossibleRefusalColumn;
 use sojourn_proto::v1::{ConsentColumn, SuppressionReason};
 use value::Meaning;
 
@@ -91,7 +91,7 @@ impl ConsentReader {
         for column in self.columns.iter_mut().filter(|column| !column.is_topic) {
             if self.answers.column_meaning(&column.name).is_none() {
                 column.partial_reading =
-                    PartlyUnderstoodColumn::detect(column, self.file, is_from_kit);
+                    PossibleRefusalColumn::detect(column, self.file, is_from_kit);
             }
         }
 

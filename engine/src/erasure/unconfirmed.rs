@@ -127,7 +127,7 @@ mod tests {
     use sojourn_proto::v1;
 
     #[test]
-    fn an_unconfirmed_customer_is_kept_if_they_have_activity_beyond_a_form_submission() {
+    fn a_history_cause_is_classified_as_a_submission_a_consequence_or_other_use() {
         let days_to_confirm = BTreeMap::from([("hook-news".to_owned(), 7)]);
         let signal = |source: &str, kind: &str, is_submission: bool| {
             Cause::Signal(v1::Signal {

@@ -1,7 +1,7 @@
 //! Decides how one column is read, from its heading and the values seen so far.
 
 use super::heading::{ColumnKind, classify, delivery_failure};
-use super::partly_understood::PartlyUnderstoodColumn;
+use super::partly_understood::PossibleRefusalColumn;
 use super::value::{Meaning, may_be_unsubscribed};
 use super::{Channel, ConsentAnswers, EXPORTED_CONSENT_HEADING, FileKind};
 use crate::values::{excerpt_for_error, fold};
@@ -54,7 +54,7 @@ pub(super) struct Column {
     /// How the values are read, if they are about consent.
     pub reading: Option<ColumnKind>,
     /// How to find the refusals that `reading` misses.
-    pub partial_reading: Option<PartlyUnderstoodColumn>,
+    pub partial_reading: Option<PossibleRefusalColumn>,
     /// Whether the column is about one topic, rather than all messages.
     pub is_topic: bool,
     pub is_answered: bool,

@@ -34,7 +34,7 @@ pub(super) fn is_kit_export(columns: &[Column]) -> bool {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct PartlyUnderstoodColumn {
+pub(super) struct PossibleRefusalColumn {
     content: RefusalColumnKind,
     /// Whether the refusals apply, rather than only being pointed out.
     pub is_applied: bool,
@@ -48,30 +48,30 @@ enum RefusalColumnKind {
     Statuses { has_paid_plans: bool },
 }
 
-impl PartlyUnderstoodColumn {
+impl PossibleRefusalColumn {
     /// Examines a column whose values have all been observed.
     pub fn detect(
         column: &Column,
         file: FileKind,
         is_from_kit: bool,
-    ) -> Option<PartlyUnderstoodColumn> {
+    ) -> Option<PossibleRefusalColumn> {
         if !matches!(column.reading, None | Some(ColumnKind::Labels)) {
             return None;
         }
         let reading = match delivery_failure(&column.name, file) {
-            Some((reason, is_applied)) => PartlyUnderstoodColumn {
+            Some((reason, is_applied)) => PossibleRefusalColumn {
                 content: RefusalColumnKind::DeliveryFailures(reason),
                 is_applied,
             },
             None if file == FileKind::Audience => {
-                PartlyUnderstoodColumn::from_status_values(column, is_from_kit)?
+                PossibleRefusalColumn::from_status_values(column, is_from_kit)?
             }
             None => return None,
         };
         column.unexplained_values().any(|value| reading.refusal(value).is_some()).then_some(reading)
     }
 
-    fn from_status_values(column: &Column, is_from_kit: bool) -> Option<PartlyUnderstoodColumn> {
+    fn from_status_values(column: &Column, is_from_kit: bool) -> Option<PossibleRefusalColumn> {
         let has_status = |statuses: &[&str]| {
             column.unexplained_values().any(|value| statuses.contains(&squash(value).as_str()))
         };
@@ -87,7 +87,7 @@ impl PartlyUnderstoodColumn {
             StatusSubject::Subscription => is_mailing_list,
         };
         let content = RefusalColumnKind::Statuses { has_paid_plans };
-        (is_applied || !has_paid_plans).then_some(PartlyUnderstoodColumn { content, is_applied })
+        (is_applied || !has_paid_plans).then_some(PossibleRefusalColumn { content, is_applied })
     }
 
     /// The refusal in a cell, if it has one.

@@ -71,7 +71,7 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
 
     let (folder, mut findings) = findings::inspect(dir, &peers_file, note, has_peers)?;
     if has_peers && findings.has_damage_outside_checkpoints() {
-        let copies = peers::check_copies(config, &addresses, &findings).await?;
+        let copies = peers::fetch_peer_replica_health(config, &addresses, &findings).await?;
         findings.mendable = copies.healthy || findings.is_repairable_by_truncation();
         findings.peers = Some(copies);
     }

@@ -119,7 +119,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn each_row_of_a_split_funnel_and_its_customers_equal_the_filtered_funnel(
+    fn each_split_funnel_row_matches_the_funnel_filtered_to_that_rows_value(
         lines in event_lines(),
         mut query in funnel_queries(),
         property in select(vec!["event.source", "vars.source"]),

@@ -273,7 +273,7 @@ impl Audiences {
         }
     }
 
-    fn is_needed_by_queued_entry(&self, change: &QuietChange, customer: &Customer) -> bool {
+    fn queued_entry_needs_change(&self, change: &QuietChange, customer: &Customer) -> bool {
         !self.only_follows_leaves && change.is_after_queued_entry(customer)
     }
 
@@ -284,7 +284,7 @@ impl Audiences {
         kept.retain(|change| {
             let announced = customer.audiences.get(change.key).is_some_and(|entry| entry.announced);
             let is_needed = change.affected_runs(customer).next().is_some()
-                || self.is_needed_by_queued_entry(change, customer);
+                || self.queued_entry_needs_change(change, customer);
             self.by_key(change.key).is_some() && announced == change.joined && is_needed
         });
         let due = kept.iter().filter_map(|change| self.settle_period_end(change, customer)).min();
@@ -353,7 +353,7 @@ impl Audiences {
             following.extend(
                 executions.iter().filter(follows).map(|run| ExecutionKey::from_execution(run)),
             );
-            following.len() > known || self.is_needed_by_queued_entry(change, customer)
+            following.len() > known || self.queued_entry_needs_change(change, customer)
         });
 
         if kept != before.record().quiet_changes {

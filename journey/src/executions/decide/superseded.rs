@@ -53,7 +53,7 @@ impl DecisionBuilder<'_> {
         }
 
         let mut overlay = ValueOverlay::default();
-        self.overlay_facts(signal, &mut overlay);
+        self.add_superseded_facts_to_overlay(signal, &mut overlay);
         self.overlay_variables(signal, &mut overlay);
         if (overlay.facts.is_empty() && overlay.variables.is_empty())
             || self.would_mix_old_and_new_values(&overlay)
@@ -97,7 +97,7 @@ impl DecisionBuilder<'_> {
         })
     }
 
-    fn overlay_facts(&self, signal: &Signal, overlay: &mut ValueOverlay) {
+    fn add_superseded_facts_to_overlay(&self, signal: &Signal, overlay: &mut ValueOverlay) {
         for (path, value) in facts_of(signal, self.compiled.facts.paths.iter()) {
             let known = self.state.facts.get(&path);
             if known.is_some_and(|known| self.order_context.offered_times.contains(&known.occurred))

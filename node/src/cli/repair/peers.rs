@@ -34,7 +34,7 @@ pub(super) struct PeerCopies {
     pub problems: Vec<String>,
 }
 
-pub(super) async fn check_copies(
+pub(super) async fn fetch_peer_replica_health(
     config: &Config,
     addresses: &BTreeSet<String>,
     findings: &Findings,

@@ -25,7 +25,7 @@ const MAX_REDIRECT_URL_BYTES: usize = 2_000;
 /// The limit of a title, a label or a subject.
 const MAX_LINE_CHARS: usize = 200;
 /// The limit of a description, the wording or the email's text.
-const MAX_PARAGRAPH_CHARS: usize = 1_000;
+const MAX_LONG_TEXT_FIELD_CHARS: usize = 1_000;
 const MAX_DAYS_TO_CONFIRM: u32 = 365;
 
 /// The feature that a form's settings need.
@@ -64,8 +64,8 @@ pub fn check_settings(hook: &Hook, form: &PublicForm) -> Result<(), Status> {
     check_fields(form)?;
     check_text("title", &form.title, MAX_LINE_CHARS)?;
     check_text("button", &form.button, MAX_LINE_CHARS)?;
-    check_text("description", &form.description, MAX_PARAGRAPH_CHARS)?;
-    check_text("wording", &form.wording, MAX_PARAGRAPH_CHARS)?;
+    check_text("description", &form.description, MAX_LONG_TEXT_FIELD_CHARS)?;
+    check_text("wording", &form.wording, MAX_LONG_TEXT_FIELD_CHARS)?;
 
     let has_own_page = form.hosted || form.confirmation.is_some();
     if !(has_own_page && form.redirect.is_empty()) {
@@ -143,7 +143,7 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
     let FormConfirmation { template, redirect, subject, text, button } = confirmation;
     check_text("confirmation.template", template, MAX_LINE_CHARS)?;
     check_text("confirmation.subject", subject, MAX_LINE_CHARS)?;
-    check_text("confirmation.text", text, MAX_PARAGRAPH_CHARS)?;
+    check_text("confirmation.text", text, MAX_LONG_TEXT_FIELD_CHARS)?;
     check_text("confirmation.button", button, MAX_LINE_CHARS)?;
     ensure(
         template.is_empty() || [subject, text, button].into_iter().all(String::is_empty),
