@@ -276,11 +276,11 @@ async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrad
     let events = cluster.node(0).scratch().join("edits.jsonl");
     let event = serde_json::json!({
         "specversion": "1.0", "id": "1", "source": "crm", "type": "crm.synced",
-        "customer": "id=waits", "customerattributes": { "tags": { "$add": ["vip"] } },
+        "subject": "waits", "customerattributes": { "tags": { "$add": ["vip"] } },
         "editlists": true,
     });
     std::fs::write(&events, event.to_string())?;
-    let import = ["signal", "import", &events.display().to_string(), "--no-resume"];
+    let import = ["signal", "import", &events.display().to_string(), "--customer", "id=subject"];
     ensure_contains(&cli.expect_exit(1, &import).await?, "error: cannot use tags")?;
 
     ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 10 to")?;
