@@ -69,6 +69,7 @@ fn decision() -> Decision {
         id_hash: id_hash_of(hash, &cause),
         cause,
         change: CustomerChange::default(),
+        replaced: Default::default(),
         parts: vec![DecisionPart {
             origin: None,
             journey: "loan".to_owned(),

@@ -129,6 +129,7 @@ impl ValueFixture {
             id_hash: id_hash_of(hash, &cause),
             cause,
             change: self.change.clone(),
+            replaced: Default::default(),
             parts: vec![DecisionPart {
                 origin: None,
                 journey: "deep".to_owned(),

@@ -16,6 +16,7 @@ pub mod list_signal;
 pub mod lists;
 pub mod notice;
 pub mod plan;
+pub mod replaced;
 pub mod turn;
 pub mod waiting;
 

@@ -71,6 +71,7 @@ impl<'a> Restore<'a> {
             cause,
             id_hash: None,
             change,
+            replaced: Default::default(),
             parts: Vec::new(),
             catalog: state.catalog,
             content: 0,

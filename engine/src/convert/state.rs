@@ -371,14 +371,23 @@ fn early_fact_from_proto(early: stored::EarlyFact) -> Result<EarlyFact, Unreadab
     })
 }
 
+pub(super) fn attribute_to_proto(name: &str, attribute: &Attribute) -> stored::Attribute {
+    stored::Attribute {
+        name: name.to_owned(),
+        value: Some(value_to_proto(&attribute.value)),
+        occurred: attribute.occurred.0,
+    }
+}
+
+pub(super) fn attribute_from_proto(
+    from: stored::Attribute,
+) -> Result<(String, Attribute), Unreadable> {
+    let value = value_from_proto(require_field(from.value, "the value of an attribute")?)?;
+    Ok((from.name, Attribute { value, occurred: Time(from.occurred) }))
+}
+
 fn attributes_to_proto(map: &BTreeMap<String, Attribute>) -> Vec<stored::Attribute> {
-    map.iter()
-        .map(|(name, a)| stored::Attribute {
-            name: name.clone(),
-            value: Some(value_to_proto(&a.value)),
-            occurred: a.occurred.0,
-        })
-        .collect()
+    map.iter().map(|(name, attribute)| attribute_to_proto(name, attribute)).collect()
 }
 
 fn list_times_to_proto(times: &ListItemEditTimes) -> BTreeMap<u64, i64> {
@@ -392,15 +401,7 @@ fn list_times_from_proto(times: &BTreeMap<u64, i64>) -> ListItemEditTimes {
 fn attributes_from_proto(
     list: Vec<stored::Attribute>,
 ) -> Result<BTreeMap<String, Attribute>, Unreadable> {
-    list.into_iter()
-        .map(|a| {
-            let attribute = Attribute {
-                value: value_from_proto(require_field(a.value, "the value of an attribute")?)?,
-                occurred: Time(a.occurred),
-            };
-            Ok((a.name, attribute))
-        })
-        .collect()
+    list.into_iter().map(attribute_from_proto).collect()
 }
 
 /// Returns `None` if nothing changed.

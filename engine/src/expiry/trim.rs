@@ -73,6 +73,7 @@ impl HistoryTrim {
         // messages.
         rest.traced = false;
         rest.returned = Bytes::new();
+        rest.replaced = None;
         rest.previous = rest.id;
         if let Some(Cause::Link(link)) = rest.cause.as_mut().and_then(|c| c.cause.as_mut())
             && let Some(Step::Adopt(adopt)) = &mut link.step

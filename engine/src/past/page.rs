@@ -26,10 +26,10 @@ use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 const PAGE_BYTES: usize = 256 << 10;
 /// A page also ends after reading this many decisions, which bounds the duration of a request.
 const MAX_DECISIONS_PER_PAGE: usize = 4_096;
-/// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing
-/// about its signal.
-const EFFECT_FIELDS: &[u32] = &[8, 9, 14, 40];
-/// The same fields, apart from `parts`.
+/// The fields `change`, `parts`, `returned`, `replaced` and `counted` of `stored::Decision`, which
+/// say nothing about its signal.
+const EFFECT_FIELDS: &[u32] = &[8, 9, 14, 16, 40];
+/// The same fields, apart from `parts` and `replaced`.
 const RECORD_FIELDS: &[u32] = &[8, 14, 40];
 
 /// Reads a page of a committed record's signals. Blocks.
@@ -401,6 +401,7 @@ mod tests {
             change: Some(Default::default()),
             parts: vec![Default::default()],
             returned: vec![1_u8].into(),
+            replaced: Some(Default::default()),
             counted: Some(Default::default()),
             ..input.clone()
         };

@@ -13,8 +13,9 @@ use sojourn_cluster::Executor;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::catch_up::RecalledHistory;
+use sojourn_journey::executions::catch_up::{RecalledDecision, RecalledHistory};
 use sojourn_proto::stored::{PastPage, PastRequest, cause::Cause};
+use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::runtime::Handle;
 
@@ -36,7 +37,7 @@ pub fn fill_history_for_query(
         return Ok(None);
     }
 
-    if may_be_in_merged_record(&record.customer, &history) {
+    if needs_merged_records(&record.customer, &history) {
         // Simulations run blocking work on the runtime's own thread, where `block_on` is not
         // allowed.
         let Executor::Threads = &context.env.executor else { return Err(ReadError::Elsewhere) };
@@ -74,9 +75,18 @@ pub fn may_have_needed_signal(
     })
 }
 
+/// Whether merged records must be read too, once history is read at all.
+fn needs_merged_records(customer: &Customer, history: &RecalledHistory) -> bool {
+    (has_merge_in_window(customer, history) && history.needs_past_values())
+        || may_be_in_merged_record(customer, history)
+}
+
+fn has_merge_in_window(customer: &Customer, history: &RecalledHistory) -> bool {
+    customer.links.linked.iter().any(|link| link.at > history.window.decided_after)
+}
+
 fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bool {
-    let is_recent = customer.links.linked.iter().any(|link| link.at > history.window.decided_after);
-    is_recent
+    has_merge_in_window(customer, history)
         && customer.activity.signals.iter().any(|(kind, times)| {
             customer.may_have_merged(kind) && history.needs_signal(kind, times.last)
         })
@@ -111,7 +121,7 @@ pub async fn add_history_from_merged_records(
     customer: &Customer,
     history: &mut RecalledHistory,
 ) -> Result<(), ReadError> {
-    if !may_be_in_merged_record(customer, history) {
+    if !needs_merged_records(customer, history) {
         return Ok(());
     }
 
@@ -148,13 +158,21 @@ fn add_page_to_history(
             continue;
         }
 
+        let is_needed = |sent: &v1::Signal| {
+            history.needs_signal(&sent.r#type, decision.occurred)
+                || history.needs_values_of(&sent.r#type, !sent.attributes.is_empty())
+        };
         let signal = match decision.cause {
-            Cause::Signal(sent) if history.needs_signal(&sent.r#type, decision.occurred) => {
-                Some(signal_from_stored(sent)?)
-            }
+            Cause::Signal(sent) if is_needed(&sent) => Some(signal_from_stored(sent)?),
             _ => None,
         };
-        history.add_decision(key, decision.at, signal.as_ref(), &decision.parts);
+        let recalled = RecalledDecision {
+            at: decision.at,
+            signal: signal.as_ref(),
+            parts: &decision.parts,
+            replaced: &decision.replaced,
+        };
+        history.add_decision(key, &recalled);
     }
     Ok(())
 }

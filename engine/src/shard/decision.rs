@@ -8,6 +8,7 @@ pub use sojourn_journey::customers::turn::DecisionPart;
 use super::replica::customer::DecisionId;
 use crate::convert::event::{bare_fate_from_proto, event_from_stored};
 use crate::convert::linking::origin_from_proto;
+use crate::convert::replaced::replaced_from_proto;
 use crate::convert::state::change_from_proto;
 use crate::convert::tally::engagement_from_proto;
 use crate::convert::value::identifier_from_proto;
@@ -15,6 +16,7 @@ use crate::convert::{Unreadable, require_field};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
+use sojourn_journey::customers::replaced::ReplacedValues;
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::reason::Reason;
 use sojourn_journey::data::signal::Identifier;
@@ -46,6 +48,8 @@ pub struct Decision {
     /// The input's deduplication key, if it has one.
     pub id_hash: Option<u128>,
     pub change: CustomerChange,
+    /// The values that the decision replaced in the record, from feature level 11.
+    pub replaced: ReplacedValues,
     /// One part for each affected execution.
     pub parts: Vec<DecisionPart>,
     /// The catalog position that the decision used.
@@ -208,6 +212,7 @@ impl Decision {
             occurred,
             cause,
             change: message.change.map(change_from_proto).transpose()?.unwrap_or_default(),
+            replaced: replaced_from_proto(message.replaced.unwrap_or_default())?,
             parts,
             catalog: message.catalog,
             content: message.content,

@@ -351,6 +351,7 @@ impl DecisionGenerator {
             id_hash: id_hash_of(hash, &cause),
             cause,
             change: Default::default(),
+            replaced: Default::default(),
             parts: if part.events.is_empty() { Vec::new() } else { vec![part] },
             catalog: 1,
             content: self.counter,

@@ -122,6 +122,7 @@ impl Owner {
             id_hash: id_hash_of(hash, &cause),
             cause,
             change: Default::default(),
+            replaced: Default::default(),
             parts: vec![DecisionPart {
                 origin: None,
                 journey: "loan".to_owned(),

@@ -208,7 +208,7 @@ impl Customer {
             }
         }
 
-        let occurred = signal.time.map_or(at, |t| t.min(at));
+        let occurred = signal.occurred_at(at);
         consent::apply_consent_signal(self, signal, occurred, &mut change);
 
         let limited =

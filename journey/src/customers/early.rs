@@ -38,7 +38,7 @@ pub(crate) fn early_facts_after(
         return None;
     }
 
-    let occurred = signal.time.map_or(at, |t| t.min(at));
+    let occurred = signal.occurred_at(at);
     let mut kept = customer.early.clone();
     for journey in journeys {
         let Some((_, compiled)) = catalog.version_for_entry(&journey, &customer.key) else {

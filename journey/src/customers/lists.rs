@@ -126,34 +126,6 @@ impl Customer {
         self.list_times.has_times_for_list(name)
     }
 
-    /// An attribute without the effect of these signals, which are in event order; `None` if
-    /// nothing is known to remain. The last edit of each item is taken to have changed it, and the
-    /// items of a whole value to have been absent before.
-    pub(crate) fn attribute_with_signals_undone<'a>(
-        &self,
-        name: &str,
-        signals: impl Iterator<Item = &'a Signal>,
-    ) -> Option<Value> {
-        let mut list = self.attributes.get(name)?.value.clone();
-        let mut whole_values = Vec::new();
-
-        for signal in signals {
-            let Some(value) = signal.attributes.get(name) else { continue };
-            match signal.list_edit(value) {
-                Some(edit) => list = edit.inverse().apply_to(&list),
-                None if self.has_edited_list(name) => whole_values.push(value),
-                None => return None,
-            }
-        }
-        if whole_values.is_empty() {
-            return Some(list);
-        }
-
-        let supplied = whole_values.into_iter().flat_map(items_of).collect();
-        let remaining = ListEdit::removing(supplied).apply_to(&list);
-        (!elements_of(&remaining).is_empty()).then_some(remaining)
-    }
-
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
     pub(crate) fn merged_list(&self, other: &Customer, name: &str) -> Option<ListUpdate> {
         if !self.has_edited_list(name) && !other.has_edited_list(name) {
@@ -260,15 +232,11 @@ impl Customer {
 
 impl ListEdit {
     /// The list that results from this edit, regardless of when its items last changed.
-    pub(crate) fn apply_to(&self, list: &Value) -> Value {
+    fn apply_to(&self, list: &Value) -> Value {
         let removed = self.removed_keys();
         let mut kept = elements_of(list);
         kept.retain(|element| !removed.contains(&item_comparison_key(&element.to_text())));
         concat_distinct(kept, self.added_items().into_iter().map(Value::String))
-    }
-
-    fn inverse(self) -> ListEdit {
-        ListEdit { remove: self.added_items(), add: self.remove }
     }
 
     /// The items to add. If an edit both adds and removes an item, the removal wins.

@@ -158,7 +158,7 @@ pub fn plan_with_entry_caps(
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
 
     let mut change = customer.compute_change(signal, at);
-    let time = signal.time.map_or(at, |time| time.min(at));
+    let time = signal.occurred_at(at);
     if Feature::ConsentEvidence.is_available_at(level) {
         record_consent(&customer, stated, time, &mut change);
     }

@@ -231,6 +231,9 @@ fn prepare_signal(
     if let Some(before) = &record {
         let lost = before.lost_list_item_remarks(signal, &changes.change);
         changes.notes.extend(lost);
+        if !changes.change.is_empty() {
+            changes.keep_replaced_values(before);
+        }
     }
 
     let mut turn = Turn::new(TurnPurpose::Signal, changes, plan.parts);

@@ -43,6 +43,13 @@ pub struct Signal {
     pub edit_lists: bool,
 }
 
+impl Signal {
+    /// The event time. A missing or future time counts as the arrival.
+    pub fn occurred_at(&self, arrived: Time) -> Time {
+        self.time.map_or(arrived, |time| time.min(arrived))
+    }
+}
+
 pub use crate::data::reason::AWAITS_WAKE;
 
 /// The signal type with which a customer import sets attributes. Journeys cannot name it, and are

@@ -7,12 +7,13 @@
 //! 3. [`answer_question`](crate::customers::turn::answer_question) decides the input, and then
 //!    offers the execution each unused signal that occurred after it, oldest first.
 //!
-//! Which signals are used is read from the timeline, so a signal that arrives in order stores
-//! nothing extra. `docs/decisions/0033-catching-up.md` gives the reasons.
+//! Which signals are used is read from the timeline, and what the customer's record held earlier
+//! from the values that decisions replaced. `docs/decisions/0033-catching-up.md` gives the reasons.
 
 mod diagnosis;
 mod early_values;
 mod offers;
+mod past_values;
 pub(crate) mod precision;
 mod recall;
 mod relevance;
@@ -24,7 +25,7 @@ mod window;
 pub use diagnosis::{MissedMove, explain_unused_signals_before_visit};
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
-pub use recall::RecalledHistory;
+pub use recall::{RecalledDecision, RecalledHistory};
 pub use staleness::Staleness;
 pub(crate) use timer_time::timer_event_time;
 pub(crate) use usage::may_make_signals_usable;
@@ -43,8 +44,7 @@ pub struct EarlySignal {
 }
 
 impl EarlySignal {
-    /// The signal's event time. A missing or future time counts as the arrival.
     pub fn occurred_at(&self) -> Time {
-        self.signal.time.map_or(self.arrived, |time| time.min(self.arrived))
+        self.signal.occurred_at(self.arrived)
     }
 }

@@ -280,7 +280,7 @@ impl Moment {
     pub fn for_signal(signal: &Signal, at: Time) -> Moment {
         Moment {
             at,
-            occurred: signal.time.map_or(at, |t| t.min(at)),
+            occurred: signal.occurred_at(at),
             history: signal.history,
             trace: signal.trace,
             ..Moment::now(at)

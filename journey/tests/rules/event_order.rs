@@ -1,6 +1,7 @@
 //! `reorder_within`: which signals an execution catches up on, and when its visits start.
 //! [`script`] explains the notation.
 
+mod earlier_values;
 mod operations;
 mod passed_stages;
 mod script;

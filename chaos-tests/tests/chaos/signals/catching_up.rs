@@ -1,11 +1,13 @@
 //! `reorder_within` on a real server, where early signals are read back from history.
 
+use crate::consent::restores::{backup, restore};
 use crate::privacy::erasure::{erase, until_receipt};
 use crate::support::disk_search::search;
 use crate::support::mailing::Shop;
 use crate::support::{customer, ensure_contains, execution, now, publish, send, signal};
 use anyhow::{Result, ensure};
 use jiff::Timestamp;
+use serde_json::json;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_client::{Identifier, Signal};
@@ -56,8 +58,7 @@ async fn an_email_overtaken_by_an_early_signal_is_withdrawn_and_a_missed_entry_i
     publish(&shop.client, BOOKING_JOURNEY).await?;
     let ann = customer("ann");
 
-    let payment =
-        order_signal("synced", &ann, 20)?.attributes(&serde_json::json!({ "paid": true }))?;
+    let payment = order_signal("synced", &ann, 20)?.attributes(&json!({ "paid": true }))?;
     send(&shop.client, payment).await?;
     send(&shop.client, order_signal("booked", &ann, 30)?).await?;
     ensure_contains(&shop.wait_until_settled("ann", "booking").await?, "overtaken")?;
@@ -66,6 +67,55 @@ async fn an_email_overtaken_by_an_early_signal_is_withdrawn_and_a_missed_entry_i
     send(&shop.client, signal("order.booked", &ann, "again")).await?;
     let receipt = send(&shop.client, order_signal("cancelled", &ann, 10)?).await?;
     ensure_contains(&receipt.notes.join("\n"), "started no run")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attributes_earlier_value_survives_a_merge_and_a_restore_but_not_an_erasure()
+-> Result<()> {
+    let setup = || Setup { shards: 2, ..Setup::default() };
+    let mut lost = Shop::open(setup()).await?;
+    lost.run(&["identity", "put", "id", "payer"]).await?;
+    publish(&lost.client, BOOKING_JOURNEY).await?;
+    let sync = async |who: &Identifier, id: &str, has_paid: bool| {
+        let synced = signal("order.synced", who, id).attributes(&json!({ "paid": has_paid }))?;
+        send(&lost.client, synced).await
+    };
+
+    let [repeated, changed, merged, erased] =
+        ["repeated", "changed", "merged", "erased"].map(customer);
+    let payer = Identifier::new("payer", "p1");
+    for (who, has_paid) in [(&repeated, true), (&changed, false), (&merged, true), (&erased, true)]
+    {
+        sync(who, "before", has_paid).await?;
+    }
+    let cli = lost.server.commands();
+    let erasure = erase(&cli, "id=erased").await?;
+    until_receipt(&cli, &erasure, |receipt| receipt["state"] == "complete").await?;
+
+    let booked_at = Timestamp::from_microsecond(now())?;
+    for who in [&repeated, &changed, &payer, &erased] {
+        sync(who, "after", true).await?;
+    }
+    lost.run(&["customer", "merge", "payer=p1", "--into", "id=merged", "--reason=same"]).await?;
+
+    let export = lost.run(&["customer", "export", "id=changed"]).await?;
+    let earlier = export.lines().find(|line| line.contains("earlier_attributes"));
+    ensure_contains(earlier.unwrap_or_default(), r#"{"paid":false}"#)?;
+
+    let place = lost.server.scratch().join("backups").display().to_string();
+    let id = backup(&lost.server, &place).await?;
+    lost.server.kill()?;
+    let (shop, _) = restore(&place, &id, setup()).await?;
+
+    // The email is overtaken only if the customer had not yet paid when they booked.
+    for (who, is_sent) in [(repeated, true), (changed, false), (merged, true), (erased, false)] {
+        send(&shop.client, signal("order.booked", &who, "booked").time(booked_at)).await?;
+        let timeline = shop.wait_until_settled(&who.value, "booking").await?;
+        let subjects = shop.subjects(&format!("{}@example.org", who.value));
+        ensure!(subjects.len() == usize::from(is_sent), "{who:?}: {timeline}");
+        ensure!(timeline.contains("overtaken") != is_sent, "{who:?}: {timeline}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -191,6 +191,7 @@ impl AwakeCustomer {
             id_hash: crate::shard::decision::id_hash_of(self.state.customer_key.hash, &draft.cause),
             cause: draft.cause,
             change: changes.change,
+            replaced: changes.replaced,
             parts: changes.parts,
             catalog: draft.catalog,
             content: draft.content,

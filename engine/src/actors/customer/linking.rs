@@ -139,8 +139,13 @@ impl<'a> Linker<'a> {
         // A replica of an earlier release would drop these fields, and so differ from the others.
         freeze.target.take_if(|_| !self.state.context.has(Feature::CurrentAddress));
         freeze.occurred.take_if(|_| !self.state.context.has(Feature::Audiences));
-        let step = link_step::Step::Freeze(freeze);
-        self.draft_step(step, "")
+
+        let mut response = self.draft_step(link_step::Step::Freeze(freeze), "")?;
+        if let Response::Decision(draft) = &mut response {
+            draft.changes.moment.level = self.state.context.level();
+            draft.changes.keep_values_before_merge();
+        }
+        Ok(response)
     }
 
     fn adopt(&self, offer: &stored::Offer) -> Result<Response, Unreadable> {
@@ -359,6 +364,8 @@ impl<'a> Linker<'a> {
             &mut response
         {
             changes.moment = merge.moment();
+            changes.keep_replaced_values(&self.record.customer);
+
             let executions: Vec<_> = after.unquarantined_executions().cloned().collect();
             let changed = adoption::decide_merge_events(
                 catalog,

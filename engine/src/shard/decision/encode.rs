@@ -5,6 +5,7 @@
 use super::{CounterInputs, Decision, DecisionPart};
 use crate::convert::event::{event_to_stored, fate_to_proto};
 use crate::convert::linking::origin_to_proto;
+use crate::convert::replaced::replaced_to_proto;
 use crate::convert::state::change_to_proto;
 use crate::convert::tally::engagement_to_proto;
 use crate::shard::replica::customer::DecisionId;
@@ -36,6 +37,7 @@ impl Decision {
             cause,
             id_hash: _,
             change,
+            replaced,
             parts,
             catalog,
             content,
@@ -85,6 +87,9 @@ impl Decision {
         }
         out.bytes(14, returned);
         out.varint(15, u64::from(*traced));
+        if let Some(replaced) = replaced_to_proto(replaced) {
+            out.message(16, &replaced);
+        }
         if let Some(counted) = counted {
             out.nested(40, |out| write_counter_inputs(out, counted));
         }
@@ -161,7 +166,9 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::convert::value::value_to_proto;
     use prost::Message;
+    use sojourn_journey::data::value::Value;
     use sojourn_proto::{stored, v1};
 
     /// A decision with every field set, whose signal has `size` bytes of data.
@@ -201,6 +208,17 @@ mod tests {
             change: Some(stored::CustomerChange {
                 identifiers: vec![customer],
                 ..Default::default()
+            }),
+            replaced: Some(stored::ReplacedValues {
+                attributes: vec![stored::Attribute {
+                    name: "plan".into(),
+                    value: Some(value_to_proto(&Value::String("free".into()))),
+                    occurred: 5,
+                }],
+                added_attributes: vec!["tags".into()],
+                list_times: [(7, 5)].into(),
+                added_list_times: vec![8],
+                last_signal_times: [("web.login".to_owned(), 6)].into(),
             }),
             parts: vec![part, stored::Part::default()],
             catalog: 7,

@@ -139,7 +139,7 @@ impl Audiences {
             return false;
         }
 
-        let occurred = signal.time.map_or(now, |time| time.min(now));
+        let occurred = signal.occurred_at(now);
         let known_since = customer.audiences.record().known_since;
         let is_earliest = known_since.is_none_or(|since| occurred < since);
 

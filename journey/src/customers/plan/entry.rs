@@ -72,7 +72,7 @@ pub(super) fn try_entry_rules<'c>(
     is_full: IsCapFull<'_>,
 ) -> Result<Admission<'c>, String> {
     let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
-    let occurred = signal.time.map_or(at, |time| time.min(at));
+    let occurred = signal.occurred_at(at);
     let mut reasons = Vec::new();
     for (number, rule) in compiled.entry.iter().enumerate() {
         if !rule.on.contains(&signal.kind) || !matches(compiled, rule, &scope)? {

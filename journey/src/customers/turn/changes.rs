@@ -3,12 +3,14 @@
 use super::ExecutionKey;
 use crate::customers::activity::Activity;
 use crate::customers::customer::{Customer, CustomerChange};
+use crate::customers::replaced::ReplacedValues;
 use crate::customers::waiting::EntryChange;
 use crate::data::identifier::Origin;
 use crate::executions::decide::Moment;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::receipt::{Fate, fate};
+use crate::feature::Feature;
 use crate::linking::Conflict;
 use crate::reports::tally::Engagement;
 use std::sync::Arc;
@@ -44,6 +46,8 @@ pub struct Changes {
     /// The changes to the customer record that cannot be derived from the executions' events, such
     /// as new attributes.
     pub change: CustomerChange,
+    /// The values that the turn has replaced in the record.
+    pub replaced: ReplacedValues,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
     /// The new states of the executions in `parts`, except those that the caller has
@@ -66,12 +70,29 @@ impl Changes {
             moment,
             customer,
             change: CustomerChange::default(),
+            replaced: ReplacedValues::default(),
             parts: Vec::new(),
             executions: Vec::new(),
             time_ahead: false,
             notes: Vec::new(),
             engagement: None,
         })
+    }
+
+    /// Keeps the values that this turn has replaced, given the record as it was before.
+    pub fn keep_replaced_values(&mut self, before: &Customer) {
+        if Feature::EventOrder.is_available_at(self.moment.level) {
+            self.replaced = ReplacedValues::between(before, &self.customer);
+        }
+    }
+
+    /// Keeps all of the record's values, because it is about to be merged into another. They stay
+    /// in its own history, so that erasing it after an unlink removes them.
+    pub fn keep_values_before_merge(&mut self) {
+        if Feature::EventOrder.is_available_at(self.moment.level) {
+            let given_up = Customer::new(self.customer.key.clone());
+            self.replaced = ReplacedValues::between(&self.customer, &given_up);
+        }
     }
 
     pub fn add_activity(&mut self, activity: &Activity) {

@@ -1,15 +1,15 @@
 //! Finds the moves that an early signal causes through a condition. Its values are already set, so
 //! a late input can enter a stage and leave it again before any signal is offered.
 
+use super::past_values::ValueUpdate;
 use super::precision::latest_possible_event_time;
 use super::relevance::fields_read_under_root;
 use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory};
-use crate::customers::customer::{Attribute, Customer};
+use crate::customers::customer::Customer;
 use crate::customers::early::facts_of;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::data::value::Value;
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution, Status};
 use crate::executions::migration::stage_named;
@@ -58,14 +58,16 @@ impl InputOutcome<'_> {
         let times = waits.flat_map(|event| {
             self.conditions_that_may_cause(event)
                 .into_iter()
-                .filter(move |condition| self.holds(condition, self.customer, event))
+                .filter(move |condition| self.holds(condition, self.customer, event.at))
                 .filter_map(move |condition| {
                     self.time_of_value_changed_after_event(condition, event)
                 })
         });
         let time = times.max()?;
 
-        let mut signals = self.history.signals.values();
+        // A signal whose values have been overwritten is no longer among those to offer.
+        let value_signals = self.history.past_values.offerable_signals();
+        let mut signals = self.history.signals.values().chain(value_signals);
         signals
             .find(|early| {
                 early.occurred_at() == time && !self.compiled.starts_on(&early.signal.kind)
@@ -127,66 +129,39 @@ impl InputOutcome<'_> {
             .filter(|changed| *changed > time)
     }
 
-    /// Like [`Self::time_of_value_changed_after_event`], for attributes and `happened`. Their
-    /// earlier values are not kept, so the test is whether the condition holds without the signals
-    /// since `time`.
+    /// Like [`Self::time_of_value_changed_after_event`], for attributes and `happened`. They count
+    /// as changed if the condition did not hold at `time`, and early signals have made it true.
     fn time_of_customer_value_changed_after_event(
         &self,
         condition: &Expression,
         event: &Event,
         time: Time,
     ) -> Option<Time> {
-        let sources = Vec::from_iter(self.history.signals.values().filter(|early| {
-            early.occurred_at() > time && early.supplies_customer_value(condition, self.customer)
-        }));
-        let newest = sources.last()?.occurred_at();
-
-        let mut before = self.customer.clone();
-        for early in sources {
-            self.undo_customer_values(early, &mut before, time);
-        }
-        let is_awaited =
-            !self.leaves_branching_stage(event) && !self.holds(condition, &before, event);
-        is_awaited.then_some(newest)
-    }
-
-    /// Replaces what an early signal has told a customer's record with what is known as of `time`.
-    fn undo_customer_values(&self, early: &EarlySignal, customer: &mut Customer, time: Time) {
-        let names = early.signal.attributes.keys();
-        for name in names.filter(|name| early.is_source_of_attribute(name, self.customer)) {
-            customer.attributes.remove(name);
-            if let Some(value) = self.attribute_value_as_of(name, time) {
-                customer.attributes.insert(name.clone(), Attribute { value, occurred: time });
-            }
+        let past = &self.history.past_values;
+        let newest = past.time_of_last_offerable_update(condition)?;
+        if newest <= time || self.leaves_branching_stage(event) {
+            return None;
         }
 
-        let kind = &early.signal.kind;
-        let signals = &mut customer.activity.signals;
-        if let Some(mut times) = signals.remove(kind).filter(|times| times.first <= time) {
-            times.last = times.first;
-            signals.insert(kind.clone(), times);
+        let customer_with = |includes_later: fn(&ValueUpdate) -> bool| {
+            past.customer_as_of(self.customer, time, self.signal, includes_later)
+        };
+        if self.holds(condition, &customer_with(|_| false), time) {
+            return None;
         }
+
+        // The early signals must make the difference, with or without the other later updates. The
+        // time of an import or a tag action does not say since when its values have been true.
+        let holds_with = |later| self.holds(condition, &customer_with(later), event.at);
+        let is_due_to_signals = (!holds_with(|_| false) && holds_with(|later| later.is_offerable))
+            || (!holds_with(|later| !later.is_offerable) && holds_with(|_| true));
+        // A condition that reads the execution may be false since the move, whatever the values.
+        let is_false_since_move = !self.holds(condition, self.customer, event.at);
+        (is_due_to_signals || is_false_since_move).then_some(newest)
     }
 
-    /// What is known of an attribute as of `time`, before early signals changed it.
-    fn attribute_value_as_of(&self, name: &str, time: Time) -> Option<Value> {
-        let sources = self.history.signals.values().filter(|early| {
-            early.occurred_at() > time && early.is_source_of_attribute(name, self.customer)
-        });
-        let signals = sources.map(|early| &early.signal);
-        let list = self.customer.attribute_with_signals_undone(name, signals);
-
-        // The late signal is direct evidence of the value at its own time.
-        let Some(late) = self.signal else { return list };
-        let Some(sent) = late.attributes.get(name) else { return list };
-        Some(match late.list_edit(sent) {
-            Some(edit) => edit.apply_to(&list.unwrap_or(Value::Null)),
-            None => sent.clone(),
-        })
-    }
-
-    fn holds(&self, condition: &Expression, customer: &Customer, event: &Event) -> bool {
-        let scope = Scope::for_execution(customer, self.after, event.at);
+    fn holds(&self, condition: &Expression, customer: &Customer, now: Time) -> bool {
+        let scope = Scope::for_execution(customer, self.after, now);
         condition.holds(&self.compiled.base, &scope) == Ok(true)
     }
 }

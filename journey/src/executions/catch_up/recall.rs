@@ -1,10 +1,12 @@
 //! Collects the part of a customer's history that one execution needs in order to catch up.
 
+use super::past_values::PastValues;
 use super::usage::{SignalRef, TimelineStep};
 use super::{CatchUpWindow, EarlySignal};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
 use crate::customers::plan::{Instance, SIGNAL_DROPPED_REASON, instance_of, matches_entry_rule};
+use crate::customers::replaced::ReplacedValues;
 use crate::customers::turn::DecisionPart;
 use crate::customers::waiting::run_hash;
 use crate::data::identifier::Origin;
@@ -27,6 +29,16 @@ pub(super) struct SignalSortKey {
     decision: u64,
 }
 
+/// What catching up reads of a decision.
+pub struct RecalledDecision<'a> {
+    pub at: Time,
+    /// The decision's cause. It may be `None` unless history [needs
+    /// it](RecalledHistory::needs_signal) or [its values](RecalledHistory::needs_values_of).
+    pub signal: Option<&'a Signal>,
+    pub parts: &'a [DecisionPart],
+    pub replaced: &'a ReplacedValues,
+}
+
 /// The signals in a [`CatchUpWindow`] that reach one instance of a journey, and what that
 /// instance's runs have done with them.
 #[derive(Debug)]
@@ -37,6 +49,7 @@ pub struct RecalledHistory {
     instance: Option<String>,
     pub(super) signals: BTreeMap<SignalSortKey, EarlySignal>,
     pub(super) steps: Vec<TimelineStep>,
+    pub(super) past_values: PastValues,
     /// The type and event time of the latest entry signal that went to a run in progress, instead
     /// of starting one.
     pub(super) absorbed_entry: Option<(String, Time)>,
@@ -55,6 +68,7 @@ impl RecalledHistory {
     ) -> RecalledHistory {
         RecalledHistory {
             window,
+            past_values: PastValues::new(&compiled, window.decided_after),
             compiled,
             customer,
             instance,
@@ -74,18 +88,24 @@ impl RecalledHistory {
         occurred > self.window.occurred_after && (self.compiled.catches_up_on(kind) || may_enter())
     }
 
+    /// Whether the journey's conditions read the customer's attributes or earlier signals. If history
+    /// is read, any decision in the window can then matter.
+    pub fn needs_past_values(&self) -> bool {
+        self.past_values.are_needed()
+    }
+
+    /// Whether a signal of this type may set a value that the journey's conditions read about the
+    /// customer.
+    pub fn needs_values_of(&self, kind: &str, has_attributes: bool) -> bool {
+        self.past_values.needs_signal(kind, has_attributes)
+    }
+
     /// Adds a decision of one of the customer's records. Each record's decisions must be added in
-    /// order. `signal` is the decision's cause, and may be `None` unless it is
-    /// [needed](Self::needs_signal).
-    pub fn add_decision(
-        &mut self,
-        record: &Identifier,
-        at: Time,
-        signal: Option<&Signal>,
-        parts: &[DecisionPart],
-    ) {
+    /// order.
+    pub fn add_decision(&mut self, record: &Identifier, decision: &RecalledDecision<'_>) {
+        let RecalledDecision { at, parts, .. } = *decision;
         self.decisions += 1;
-        let signal = signal.filter(|signal| self.reaches_instance(signal, at));
+        let signal = decision.signal.filter(|signal| self.reaches_instance(signal, at));
         let cause = signal
             .map(|signal| SignalRef::new(&self.compiled, signal, at))
             .filter(|cause| self.needs_signal(&cause.kind, cause.occurred));
@@ -103,12 +123,14 @@ impl RecalledHistory {
             }
         }
 
-        if let Some(signal) = signal
-            && cause.is_some()
-            && !signal.history
-            && !is_dropped
-            && self.window.admits_arrival(at)
-        {
+        let is_admitted = cause.is_some() && !is_dropped && self.window.admits_arrival(at);
+        let offerable = signal.filter(|signal| is_admitted && !signal.history);
+        self.past_values.add_replaced(record, decision.replaced);
+        if let Some(signal) = decision.signal {
+            self.past_values.add_signal(record, signal, at, offerable.is_some());
+        }
+
+        if let Some(signal) = offerable {
             let early = EarlySignal { signal: signal.clone(), arrived: at, is_repeat: false };
             if is_absorbed {
                 self.record_entry_received_mid_run(&early);

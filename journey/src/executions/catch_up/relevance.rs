@@ -2,11 +2,15 @@
 //! and its contents say whether it is kept, so that page views don't use up the limit on offers.
 
 use super::EarlySignal;
+use crate::customers::contact::consent::{
+    SUBSCRIBED_SIGNAL, UNSUBSCRIBED_SIGNAL, is_consent_attribute,
+};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
 use crate::data::signal::Signal;
 use crate::language::compiled::CompiledJourney;
 use crate::language::expr::{Expression, Scope};
+use std::collections::BTreeSet;
 
 impl CompiledJourney {
     /// Whether catching up may offer a signal of this type.
@@ -76,11 +80,7 @@ impl EarlySignal {
 
     /// Whether the signal is the source of an attribute or a time of `happened` that a condition
     /// reads.
-    pub(super) fn supplies_customer_value(
-        &self,
-        condition: &Expression,
-        customer: &Customer,
-    ) -> bool {
+    fn supplies_customer_value(&self, condition: &Expression, customer: &Customer) -> bool {
         let kind = &self.signal.kind;
         let times = customer.activity.signals.get(kind);
         let is_remembered = times.is_some_and(|t| [t.first, t.last].contains(&self.occurred_at()));
@@ -91,11 +91,39 @@ impl EarlySignal {
     }
 
     /// Whether the signal has set an attribute's current value, or some of a list's items.
-    pub(super) fn is_source_of_attribute(&self, attribute: &str, customer: &Customer) -> bool {
+    fn is_source_of_attribute(&self, attribute: &str, customer: &Customer) -> bool {
         let Some(sent) = self.signal.attributes.get(attribute) else { return false };
         let is_list = self.signal.list_edit(sent).is_some() || customer.has_edited_list(attribute);
         let current = customer.attributes.get(attribute);
         is_list || current.is_some_and(|current| current.occurred == self.occurred_at())
+    }
+}
+
+/// The attributes that some conditions read, and the signal types that affect them by type alone:
+/// those passed to `happened`, and those that change consent.
+#[derive(Debug, Default)]
+pub(super) struct CustomerValueNames {
+    pub attributes: BTreeSet<String>,
+    pub signal_types: BTreeSet<String>,
+}
+
+impl CustomerValueNames {
+    pub fn read_by<'a>(conditions: impl IntoIterator<Item = &'a Expression>) -> Self {
+        let mut names = CustomerValueNames::default();
+        for condition in conditions {
+            names.attributes.extend(fields_read_under_root(condition, "customer").cloned());
+            names.signal_types.extend(condition.happened_signal_types().iter().cloned());
+        }
+        if names.attributes.iter().any(|name| is_consent_attribute(name)) {
+            names.signal_types.extend([SUBSCRIBED_SIGNAL, UNSUBSCRIBED_SIGNAL].map(str::to_owned));
+        }
+        names
+    }
+
+    /// Whether a signal sets any of them.
+    pub fn are_set_by(&self, signal: &Signal) -> bool {
+        self.signal_types.contains(&signal.kind)
+            || signal.attributes.keys().any(|name| self.attributes.contains(name))
     }
 }
 

@@ -30,7 +30,7 @@ impl SignalRef {
         SignalRef {
             hash: signal_hash(signal),
             kind: signal.kind.clone(),
-            occurred: signal.time.map_or(arrived, |time| time.min(arrived)),
+            occurred: signal.occurred_at(arrived),
             is_timed: stated_time_unless_date_only(compiled, signal)
                 .is_some_and(|time| time <= arrived),
         }

@@ -94,7 +94,7 @@ fn resolve_signal_path<'a>(
     fields: &[String],
 ) -> Option<Cow<'a, Value>> {
     let text = |s: &str| Some(Cow::Owned(Value::String(s.to_owned())));
-    let time = || Value::Timestamp(signal.time.map_or(scope.now, |t| t.min(scope.now)));
+    let time = || Value::Timestamp(signal.occurred_at(scope.now));
     let Some((name, rest)) = fields.split_first() else {
         let text = |s: &str| Value::String(s.to_owned());
         return Some(Cow::Owned(Value::Map(BTreeMap::from([

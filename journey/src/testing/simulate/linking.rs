@@ -197,8 +197,7 @@ impl Simulation<'_> {
     ) {
         self.catch_up(from);
         self.catch_up(into);
-        let [mut theirs, mut merged] =
-            [from, into].map(|key| self.with_activity(&self.record(key)));
+        let [mut theirs, ours] = [from, into].map(|key| self.with_activity(&self.record(key)));
         let at = self.now();
 
         let record = self.record_mut(from);
@@ -220,7 +219,7 @@ impl Simulation<'_> {
             .chain(&moving)
             .map(|e| RunPosition::from_execution(&self.workspace, e))
             .collect();
-        let occurred = signal.map(|signal| signal.time.map_or(at, |time| time.min(at)));
+        let occurred = signal.map(|signal| signal.occurred_at(at));
         let link = Link {
             identifier: from.clone(),
             into: into.clone(),
@@ -248,9 +247,14 @@ impl Simulation<'_> {
         };
 
         let moment = merge.moment();
+        let mut merged = ours.clone();
+        let mut freeze = Changes::new(Arc::new(theirs.clone()), moment);
+        freeze.keep_values_before_merge();
         let adoption = merge_customer_runs(&self.journeys, &mut merged, &theirs, &moving, &merge);
         (self.audiences()).merge(&mut merged, &theirs, merge.is_quiet(occurred), at);
         let mut changes = Changes::new(Arc::new(merged), moment);
+        changes.keep_replaced_values(&ours);
+        self.keep_decision(&freeze, None);
         let record = self.record_mut(into);
         record.unsettled.extend_from_slice(&adoption.executions);
         let merged = changes.customer.clone();

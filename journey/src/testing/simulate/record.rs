@@ -4,10 +4,11 @@ use super::{PartOutcome, Simulation};
 use crate::customers::activity::{Activity, ActivityRebuilder, HistoryCollector, OccurrenceRange};
 use crate::customers::audience::TallyBackfill;
 use crate::customers::customer::Customer;
+use crate::customers::replaced::ReplacedValues;
 use crate::customers::turn::{Changes, DecisionPart, ExecutionKey};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
-use crate::executions::catch_up::RecalledHistory;
+use crate::executions::catch_up::{RecalledDecision, RecalledHistory};
 use crate::executions::execution::Execution;
 use crate::feature::Feature;
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ struct PastDecision {
     at: Time,
     signal: Option<Signal>,
     parts: Vec<DecisionPart>,
+    replaced: ReplacedValues,
 }
 
 impl SimulatedCustomer {
@@ -70,8 +72,10 @@ impl Simulation<'_> {
     pub fn recall_decisions(&self, customer: &Customer, history: &mut RecalledHistory) {
         for record in self.records_of(customer) {
             let first = record.decisions.partition_point(|d| d.at <= history.window.decided_after);
-            for PastDecision { at, signal, parts } in &record.decisions[first..] {
-                history.add_decision(&record.customer.key, *at, signal.as_ref(), parts);
+            for PastDecision { at, signal, parts, replaced } in &record.decisions[first..] {
+                let decision =
+                    RecalledDecision { at: *at, signal: signal.as_ref(), parts, replaced };
+                history.add_decision(&record.customer.key, &decision);
             }
         }
     }
@@ -88,7 +92,12 @@ impl Simulation<'_> {
             let state = states.find(|e| e.matches_run(&part.journey, &part.instance, part.run));
             part.origin = state.and_then(|state| state.origin.clone());
         }
-        let decision = PastDecision { at: changes.moment.at, signal: signal.cloned(), parts };
+        let decision = PastDecision {
+            at: changes.moment.at,
+            signal: signal.cloned(),
+            parts,
+            replaced: changes.replaced.clone(),
+        };
         self.record_mut(&changes.customer.key).decisions.push(decision);
     }
 

@@ -17,7 +17,7 @@ stages:
     enter: [{ webhook: { to: erp } }, { email: { MAIL shipped } }]";
 
 /// A journey that sends `demand` after a failed payment, and `thanks` once the condition holds.
-fn dunning_until(condition: &str) -> String {
+pub(super) fn dunning_until(condition: &str) -> String {
     let variable = "variables: { paid: { on: $paid, from: signal.data.n > 0 } }";
     let transition = format!("when: {condition}, do: [{{ email: {{ MAIL thanks }} }}]");
     let rules = SUBSCRIPTION_JOURNEY.replace("on: $paid", &transition);

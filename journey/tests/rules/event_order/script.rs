@@ -14,14 +14,15 @@
 //! | `device`, `both` | Has a second identifier instead of the customer's, or as well |
 //! | `imported` | Is imported history |
 //!
-//! Two signals are Sojourn's own: `tagged` is a user's change of tags, and `uploaded` is a row of a
-//! customer import.
+//! Three signals have built-in types: `tagged` is a user's change of tags, `uploaded` is a row of a
+//! customer import, and `subscribed` gives consent.
 //!
 //! The other inputs are `+2h` (wait), `>stage` (a manual move), `hold`, `resume`, `pause`,
 //! `activate`, `merge` and `answer` (the result of the action `check`).
 
 use crate::helper::{World, at, compile, format_outcome, key, parse_span, signal};
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_journey::data::list::ListEdit;
 use sojourn_journey::data::signal::{
     IMPORT_SOURCE, IMPORTED, Identifier, Signal, TAGGED, TAGGED_SOURCE,
@@ -170,7 +171,7 @@ impl Run {
     }
 }
 
-fn device() -> Identifier {
+pub fn device() -> Identifier {
     Identifier::new("device", "d1").expect("an identifier")
 }
 
@@ -189,6 +190,7 @@ fn parse_signal(input: &str, now: Time) -> Signal {
     let built_in = match name {
         "tagged" => Some((TAGGED, TAGGED_SOURCE)),
         "uploaded" => Some((IMPORTED, IMPORT_SOURCE)),
+        "subscribed" => Some((SUBSCRIBED_SIGNAL, "shop")),
         _ => None,
     };
     if let Some((kind, source)) = built_in {

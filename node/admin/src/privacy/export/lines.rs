@@ -236,12 +236,29 @@ pub(super) fn decision_lines(decision: &Decision) -> Vec<String> {
         }
         _ => {}
     }
+    lines.extend(earlier_attributes_line(decision));
 
     for part in &decision.parts {
         let id = decision.execution_id(part).to_string();
         lines.extend(part.events.iter().filter_map(|one| event_line(&id, one)));
     }
     lines
+}
+
+/// The values that a decision has replaced with others. The signals that set them may have expired.
+fn earlier_attributes_line(decision: &Decision) -> Option<String> {
+    let earlier = decision.replaced.attributes.iter().filter_map(|(name, earlier)| {
+        let value = &earlier.as_ref()?.value;
+        let new = decision.change.attributes.get(name);
+        new.is_none_or(|new| new.value != *value).then_some((name, value))
+    });
+    let earlier = Vec::from_iter(earlier);
+
+    (!earlier.is_empty()).then(|| {
+        let at = format_time(decision.at);
+        let attributes = values_to_json(earlier);
+        json!({ "kind": "earlier_attributes", "at": at, "attributes": attributes }).to_string()
+    })
 }
 
 /// An event's line; `None` for those that hold nothing about the customer, such as timers.

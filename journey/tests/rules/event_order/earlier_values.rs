@@ -1,0 +1,239 @@
+//! Whether a stage counts as passed depends on the values that the customer had when it was entered.
+//!
+//! A signal at time 30 arrives as it occurs. The others in these scripts arrive two hours later, so
+//! catching up does not read that signal, and has only the values that they replace.
+
+use super::passed_stages::dunning_until;
+use super::script::{device, journey, run, time};
+use crate::helper::key;
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::test_runner::RngSeed;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::turn::Changes;
+use sojourn_journey::executions::decide::Moment;
+use std::sync::Arc;
+
+#[track_caller]
+fn check_subjects(condition: &str, rows: &[(&str, &str)]) {
+    let dunning = dunning_until(condition);
+    for (script, expected) in rows {
+        assert_eq!(run(&dunning, script).sent_subjects(), *expected, "{condition}: {script}");
+    }
+}
+
+#[test]
+fn an_early_signal_that_repeats_a_value_withdraws_nothing() {
+    check_subjects(
+        "customer.plan == 'pro'",
+        &[
+            ("opened30,plan=pro +2h paid36,plan=pro failed35", "demand thanks"),
+            ("opened30,plan=pro +2h paid36,plan=free paid37,plan=pro failed35", "demand thanks"),
+            ("opened30,plan=free +2h paid36,plan=pro paid37,plan=pro failed35", "thanks"),
+        ],
+    );
+    check_subjects(
+        "has_tag('vip')",
+        &[("opened30,tag=vip +2h paid36,tag=vip failed35", "demand thanks")],
+    );
+}
+
+#[test]
+fn an_early_signal_that_removes_an_absent_tag_withdraws_nothing() {
+    check_subjects(
+        "has_tag('owes') == false",
+        &[
+            ("opened30,tag=a +2h paid36,untag=owes failed35", "demand thanks"),
+            ("opened30 +2h paid36,untag=owes uploaded37,tags=x failed35", "demand thanks"),
+            ("opened30,tag=owes +2h paid36,untag=owes uploaded37,tags=x failed35", "thanks"),
+        ],
+    );
+}
+
+#[test]
+fn the_earlier_value_decides_even_if_the_late_signal_does_not_carry_it() {
+    check_subjects(
+        "customer.plan != 'free'",
+        &[
+            ("opened30,plan=free +2h paid36,plan=pro failed35", "thanks"),
+            ("opened30,plan=basic +2h paid36,plan=pro failed35", "demand thanks"),
+            // The record ignored the change at 34, because it already had a newer value.
+            ("opened30,plan=basic +2h paid36,plan=pro synced34,plan=free failed35", "thanks"),
+            ("opened30,plan=free +2h paid36,plan=pro synced34,plan=a failed35", "demand thanks"),
+        ],
+    );
+}
+
+#[test]
+fn an_early_signals_value_still_counts_after_an_import_overwrites_it() {
+    check_subjects(
+        "has_tag('vip') || customer.plan == 'pro'",
+        &[
+            ("opened30 +2h paid36,tags=vip uploaded37,tags=vip failed35", "thanks"),
+            ("opened30 +2h paid36,plan=pro uploaded37,plan=pro failed35", "thanks"),
+            ("opened30 +2h paid36,plan=free uploaded37,plan=pro failed35", "demand thanks"),
+        ],
+    );
+}
+
+#[test]
+fn happened_knows_the_last_signal_before_the_early_one() {
+    check_subjects(
+        "\"happened($paid, 1d)\"",
+        &[
+            ("paid1 +2d opened paid +2h paid failed,at=07T14:00:00", "demand thanks"),
+            ("paid1 +2d opened +2h paid failed,at=07T14:00:00", "thanks"),
+            // The first payment was 20 hours old at the failure, but is 26 hours old on its arrival.
+            ("paid30 opened30 +20h paid +6h failed,at=06T09:00:00", "demand thanks"),
+        ],
+    );
+}
+
+#[test]
+fn a_condition_that_only_time_has_made_true_withdraws_nothing() {
+    check_subjects(
+        "\"!happened($paid, 30m)\"",
+        &[("opened30 +2h paid34 paid36 failed35", "demand thanks")],
+    );
+}
+
+#[test]
+fn a_condition_that_also_reads_the_stage_still_withdraws_the_overtaken_message() {
+    check_subjects(
+        "has_tag('vip') && execution.stage == 'dunning'",
+        &[("opened30 +2h paid36,tag=vip failed35", "thanks")],
+    );
+}
+
+#[test]
+fn consent_counts_from_when_it_was_given() {
+    check_subjects(
+        "customer.unsubscribed == false && has_tag('vip')",
+        &[
+            ("opened30,tag=vip +2h subscribed33 paid36,tag=vip failed35", "demand thanks"),
+            ("opened30,tag=vip +2h subscribed36 failed35", "thanks"),
+        ],
+    );
+}
+
+#[test]
+fn a_value_that_history_lacks_does_not_make_an_unrelated_signal_withdraw_a_message() {
+    let merged = "opened30 synced,tag=vip,device +2h merge";
+    let mut unlinked = run(&dunning_until("has_tag('vip')"), merged);
+    unlinked.world.simulation.unlink(&device()).expect("a linked identifier");
+    assert_eq!(unlinked.then("paid36,tag=buyer failed35").sent_subjects(), "demand thanks");
+}
+
+#[test]
+fn a_merge_keeps_the_earlier_values_of_both_customers() {
+    check_subjects(
+        "has_tag('vip') || customer.plan == 'pro'",
+        &[
+            ("opened30,plan=pro +2h paid36,plan=pro,device merge failed35", "demand thanks"),
+            ("opened30,plan=pro,device +2h paid36,plan=pro merge failed35", "demand thanks"),
+            ("opened30,plan=free +2h paid36,plan=pro,device merge failed35", "thanks"),
+            ("opened30,tag=vip +2h paid36,tag=vip,device merge failed35", "demand thanks"),
+            ("opened30,tag=vip,device +2h paid36,tag=vip merge failed35", "demand thanks"),
+            ("opened30,tag=a,device +2h paid36,tag=vip merge failed35", "thanks"),
+            // The earlier values are combined as the merge itself combines them.
+            (
+                "opened30,tag=vip +2h synced33,tags=a,device paid36,tag=vip,device merge failed35",
+                "demand thanks",
+            ),
+            (
+                "opened30,plan=pro synced,plan=,device +2h merge paid36,plan=pro failed35",
+                "demand thanks",
+            ),
+            (
+                "opened30,tag=vip synced,tag=a,device synced,untag=vip,device +2h merge paid36,tag=vip failed35",
+                "thanks",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn earlier_values_are_known_after_a_hold_or_a_migration_and_include_imported_history() {
+    check_subjects(
+        "has_tag('vip')",
+        &[
+            ("opened30,tag=vip +2h hold paid36,tag=vip failed35 resume", "demand thanks"),
+            ("opened30 +2h paid36,tag=vip synced1,tag=vip,imported failed35", "demand thanks"),
+        ],
+    );
+
+    let before = run(&dunning_until("vars.paid"), "opened30,tag=vip +2h synced36,tag=vip");
+    let migrated = before.migrate_to(&dunning_until("has_tag('vip')"));
+    assert_eq!(migrated.then("failed35").sent_subjects(), "demand thanks");
+}
+
+#[test]
+fn an_early_signal_ends_the_run_even_if_an_import_has_overwritten_its_value() {
+    let dunning = journey(
+        "entry: [{ on: $failed }]
+stages:
+  - { stage: dunning, transitions: [{ to: paid, when: customer.plan == 'pro' }] }
+  - { stage: paid, enter: [{ email: { MAIL thanks } }], end: converted }",
+    );
+    let paid = run(&dunning, "synced3,plan=pro uploaded4,plan=pro failed1 failed2");
+    assert_eq!(paid.sent_subjects(), "thanks");
+}
+
+#[test]
+fn earlier_values_are_kept_only_from_feature_level_11() {
+    let world = run(&dunning_until("vars.paid"), "opened30,plan=pro").world;
+    let customer = world.simulation.customer(&key()).expect("a customer");
+    for (level, is_kept) in [(10, false), (11, true)] {
+        let moment = Moment { level, ..Moment::now(time(31)) };
+        let mut changes = Changes::new(Arc::new(Customer::new(key())), moment);
+        changes.keep_replaced_values(customer);
+        assert_eq!(changes.replaced.attributes.contains_key("plan"), is_kept, "{level}");
+    }
+}
+
+/// An option of a script's signal, and whether the customer then has the tag `vip`; `None` if that
+/// stays as it was.
+type TagEdit = (&'static str, Option<bool>);
+
+const TAG_EDITS: &[TagEdit] = &[
+    ("tag=vip", Some(true)),
+    ("untag=vip", Some(false)),
+    ("tags=vip", Some(true)),
+    ("tags=other", Some(false)),
+    ("tag=other", None),
+];
+
+/// Edits at times before and after the failure at 35, in any order.
+fn timed_tag_edits() -> impl Strategy<Value = Vec<(u32, TagEdit)>> {
+    let edits = [20, 30, 33, 34, 36, 37].map(|time| (Just(time), select(TAG_EDITS)));
+    Vec::from(edits).prop_shuffle()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 1_000,
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
+
+    #[test]
+    fn the_demand_is_withdrawn_exactly_if_the_customer_got_the_tag_after_the_failure(
+        edits in timed_tag_edits()
+    ) {
+        let has_tag_at = |time| {
+            let results = edits.iter().filter_map(|(at, (_, result))| Some((*at, (*result)?)));
+            results.filter(|(at, _)| *at <= time).max().is_some_and(|(_, has_tag)| has_tag)
+        };
+        let expected = match (has_tag_at(35), has_tag_at(37)) {
+            (_, false) => "demand",
+            (true, true) => "demand thanks",
+            (false, true) => "thanks",
+        };
+
+        let signals = edits.iter().map(|(at, (option, _))| format!("synced{at},{option}"));
+        let (on_time, late): (Vec<_>, Vec<_>) = signals.partition(|s| s.starts_with("synced30"));
+        let script = format!("opened30 {} +2h {} failed35", on_time.join(" "), late.join(" "));
+        check_subjects("has_tag('vip')", &[(&script, expected)]);
+    }
+}
