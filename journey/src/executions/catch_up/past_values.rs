@@ -149,7 +149,7 @@ impl PastValues {
     }
 }
 
-/// One pass over the window, for [`PastValues::customer_as_of`].
+/// Replays the signals and merges in the window for [`PastValues::customer_as_of`].
 struct Replay<'a> {
     past: &'a PastValues,
     links: &'a [Link],
