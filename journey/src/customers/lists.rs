@@ -97,7 +97,7 @@ impl Customer {
         value: &Value,
         occurred: Time,
     ) -> Option<ListUpdate> {
-        let edit = signal.list_edit(value).filter(|_| !ADDRESS_NAMES.contains(&name));
+        let edit = signal.list_edit_for_attribute(name, value);
         if edit.is_none() && !self.has_edited_list(name) {
             return None;
         }
@@ -121,9 +121,26 @@ impl Customer {
         Some(ListUpdate { attribute: value.map(|value| Attribute { value, occurred }), times })
     }
 
-    /// Whether any single item of an attribute has been added or removed.
+    /// Whether a list edit has been applied to an attribute, whether or not it changed an item.
     pub(crate) fn has_edited_list(&self, name: &str) -> bool {
         self.list_times.has_times_for_list(name)
+    }
+
+    /// Marks the lists that a signal edits as edited, but leaves their items as they are.
+    pub(crate) fn mark_lists_as_edited(&mut self, signal: &Signal) {
+        for (name, value) in &signal.attributes {
+            if signal.list_edit_for_attribute(name, value).is_some() {
+                self.list_times.record(list_hash(name), self.list_replaced_at(name));
+            }
+        }
+    }
+
+    /// Removes an attribute without leaving its list items looking as if they had been removed.
+    pub(crate) fn forget_attribute(&mut self, name: &str) {
+        for element in self.list_elements(name) {
+            self.list_times.0.remove(&item_hash(name, &element.to_text()));
+        }
+        self.attributes.remove(name);
     }
 
     /// The items of both customers in a merge; `None` if neither has edited this attribute.
@@ -135,10 +152,17 @@ impl Customer {
         times
             .record(list_hash(name), self.list_replaced_at(name).max(other.list_replaced_at(name)));
 
-        let value = concat_distinct(
-            self.elements_not_removed_by(other, name),
-            other.elements_not_removed_by(self, name),
-        );
+        let ours = self.elements_not_removed_by(other, name);
+        let theirs = other.elements_not_removed_by(self, name);
+        let value = match (self.attributes.get(name), other.attributes.get(name)) {
+            // A value that gains and loses nothing keeps its type.
+            (Some(only), None) | (None, Some(only))
+                if elements_of(&only.value).len() == ours.len() + theirs.len() =>
+            {
+                only.value.clone()
+            }
+            _ => concat_distinct(ours, theirs),
+        };
         let occurred = self.attribute_time(name).max(other.attribute_time(name));
         Some(ListUpdate { attribute: Some(Attribute { value, occurred }), times })
     }
@@ -258,6 +282,12 @@ impl Signal {
     /// Reads one of this signal's attribute values as a list edit; `None` if it is a whole value.
     pub(crate) fn list_edit(&self, value: &Value) -> Option<ListEdit> {
         if self.edit_lists { ListEdit::from_value(value) } else { None }
+    }
+
+    /// Like [`Signal::list_edit`], but `None` for an address or consent, which is never a list.
+    fn list_edit_for_attribute(&self, name: &str, value: &Value) -> Option<ListEdit> {
+        self.list_edit(value)
+            .filter(|_| !ADDRESS_NAMES.contains(&name) && !is_consent_attribute(name))
     }
 
     /// What a customer without the attribute gets from one of this signal's attribute values.

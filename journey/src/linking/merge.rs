@@ -9,7 +9,7 @@ use crate::data::placeholder::is_placeholder;
 use crate::data::signal::Identifier;
 use crate::data::value::Value;
 use crate::limits;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Customer {
     /// Merges `other` into this customer, except for its runs. `link` describes the merge of
@@ -116,11 +116,17 @@ impl Customer {
     }
 
     fn absorb_attributes(&mut self, other: &Customer) -> Vec<String> {
+        // A record remembers that an item was removed even if it never had the list.
+        let edited = self.attributes.keys().filter(|name| other.has_edited_list(name));
+        let names = BTreeSet::from_iter(other.attributes.keys().chain(edited).cloned());
+
         let mut left_out = Vec::new();
-        for (name, theirs) in &other.attributes {
+        for name in &names {
             let united = self.merged_list(other, name).unwrap_or_default();
             self.list_times.merge(&united.times);
-            let theirs = united.attribute.as_ref().unwrap_or(theirs);
+            let Some(theirs) = united.attribute.as_ref().or(other.attributes.get(name)) else {
+                continue;
+            };
 
             let ours = self.attributes.get(name);
             let rank = |a: &Attribute| (has_value(name, &a.value), a.occurred);

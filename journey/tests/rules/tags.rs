@@ -27,6 +27,14 @@ fn customer_after(values: &[(&str, &str)]) -> Customer {
     customer
 }
 
+fn merge(mut survivor: Customer, other: &Customer) -> Customer {
+    let identifier = Identifier::new("id", "c2").expect("an identifier");
+    let link =
+        Link { identifier, into: key(), revision: 1, at: at("1d"), cause: LinkCause::Backfill };
+    survivor.absorb(other, link);
+    survivor
+}
+
 fn assert_passes(journey: &str, tests: &str) {
     let report = testfile::run(tests, &compile(journey)).expect("a test file");
     assert!(report.passed(), "{report:#?}");
@@ -99,12 +107,45 @@ fn a_merge_combines_edited_lists_but_keeps_the_newer_of_two_unedited_lists() {
         (r#"["a", "b"]"#, r#"{"$add": ["c"], "$remove": ["a"]}"#, "b c"),
         (r#"["a"]"#, r#"["b"]"#, "b"),
     ] {
-        let identifier = Identifier::new("id", "c2").expect("an identifier");
-        let link =
-            Link { identifier, into: key(), revision: 1, at: at("1d"), cause: LinkCause::Backfill };
-        let mut merged = customer_after(&[("1s", older)]);
-        merged.absorb(&customer_after(&[("2s", newer)]), link);
+        let merged = merge(customer_after(&[("1s", older)]), &customer_after(&[("2s", newer)]));
         assert_eq!(merged.tags().join(" "), expected);
+    }
+}
+
+#[test]
+fn a_removal_from_a_record_without_tags_counts_in_a_merge_whichever_record_survives() {
+    for tags in [r#"{"$add": ["vip", "fair"]}"#, r#"["vip", "fair"]"#, r#""vip, fair""#] {
+        for (removed_at, expected) in [("3s", "fair"), ("1s", "vip fair")] {
+            let tagged = customer_after(&[("2s", tags)]);
+            let untagged = customer_after(&[(removed_at, r#"{"$remove": ["vip"]}"#)]);
+            for merged in [merge(tagged.clone(), &untagged), merge(untagged.clone(), &tagged)] {
+                assert_eq!(merged.tags().join(" "), expected, "{tags}, {removed_at}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_merge_that_removes_nothing_leaves_the_only_value_as_it_is() {
+    let untagged = customer_after(&[("1s", r#"{"$remove": ["lead"]}"#)]);
+    for value in [r#""Smith, Jones""#, "5"] {
+        let tagged = customer_after(&[("2s", value)]);
+        for merged in [merge(tagged.clone(), &untagged), merge(untagged.clone(), &tagged)] {
+            assert_eq!(merged.attributes["tags"].value, tagged.attributes["tags"].value);
+        }
+    }
+}
+
+#[test]
+fn an_outdated_list_is_still_ignored_after_a_merge_with_a_record_without_tags() {
+    let tagged = customer_after(&[("2s", r#"["vip"]"#)]);
+    let untagged = customer_after(&[("3s", r#"{"$remove": ["lead"]}"#)]);
+    let outdated = signal_with_tags("1s", r#"["old"]"#);
+
+    for mut merged in [merge(tagged.clone(), &untagged), merge(untagged.clone(), &tagged)] {
+        let change = merged.compute_change(&outdated, at("1d"));
+        merged.apply(&change);
+        assert_eq!(merged.tags(), ["vip"]);
     }
 }
 

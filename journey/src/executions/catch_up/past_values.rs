@@ -166,7 +166,10 @@ impl Replay<'_> {
         }
         // Nothing was kept for the decision that created the record, or for one from before feature
         // level 11.
-        record.attributes.retain(|_, attribute| attribute.occurred <= self.time);
+        let too_new = record.attributes.iter().filter(|(_, known)| known.occurred > self.time);
+        for name in Vec::from_iter(too_new.map(|(name, _)| name.clone())) {
+            record.forget_attribute(&name);
+        }
         record.list_times.0.retain(|_, edited| *edited <= self.time);
 
         let key = record.key.clone();
@@ -180,6 +183,9 @@ impl Replay<'_> {
             }
             if sent.occurred_at() <= self.time || (self.includes_later)(update) {
                 apply_signal(record, &sent.signal, sent.arrived);
+            } else {
+                // Even a skipped edit makes a later merge combine the two records' lists.
+                record.mark_lists_as_edited(&sent.signal);
             }
         }
         merges.for_each(|link| self.merge(record, link));

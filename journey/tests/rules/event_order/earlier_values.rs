@@ -11,6 +11,7 @@ use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::Changes;
+use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::decide::Moment;
 use std::sync::Arc;
 
@@ -62,6 +63,20 @@ fn the_earlier_value_decides_even_if_the_late_signal_does_not_carry_it() {
             ("opened30,plan=free +2h paid36,plan=pro synced34,plan=a failed35", "demand thanks"),
         ],
     );
+}
+
+#[test]
+fn an_earlier_value_is_known_even_if_it_was_set_a_year_ago() {
+    let year_of_syncs = "+7d synced,tag=active ".repeat(52);
+    for (plan, expected) in [("pro", "demand thanks"), ("free", "thanks")] {
+        let script = format!("opened30,plan={plan} {year_of_syncs}");
+        let year_later =
+            run(&dunning_until("customer.plan == 'pro' && has_tag('active')"), &script);
+        let failed_at = year_later.now().plus(Span::from_seconds(60));
+
+        let script = format!("+2h paid,plan=pro,tag=active failed,at={failed_at}");
+        assert_eq!(year_later.then(&script).sent_subjects(), expected, "{plan}");
+    }
 }
 
 #[test]
@@ -122,6 +137,59 @@ fn a_value_that_history_lacks_does_not_make_an_unrelated_signal_withdraw_a_messa
     let mut unlinked = run(&dunning_until("has_tag('vip')"), merged);
     unlinked.world.simulation.unlink(&device()).expect("a linked identifier");
     assert_eq!(unlinked.then("paid36,tag=buyer failed35").sent_subjects(), "demand thanks");
+}
+
+#[test]
+fn a_value_from_an_unlinked_identifier_counts_from_the_merge() {
+    for (script, expected) in [
+        ("opened30 synced,tag=vip,device merge +2h", "demand thanks"),
+        ("opened30 synced,tag=vip,device +2h merge", "thanks"),
+    ] {
+        let mut unlinked = run(&dunning_until("has_tag('vip')"), script);
+        unlinked.world.simulation.unlink(&device()).expect("a linked identifier");
+        let subjects = unlinked.then("paid36,tag=vip failed35").sent_subjects();
+        assert_eq!(subjects, expected, "{script}");
+    }
+}
+
+#[test]
+fn an_earlier_value_that_was_not_kept_counts_as_absent() {
+    // The second payment came an hour before the failure, but no journey was watching payments.
+    let unwatched = run(&dunning_until("vars.paid"), "paid1 +2d opened paid +2h paid");
+    let migrated = unwatched.migrate_to(&dunning_until("\"happened($paid, 1d)\""));
+    assert_eq!(migrated.then("failed,at=07T14:00:00").sent_subjects(), "thanks");
+}
+
+#[test]
+fn a_merge_combines_earlier_tags_even_if_only_an_early_signal_has_edited_them() {
+    let whole_lists = "opened30,tags=vip +2h synced33,tags=a,device";
+    check_subjects(
+        "has_tag('vip')",
+        &[
+            (&format!("{whole_lists} paid36,tag=b merge failed35"), "demand thanks"),
+            (&format!("{whole_lists} paid36,tag=b,device merge failed35"), "demand thanks"),
+            (&format!("{whole_lists} paid36,untag=a merge failed35"), "demand thanks"),
+            (
+                &format!("{whole_lists} tagged36,tag=b merge paid37,tag=vip failed35"),
+                "demand thanks",
+            ),
+            // No list had been edited, so the merge kept only the newer one.
+            (&format!("{whole_lists} merge paid36,tag=vip failed35"), "thanks"),
+            // The list at 20 is older than the customer's own, so it was ignored.
+            (
+                "opened30,tags=vip synced,plan=a,device +2h paid36,tag=b,device merge synced20,tags=x failed35",
+                "demand thanks",
+            ),
+            ("opened30,tags=b +2h synced33,tags=a,device paid36,tag=vip merge failed35", "thanks"),
+        ],
+    );
+}
+
+#[test]
+fn a_list_whose_earlier_value_is_unknown_removes_no_tags_in_a_merge() {
+    let before_the_window = "opened30,tag=vip +1h synced33,tag=vip,device synced36,tag=b,device";
+    let script = format!("{before_the_window} +4d merge paid37,tag=c failed35");
+    check_subjects("has_tag('vip')", &[(&script, "demand thanks")]);
 }
 
 #[test]

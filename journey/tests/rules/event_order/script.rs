@@ -6,7 +6,7 @@
 //!
 //! | Option | Meaning |
 //! | --- | --- |
-//! | `at=05T08:30:00` | The event time, from the day of January 2026 on |
+//! | `at=05T08:30:00` | The event time: a day and time in January 2026, or a full timestamp |
 //! | `key=a` | Adds `key` to the data |
 //! | `plan=pro` | Sets that attribute |
 //! | `tag=vip`, `untag=vip` | Adds or removes that tag |
@@ -201,7 +201,9 @@ fn parse_signal(input: &str, now: Time) -> Signal {
     for option in options {
         match option.split_once('=').unwrap_or((option, "")) {
             ("at", time) => {
-                signal.time = Some(Time::parse(&format!("2026-01-{time}Z")).expect("a time"));
+                let is_full = time.ends_with('Z');
+                let time = if is_full { time.to_owned() } else { format!("2026-01-{time}Z") };
+                signal.time = Some(Time::parse(&time).expect("a time"));
             }
             ("key", value) => _ = signal.data.insert("key".to_owned(), text(value)),
             ("plan", value) => _ = signal.attributes.insert("plan".to_owned(), text(value)),

@@ -134,6 +134,29 @@ async fn history_expiry_keeps_an_early_signal_only_in_an_active_executions_timel
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn history_expiry_removes_a_replaced_value_from_an_active_executions_timeline() -> Result<()>
+{
+    let server = Server::start(Setup::default().with_faults()).await?;
+    let client = server.client()?;
+    publish(&client, &journey("member", "on: shop.order", "web.left")).await?;
+    for (kind, town) in [("crm.synced", "Oldtown"), ("shop.order", "Newtown")] {
+        send(&client, event(kind, "ann").attributes(&json!({ "town": town }))?).await?;
+    }
+
+    let cli = server.commands();
+    let export = async || cli.expect_exit(0, &["customer", "export", "id=ann"]).await;
+    ensure_contains(&export().await?, "earlier_attributes")?;
+
+    server.faults()?.skip(40 * DAY)?;
+    expire(&client).await?;
+    let remaining = export().await?;
+    ensure_contains(&remaining, "shop.order")?;
+    ensure!(!remaining.contains("Oldtown"), "{remaining}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timelines() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
