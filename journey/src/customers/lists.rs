@@ -135,11 +135,19 @@ impl Customer {
         }
     }
 
-    /// Removes an attribute without leaving its list items looking as if they had been removed.
+    /// Removes an attribute. An item that has a time but is not in the list counts as removed, so
+    /// only the times of known removals stay.
     pub(crate) fn forget_attribute(&mut self, name: &str) {
-        for element in self.list_elements(name) {
-            self.list_times.0.remove(&item_hash(name, &element.to_text()));
-        }
+        let replaced_at = self.list_replaced_at(name);
+        let present = BTreeSet::from_iter(
+            self.list_elements(name).iter().map(|element| item_hash(name, &element.to_text())),
+        );
+
+        let items = (list_hash(name) + 1)..=(list_hash(name) | ITEM_HASH_MASK);
+        self.list_times.0.retain(|key, edited| {
+            let is_removal = *edited >= replaced_at && !present.contains(key);
+            is_removal || !items.contains(key)
+        });
         self.attributes.remove(name);
     }
 

@@ -187,9 +187,12 @@ fn a_merge_combines_earlier_tags_even_if_only_an_early_signal_has_edited_them() 
 
 #[test]
 fn a_list_whose_earlier_value_is_unknown_removes_no_tags_in_a_merge() {
-    let before_the_window = "opened30,tag=vip +1h synced33,tag=vip,device synced36,tag=b,device";
-    let script = format!("{before_the_window} +4d merge paid37,tag=c failed35");
-    check_subjects("has_tag('vip')", &[(&script, "demand thanks")]);
+    for change in ["tag=b", "tags=b"] {
+        let before_the_window =
+            format!("opened30,tag=vip +1h synced33,tag=vip,device synced36,{change},device");
+        let script = format!("{before_the_window} +4d merge paid37,tag=vip failed35");
+        check_subjects("has_tag('vip')", &[(&script, "demand thanks")]);
+    }
 }
 
 #[test]
