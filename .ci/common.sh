@@ -163,7 +163,7 @@ console() {
 
 # Options for Vitest, which name each test and report the skipped ones to .ci/skips.
 # shellcheck disable=SC2034 # The scripts that source this file use it.
-reporters=(--reporter verbose --reporter ./test/skips.ts)
+reporters=(--reporter verbose --reporter ./test/support/skips.ts)
 
 # The install_ functions end the script if they fail, so that no test is skipped for lack of a tool. Each runs only once.
 declare -A installed

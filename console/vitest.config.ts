@@ -12,7 +12,7 @@ export default defineConfig({
         test: {
           name: "functions",
           include: ["src/**/*.test.{ts,tsx}"],
-          setupFiles: "test/reset.ts",
+          setupFiles: "test/support/reset.ts",
           environment: "node",
         },
       },
@@ -22,7 +22,7 @@ export default defineConfig({
           name: "stories",
           include: ["test/**/*.story.ts"],
           tags: [{ name: "slow", description: "Long scenarios and further variations, which .ci/slow runs" }],
-          globalSetup: "test/setup.ts",
+          globalSetup: "test/support/setup.ts",
           environment: "node",
           expect: { poll: { timeout: 30_000 } },
           testTimeout: 120_000,
@@ -30,16 +30,16 @@ export default defineConfig({
           fileParallelism: false,
         },
       },
-      { extends: true, test: { name: "frames", include: ["test/frames.ts"], environment: "node" } },
+      { extends: true, test: { name: "frames", include: ["test/tools/frames.ts"], environment: "node" } },
       {
         extends: true,
-        test: { name: "pictures", include: ["test/pictures.ts"], environment: "node", hookTimeout: 120_000 },
+        test: { name: "pictures", include: ["test/tools/pictures.ts"], environment: "node", hookTimeout: 120_000 },
       },
       {
         extends: true,
         test: {
           name: "manual-pictures",
-          include: ["test/manual-pictures.ts"],
+          include: ["test/tools/manual-pictures.ts"],
           environment: "node",
           testTimeout: 300_000,
         },

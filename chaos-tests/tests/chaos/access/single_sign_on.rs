@@ -30,7 +30,7 @@ impl Provider {
             return Ok(None);
         }
         let mut process = Command::new("node")
-            .arg(console.join("test/provider.mjs"))
+            .arg(console.join("test/access/provider.mjs"))
             .arg(REDIRECT_URL)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -1,5 +1,5 @@
 //! The safeguards of `sojourn mcp`, with a caller who may do everything.
-//! `console/test/assistant.story.ts` covers the official client.
+//! `console/test/integrations/assistant.story.ts` covers the official client.
 
 use crate::access::people::{accept, invitation};
 use crate::support::guarded::GuardedCluster;

@@ -7,7 +7,7 @@
 //!   text in a line or, on a line of its own, for any number of lines. The width of spaces is
 //!   ignored.
 //!
-//! console/test/manual-pictures.ts follows the same rules to take the guides' pictures.
+//! console/test/tools/manual-pictures.ts follows the same rules to take the guides' pictures.
 
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::binary;

@@ -1,0 +1,179 @@
+// Starts real servers, and provides clients for their public API.
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Client, createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { Cluster, Customers, Executions, Journeys, Signals } from "../../src/api";
+import { SignalCatalogue } from "../../src/api/signals/catalogue";
+import { Dashboards } from "../../src/api/analytics/dashboards";
+import { Suppressions } from "../../src/api/messaging/suppressions";
+import { Tasks } from "../../src/api/executions/tasks";
+import { Templates } from "../../src/api/messaging/templates";
+import { Views } from "../../src/api/workspaces/views";
+import { Workspaces } from "../../src/api/workspaces/workspaces";
+import { Linking } from "../../src/api/generated/sojourn/v1/linking_pb";
+import { Paths } from "../../src/api/generated/sojourn/v1/paths_pb";
+
+export const consoleDirectory = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+
+/** SOJOURN_BIN, or what cargo built. */
+export function binary(): string {
+  const built = ["release", "debug"].map((profile) => join(consoleDirectory, "..", "target", profile, "sojourn"));
+  const found = [process.env.SOJOURN_BIN, ...built].find((path) => path !== undefined && existsSync(path));
+  if (found === undefined) throw new Error("no sojourn: build it (cargo build --bin sojourn) or set SOJOURN_BIN");
+  return found;
+}
+
+export interface Api {
+  catalogue: Client<typeof SignalCatalogue>;
+  cluster: Client<typeof Cluster>;
+  customers: Client<typeof Customers>;
+  dashboards: Client<typeof Dashboards>;
+  executions: Client<typeof Executions>;
+  journeys: Client<typeof Journeys>;
+  linking: Client<typeof Linking>;
+  paths: Client<typeof Paths>;
+  signals: Client<typeof Signals>;
+  suppressions: Client<typeof Suppressions>;
+  tasks: Client<typeof Tasks>;
+  templates: Client<typeof Templates>;
+  views: Client<typeof Views>;
+  workspaces: Client<typeof Workspaces>;
+}
+
+export interface Sojourn {
+  /** The gRPC URL. */
+  url: string;
+  /** The console's URL. */
+  page: string;
+  api: Api;
+  /** The processes of `--nodes N`, in order. */
+  nodes: number[];
+  stop: () => Promise<void>;
+}
+
+export function apiOf(url: string): Api {
+  const transport = createGrpcWebTransport({ baseUrl: url, defaultTimeoutMs: 60_000 });
+  return {
+    catalogue: createClient(SignalCatalogue, transport),
+    cluster: createClient(Cluster, transport),
+    customers: createClient(Customers, transport),
+    dashboards: createClient(Dashboards, transport),
+    executions: createClient(Executions, transport),
+    journeys: createClient(Journeys, transport),
+    linking: createClient(Linking, transport),
+    paths: createClient(Paths, transport),
+    signals: createClient(Signals, transport),
+    suppressions: createClient(Suppressions, transport),
+    tasks: createClient(Tasks, transport),
+    templates: createClient(Templates, transport),
+    views: createClient(Views, transport),
+    workspaces: createClient(Workspaces, transport),
+  };
+}
+
+const waitForExit = (child: ChildProcess) =>
+  new Promise<void>((done) => {
+    if (child.exitCode !== null || child.signalCode !== null) done();
+    else child.once("exit", () => done());
+  });
+
+/** Starts `sojourn dev` on free ports of this machine, and waits until it answers. */
+export const startSojourn = (...flags: string[]) => start(["dev", ...flags]);
+
+/** Like `startSojourn`, but links in emails lead to the server. */
+export const startSojournWithPublicUrl = (...flags: string[]) => startWithPublicUrl(flags);
+
+/** Like `startSojournWithPublicUrl`, but email goes to a relay on this machine. */
+export const startSojournWithRelay = (port: number, user: string, password: string) =>
+  startWithPublicUrl(["--shards", "2"], {
+    SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${port}`,
+    SOJOURN_EMAIL__FROM: "hello@shop.test",
+    SOJOURN_EMAIL__USER: user,
+    SOJOURN_EMAIL__PASSWORD_ENV: "RELAY_PASSWORD",
+    RELAY_PASSWORD: password,
+  });
+
+/** Like `startSojournWithPublicUrl`, but opens and clicks are tracked. */
+export const startSojournWithTracking = (...flags: string[]) =>
+  startWithPublicUrl(flags, { SOJOURN_EMAIL__TRACKING: "true" });
+
+async function startWithPublicUrl(flags: string[], env: Record<string, string> = {}) {
+  const placeholder = createServer().listen(0, "127.0.0.1");
+  await once(placeholder, "listening");
+  const http = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
+  await once(placeholder.close(), "close");
+  return start(["dev", ...flags], { ...env, SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
+}
+
+/** Starts `sojourn demo`, and waits until its sample data is loaded. */
+export const startDemo = (customers: number) => start(["demo", "--customers", String(customers), "--shards", "2"]);
+
+/** Starts `sojourn serve`, which has no inbox, in `folder` and with settings from `env`. */
+export const startProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
+  start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
+
+async function start(
+  command: string[],
+  env: Record<string, string> = {},
+  httpAddress = "127.0.0.1:0",
+): Promise<Sojourn> {
+  const child = spawn(binary(), [...command, "--listen", "127.0.0.1:0", "--http", httpAddress], {
+    env: { ...process.env, ...env },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  let printed = "";
+  const addresses = await new Promise<{ url: string; page: string }>((done, fail) => {
+    const collectOutput = (bytes: Buffer) => {
+      printed += bytes.toString();
+      // With several nodes, this matches the first one's addresses.
+      const [, grpc, http] = /gRPC on ([^\s,]+)(?:,| and) HTTP on ([^\s,]+)/.exec(printed) ?? [];
+      if (grpc && http && /Ctrl-C|sojourn serves.*\n/.test(printed))
+        done({ url: `http://${grpc}`, page: `http://${http}` });
+    };
+    child.stdout.on("data", collectOutput);
+    child.stderr.on("data", collectOutput);
+    child.once("exit", () => fail(new Error(`sojourn ended: ${printed}`)));
+  });
+  return {
+    ...addresses,
+    api: apiOf(addresses.url),
+    nodes: [...printed.matchAll(/, process (\d+)/g)].map((match) => Number(match[1])),
+    stop: async () => {
+      child.kill("SIGINT");
+      await waitForExit(child);
+    },
+  };
+}
+
+export interface Receiver {
+  url: string;
+  /** Whether it answers with success. */
+  works: boolean;
+  stop: () => Promise<void>;
+}
+
+/** Starts a webhook receiver, which returns 500 until `works` is set. */
+export async function startReceiver(): Promise<Receiver> {
+  const receiver: Receiver = { url: "", works: false, stop: async () => undefined };
+  const server = createServer((request, response) => {
+    request.resume();
+    response.statusCode = receiver.works ? 200 : 500;
+    response.end();
+  });
+  await new Promise<void>((done) => {
+    server.listen(0, "127.0.0.1", done);
+  });
+  receiver.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/score`;
+  receiver.stop = () =>
+    new Promise((done) => {
+      server.close(() => done());
+      server.closeAllConnections();
+    });
+  return receiver;
+}
