@@ -16,7 +16,6 @@ use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_proto::stored::cause::Cause;
-use std::collections::BTreeMap;
 use std::hint::black_box;
 
 const LOAN_JOURNEY: &str = include_str!("../../examples/loan/journey.yaml");
@@ -25,17 +24,10 @@ const WORKSPACE: &str = "default";
 fn signal(kind: &str) -> Signal {
     let amount = Value::String("20000".to_owned());
     Signal {
-        id: "173688-1".to_owned(),
-        source: "bank".to_owned(),
-        kind: kind.to_owned(),
         time: Some(Time(1)),
         identifiers: vec![Identifier::new("application_id", "173688").expect("a good identifier")],
         data: [("AMOUNT_REQ".to_owned(), amount)].into(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("bank", "173688-1", kind)
     }
 }
 

@@ -62,17 +62,10 @@ fn journey() -> CompiledJourney {
 
 fn new_signal(id: &str, kind: &str, data: BTreeMap<String, Value>) -> Signal {
     Signal {
-        id: id.to_owned(),
-        source: "test".to_owned(),
-        kind: kind.to_owned(),
         time: Some(fixed_time()),
         identifiers: vec![key()],
         data,
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("test", id, kind)
     }
 }
 

@@ -12,7 +12,6 @@ use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
-use std::collections::BTreeMap;
 use std::hint::black_box;
 
 const LOAN_JOURNEY: &str = include_str!("../../examples/loan/journey.yaml");
@@ -31,17 +30,10 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
     let text =
         |(name, value): &(&str, &str)| ((*name).to_owned(), Value::String((*value).to_owned()));
     Signal {
-        id: "1".to_owned(),
-        source: "bench".to_owned(),
-        kind: kind.to_owned(),
         time: Some(Time(0)),
         identifiers: vec![Identifier::new("id", "c1").expect("a good identifier")],
         data: data.iter().map(text).collect(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("bench", "1", kind)
     }
 }
 

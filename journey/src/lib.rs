@@ -35,7 +35,6 @@
 //! use sojourn_journey::executions::receipt::{Fate, fate};
 //! use sojourn_journey::data::signal::{Identifier, Signal};
 //! use sojourn_journey::data::time::Time;
-//! use std::collections::BTreeMap;
 //!
 //! let checked = Journey::compile(
 //!     r#"
@@ -58,17 +57,8 @@
 //!
 //! let ann = Identifier::new("email", "Ann@Example.org")?;
 //! let signal = |id: &str, kind: &str| Signal {
-//!     id: id.to_owned(),
-//!     source: "web".to_owned(),
-//!     kind: kind.to_owned(),
-//!     time: None,
 //!     identifiers: vec![ann.clone()],
-//!     data: BTreeMap::new(),
-//!     attributes: BTreeMap::new(),
-//!     history: false,
-//!     trace: None,
-//!     address_time: None,
-//!     edit_lists: false,
+//!     ..Signal::new("web", id, kind)
 //! };
 //! let customer = Customer::new(ann.clone());
 //!

@@ -73,17 +73,10 @@ pub fn language(data: &[u8]) {
                 let at = Time(n as i64 * 3_600_000_000);
                 simulation.advance(at);
                 simulation.signal(&Signal {
-                    id: n.to_string(),
-                    source: "fuzz".to_owned(),
-                    kind: kind.clone(),
                     time: Some(at),
                     identifiers: customer().identifiers,
                     data: BTreeMap::from([("n".to_owned(), Value::Int(n as i64))]),
-                    attributes: BTreeMap::new(),
-                    history: false,
-                    trace: None,
-                    address_time: None,
-                    edit_lists: false,
+                    ..Signal::new("fuzz", n.to_string(), kind.clone())
                 });
             }
         }

@@ -316,9 +316,6 @@ pub(super) fn convert_unvalidated(signal: &Signal) -> Result<theirs::Signal, Row
     };
 
     Ok(theirs::Signal {
-        id: wire.id.clone(),
-        source: wire.source.clone(),
-        kind: wire.r#type.clone(),
         time: wire.time.map(Time),
         identifiers: wire
             .identifiers
@@ -327,10 +324,8 @@ pub(super) fn convert_unvalidated(signal: &Signal) -> Result<theirs::Signal, Row
             .collect::<Result<Vec<_>, _>>()?,
         data: object("data", &wire.data)?,
         attributes: object("attributes", &wire.attributes)?,
-        history: false,
-        trace: None,
-        address_time: None,
         edit_lists: wire.edit_lists,
+        ..theirs::Signal::new(&wire.source, &wire.id, &wire.r#type)
     })
 }
 

@@ -20,7 +20,6 @@ use sojourn_journey::executions::enter::enter;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::{cluster, stored, v1};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -298,17 +297,9 @@ impl DecisionGenerator {
             ..v1::Signal::default()
         };
         let signal = Signal {
-            id: sent.id.clone(),
-            source: sent.source.clone(),
-            kind: kind.to_owned(),
             time: Some(at),
             identifiers: vec![key.clone()],
-            data: BTreeMap::new(),
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new(sent.source.clone(), sent.id.clone(), kind)
         };
         let cause = match kind {
             "leaves" => stored::cause::Cause::Leave(stored::LeaveCause::default()),

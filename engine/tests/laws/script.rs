@@ -110,19 +110,7 @@ pub fn identity() -> Settings {
 
 /// A live signal without a time or values.
 pub fn signal(id: &str, kind: &str, customer: &Identifier) -> Signal {
-    Signal {
-        id: id.to_owned(),
-        source: "x".to_owned(),
-        kind: kind.to_owned(),
-        time: None,
-        identifiers: vec![customer.clone()],
-        data: BTreeMap::new(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
-    }
+    Signal { identifiers: vec![customer.clone()], ..Signal::new("x", id, kind) }
 }
 
 /// The fields of a JSON object that are not null.

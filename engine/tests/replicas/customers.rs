@@ -13,7 +13,6 @@ use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::{Execution, Timer, TimerKind};
 use sojourn_proto::stored;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An execution of a customer: journey, instance, run.
@@ -177,17 +176,8 @@ fn a_packed_customers_header_stores_the_next_due_time_or_the_idle_time() {
 
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(Signal {
-        id: "1".to_owned(),
-        source: "bank".to_owned(),
-        kind: SIGNAL_SEQUENCE[1].to_owned(),
-        time: None,
         identifiers: vec![owner.customer.key.clone()],
-        data: BTreeMap::new(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("bank", "1", SIGNAL_SEQUENCE[1])
     }));
     let timer = EventKind::TimerArmed(Timer {
         visit: 1,
@@ -244,17 +234,8 @@ fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
     both.apply(&owner.decide(SIGNAL_SEQUENCE[0]));
 
     let waited = Signal {
-        id: "späť-7".to_owned(),
-        source: "pošta".to_owned(),
-        kind: "Post.Letter.Returned".to_owned(),
-        time: None,
         identifiers: vec![owner.customer.key.clone()],
-        data: BTreeMap::new(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("pošta", "späť-7", "Post.Letter.Returned")
     };
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(waited.clone()));

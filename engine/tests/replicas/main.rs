@@ -20,7 +20,6 @@ use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::{stored, v1};
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -69,17 +68,9 @@ impl Owner {
             .expect("a time")
             .plus(Span::from_seconds(self.counter as i64));
         let signal = Signal {
-            id: format!("{}-{}", self.customer.key.value, self.counter),
-            source: "bank".to_owned(),
-            kind: kind.to_owned(),
             time: Some(at),
             identifiers: vec![self.customer.key.clone()],
-            data: BTreeMap::new(),
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("bank", format!("{}-{}", self.customer.key.value, self.counter), kind)
         };
 
         let moment = Moment::for_signal(&signal, at);

@@ -178,19 +178,7 @@ pub struct Consent {
 
 /// Whether a signal with this type and these attributes opts its customer out.
 pub(super) fn opts_out(kind: &str, attributes: BTreeMap<String, Value>) -> bool {
-    consent::opts_out(&Signal {
-        id: String::new(),
-        source: String::new(),
-        kind: kind.to_owned(),
-        time: None,
-        identifiers: Vec::new(),
-        data: BTreeMap::new(),
-        attributes,
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
-    })
+    consent::opts_out(&Signal { attributes, ..Signal::new("", "", kind) })
 }
 
 /// Whether an attribute, given as JSON, opts its customer out.

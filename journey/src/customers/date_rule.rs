@@ -263,19 +263,8 @@ impl UpcomingOccurrences<'_> {
         if self.rule.every.is_some() && self.date.has_year {
             data.insert("count".to_owned(), Value::Int(occurrence.count));
         }
-        Signal {
-            id: format!("date-{rule:08x}-{day}"),
-            source: NOTICE_SOURCE.to_owned(),
-            kind: self.rule.signal_type.clone(),
-            time: Some(time),
-            identifiers: Vec::new(),
-            data,
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
-        }
+        let id = format!("date-{rule:08x}-{day}");
+        Signal { time: Some(time), data, ..Signal::new(NOTICE_SOURCE, id, &self.rule.signal_type) }
     }
 
     /// A few consecutive occurrences around `time`, including the first one after it. Any that have

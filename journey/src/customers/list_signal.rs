@@ -128,17 +128,9 @@ pub(crate) fn placeholder_signal(
     data: &BTreeMap<String, Value>,
 ) -> Signal {
     Signal {
-        id: String::new(),
-        source: String::new(),
-        kind,
-        time: None,
         identifiers: vec![customer.key.clone()],
         data: data.clone(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("", "", kind)
     }
 }
 

@@ -44,6 +44,23 @@ pub struct Signal {
 }
 
 impl Signal {
+    /// A live signal without a time, identifiers or values. Set those with struct update syntax.
+    pub fn new(source: impl Into<String>, id: impl Into<String>, kind: impl Into<String>) -> Self {
+        Signal {
+            id: id.into(),
+            source: source.into(),
+            kind: kind.into(),
+            time: None,
+            identifiers: Vec::new(),
+            data: BTreeMap::new(),
+            attributes: BTreeMap::new(),
+            history: false,
+            trace: None,
+            address_time: None,
+            edit_lists: false,
+        }
+    }
+
     /// The event time. A missing or future time counts as the arrival.
     pub fn occurred_at(&self, arrived: Time) -> Time {
         self.time.map_or(arrived, |time| time.min(arrived))

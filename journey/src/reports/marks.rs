@@ -177,20 +177,12 @@ mod tests {
             [(2, "large", "signal.data.amount > 10"), (5, "online", "signal.source == 'web'")];
         let conditions = Conditions::read(texts).expect("they are right");
         let signal = |json: &str| Signal {
-            id: "1".to_owned(),
-            source: "web".to_owned(),
-            kind: "shop.paid".to_owned(),
-            time: None,
             identifiers: vec![Identifier::new("email", "ann@example.org").expect("an address")],
             data: match Value::from_json(json.as_bytes()) {
                 Ok(Value::Map(data)) => data,
                 other => panic!("{other:?}"),
             },
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("web", "1", "shop.paid")
         };
         let fulfilled =
             |json: &str| [2, 5, 7].map(|number| conditions.is_met(number, &signal(json)));

@@ -188,17 +188,10 @@ pub fn stage_visits(
     let customer = Identifier { name: "case".to_owned(), value: "1".to_owned() };
     for (number, AnonymousSignal { kind, micros, data }) in signals.into_iter().enumerate() {
         simulation.signal(&Signal {
-            id: number.to_string(),
-            source: WORKSPACE.to_owned(),
-            kind: kind.to_owned(),
             time: Some(Time(micros)),
             identifiers: vec![customer.clone()],
             data,
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new(WORKSPACE, number.to_string(), kind)
         });
     }
     drop(simulation);

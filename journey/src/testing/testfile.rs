@@ -397,11 +397,9 @@ impl<'c> TestRun<'c> {
     ) -> Result<SignalOutcome, String> {
         self.signals += 1;
         let now = self.simulation.clock().unwrap_or(self.start);
-        let source = kind.split('.').next().unwrap_or(kind);
+        let source = step.source.as_deref().or(kind.split('.').next()).unwrap_or(kind);
+        let id = step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals));
         let signal = Signal {
-            id: step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals)),
-            source: step.source.clone().unwrap_or_else(|| source.to_owned()),
-            kind: kind.to_owned(),
             time: Some(step.time.as_deref().map_or(Ok(now), |time| parse_event_time(time, now))?),
             identifiers: step.customer.as_ref().map_or_else(
                 || Ok(self.identifiers.clone()),
@@ -410,9 +408,8 @@ impl<'c> TestRun<'c> {
             data: parse_object("data", step.data.as_ref(), self.text)?,
             attributes: parse_object("attributes", step.attributes.as_ref(), self.text)?,
             history,
-            trace: None,
-            address_time: None,
             edit_lists: step.edit_lists,
+            ..Signal::new(source, id, kind)
         };
         if let Err(wrong) = signal.check() {
             let texts: Vec<String> =

@@ -18,17 +18,11 @@ fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
         _ => panic!("not an object: {json}"),
     };
     Signal {
-        id: "1".to_owned(),
-        source: "x".to_owned(),
-        kind: kind.to_owned(),
         time: Some(time(0)),
         identifiers: vec![Identifier::new("id", "a").expect("an identifier")],
         data: map(data),
         attributes: map(attributes),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("x", "1", kind)
     }
 }
 

@@ -166,17 +166,12 @@ impl<'s> World<'s> {
             _ => panic!("not an object: {json}"),
         };
         self.simulation.signal(&Signal {
-            id: format!("{}/{imported:?}", step.at),
-            source: "x".to_owned(),
-            kind: row.kind.to_owned(),
             time: Some(imported.map_or(time(step.at), row_time)),
             identifiers: vec![customer(step.who)],
             data: map(&row.data),
             attributes: map(&row.attributes),
             history: imported.is_some(),
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("x", format!("{}/{imported:?}", step.at), row.kind)
         });
     }
 

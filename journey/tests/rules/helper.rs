@@ -76,19 +76,8 @@ pub fn parse_map(json: &str) -> BTreeMap<String, Value> {
 /// Parses a signal in the notation of [`Step`].
 pub fn signal(text: &str, id: &str, now: Time) -> Signal {
     let (kind, mut rest) = text.split_once(' ').unwrap_or((text, ""));
-    let mut signal = Signal {
-        id: id.to_owned(),
-        source: "test".to_owned(),
-        kind: kind.to_owned(),
-        time: Some(now),
-        identifiers: vec![key()],
-        data: BTreeMap::new(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
-    };
+    let mut signal =
+        Signal { time: Some(now), identifiers: vec![key()], ..Signal::new("test", id, kind) };
 
     if rest.starts_with('{') {
         let end = rest.find("} ").map_or(rest.len(), |i| i + 1);

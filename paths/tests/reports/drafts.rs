@@ -9,7 +9,6 @@ use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::simulate::Simulation;
 use sojourn_paths::draft::{DraftSource, Nudge, PathSelection, SignalOrder};
 use sojourn_paths::{Definition, Draft, Event, Log, LogBuilder, Query, report};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// One customer's steps, each with its hour. `view:home` is a `view` whose page is `home`.
@@ -59,17 +58,9 @@ fn simulation_of(text: &str) -> Simulation<'static> {
 
 fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal {
     Signal {
-        id: id.to_string(),
-        source: "test".to_owned(),
-        kind: kind.to_owned(),
         time,
         identifiers: vec![Identifier::new("email", &format!("c{customer}@example.org")).unwrap()],
-        data: BTreeMap::new(),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("test", id.to_string(), kind)
     }
 }
 

@@ -123,16 +123,7 @@ impl Audiences {
 pub(super) fn notice_signal(audience: &str, entry: &Membership) -> Signal {
     let kind = if entry.member { joined_signal_type(audience) } else { left_signal_type(audience) };
     Signal {
-        id: format!("{kind}/{}", entry.since.0),
-        source: NOTICE_SOURCE.to_owned(),
-        kind,
-        time: None,
-        identifiers: Vec::new(),
         data: BTreeMap::from([("audience".to_owned(), Value::String(audience.to_owned()))]),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new(NOTICE_SOURCE, format!("{kind}/{}", entry.since.0), kind)
     }
 }

@@ -108,17 +108,8 @@ pub(super) fn explicit_consent_change(
     at: Time,
 ) -> CustomerChange {
     let equivalent = Signal {
-        id: String::new(),
-        source: String::new(),
-        kind: SUBSCRIBED_SIGNAL.to_owned(),
-        time: None,
-        identifiers: Vec::new(),
-        data: BTreeMap::new(),
         attributes: sign_up.map(|sign_up| sign_up.fields.clone()).unwrap_or_default(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("", "", SUBSCRIBED_SIGNAL)
     };
     customer.compute_change(&equivalent, at)
 }

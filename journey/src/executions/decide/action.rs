@@ -7,7 +7,6 @@ use crate::data::value::Value;
 use crate::executions::event::{ActionOutcome, EventKind};
 use crate::executions::execution::PendingAction;
 use crate::language::action_kind::Destination;
-use std::collections::BTreeMap;
 
 use super::render::{result_path, status_path};
 
@@ -120,17 +119,11 @@ impl DecisionBuilder<'_> {
             ("error", error),
         ];
         let signal = Signal {
-            id: format!("{ACTION_FAILED}/{}", owed.number),
-            source: "sojourn".to_owned(),
-            kind: ACTION_FAILED.to_owned(),
             time: Some(self.occurred),
             identifiers: vec![self.state.customer.clone()],
             data: data.into_iter().map(|(k, v)| (k.to_owned(), text(v))).collect(),
-            attributes: BTreeMap::new(),
-            history: false,
             trace: self.trace,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("sojourn", format!("{ACTION_FAILED}/{}", owed.number), ACTION_FAILED)
         };
 
         if self.must_queue_input() {

@@ -68,19 +68,11 @@ fn customer() -> Customer {
 
 fn signal() -> Signal {
     Signal {
-        id: "s1".to_owned(),
-        source: "books".to_owned(),
-        kind: "Books.Invoice.updated".to_owned(),
         time: Some(Time(2_000_000)),
-        identifiers: vec![],
         data: object(
             r#"{"amount":100,"rate":1.5,"kind":"kyc","lines":[{"n":1},{"n":2},{"m":3}],"none":null,"when":"2026-03-01T09:00:00Z"}"#,
         ),
-        attributes: BTreeMap::new(),
-        history: false,
-        trace: None,
-        address_time: None,
-        edit_lists: false,
+        ..Signal::new("books", "s1", "Books.Invoice.updated")
     }
 }
 

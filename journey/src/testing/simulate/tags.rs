@@ -42,18 +42,12 @@ impl Simulation<'_> {
     }
 
     fn run_tag_action(&mut self, customer: &Identifier, action: ReadyTagAction) {
+        let id = format!("{}/{}", action.execution.id(&self.workspace), action.number);
         let signal = Signal {
-            id: format!("{}/{}", action.execution.id(&self.workspace), action.number),
-            source: TAGGED_SOURCE.to_owned(),
-            kind: TAGGED.to_owned(),
-            time: None,
             identifiers: vec![customer.clone()],
-            data: BTreeMap::new(),
             attributes: action.attributes,
-            history: false,
-            trace: None,
-            address_time: None,
             edit_lists: true,
+            ..Signal::new(TAGGED_SOURCE, id, TAGGED)
         };
         let now = Moment::now(self.now());
         let tagging = TurnInput::Signal(SignalDelivery::unrestricted(&signal));

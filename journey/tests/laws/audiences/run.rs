@@ -162,9 +162,6 @@ impl Run {
         };
         let customers = [sent.customer].into_iter().chain(sent.links);
         let signal = Signal {
-            id: sent.number.to_string(),
-            source: "laws".to_owned(),
-            kind: sent.kind.to_owned(),
             time: Some(fact.occurred),
             identifiers: customers.map(identifier).collect(),
             data: object(json!({ "total": sent.total })),
@@ -174,9 +171,7 @@ impl Run {
                 "renews": sent.renews.map(|day| format!("2025-06-{day:02}")),
             })),
             history: sent.history,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("laws", sent.number.to_string(), sent.kind)
         };
 
         self.simulation.signal(&signal);

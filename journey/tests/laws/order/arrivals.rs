@@ -29,17 +29,10 @@ impl Arrival {
     pub fn to_signal(&self) -> Signal {
         let identifiers = self.records.iter().map(|name| Identifier::new(name, "ann"));
         Signal {
-            id: self.occurred.to_string(),
-            source: "x".to_owned(),
-            kind: self.kind.clone(),
             time: Some(self.occurred),
             identifiers: identifiers.map(|id| id.expect("an identifier")).collect(),
             data: BTreeMap::from([("n".to_owned(), Value::Int(1))]),
-            attributes: BTreeMap::new(),
-            history: false,
-            trace: None,
-            address_time: None,
-            edit_lists: false,
+            ..Signal::new("x", self.occurred.to_string(), self.kind.clone())
         }
     }
 }
