@@ -6,7 +6,7 @@
 //! [`Feature::min_level`].
 
 /// The highest feature level that this build supports. New clusters start at it.
-pub const NEWEST_LEVEL: u32 = 11;
+pub const NEWEST_LEVEL: u32 = 12;
 
 /// The last level that a cluster reaches automatically, once all of its nodes support it. Later
 /// levels are stored in the catalog by `sojourn cluster upgrade --finish`.

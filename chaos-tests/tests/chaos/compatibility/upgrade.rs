@@ -292,6 +292,22 @@ async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrad
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_at_level_11_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
+-> Result<()> {
+    let cluster = Cluster::grow(start_on_fixture("0.5.0").await?, 1, Setup::default()).await?;
+    let cli = cluster.commands();
+    run_until_success(&cli, "customer show id=waits").await?;
+    let edit = Signal::new("crm.synced").source("crm").customer("id", "waits").edit_lists();
+    let outcome = cluster.client()?.send(edit).await?;
+    ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
+    assert_at_level(cluster.node(0), 11).await?;
+    assert_backup_keeps_level(&cluster, 11).await?;
+
+    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 11 to")?;
+    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     server.stop().await?;
