@@ -28,6 +28,7 @@ pub mod staff;
 pub mod subscriptions;
 pub mod suppression_feed;
 pub mod suppressions;
+mod text_store;
 mod titles;
 pub mod topics;
 pub mod undecided;

@@ -1,8 +1,8 @@
 //! Fuzzes every step of rendering an email: Liquid, Markdown, the layout, the text part, tracked
 //! links and MIME.
 
+use sojourn_email::template::{Recipient, Source, blank_execution};
 use sojourn_engine::actions::email::preview;
-use sojourn_engine::actions::email::template::{Recipient, Source};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::EvalSettings;
@@ -41,7 +41,7 @@ pub fn render_email(text: &str, syntax: Syntax) -> Result<Vec<u8>, String> {
     };
     let customer = crate::customer();
     let base = EvalSettings::default();
-    let mut execution = preview::blank_execution(&customer, Time(0));
+    let mut execution = blank_execution(&customer, Time(0));
     let vars = [("v", "<é & \"=?\n".to_owned()), ("long", "word ".repeat(20_000))];
     execution.vars.extend(vars.map(|(name, text)| (name.to_owned(), Value::String(text))));
     let to = Recipient::new(&customer, &execution, &base, Time(0));

@@ -18,6 +18,7 @@ use crate::shard::leader::context::{ClusterServices, ShardContext};
 use crate::shard::leader::outlet::{ActionId, SavedResult};
 use crate::spans::Tracer;
 use futures::future::BoxFuture;
+use sojourn_email::template::TemplateCache;
 use sojourn_journey::customers::contact::message::{SendStatus, action_at};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::customer::Customer;
@@ -232,7 +233,7 @@ pub struct ActionContext {
     /// The messages in flight, for frequency caps.
     pub contacts: ContactLimiter,
     /// The templates and layouts that have been parsed.
-    pub parsed_templates: email::template::TemplateCache,
+    pub parsed_templates: TemplateCache,
     /// Incremented whenever there are new calls for workers.
     pub offered: watch::Sender<u64>,
     pub tracer: Tracer,

@@ -1,23 +1,19 @@
 //! `email`: a message to one person, through the relay for its workspace and class.
 //!
-//! The action's own texts were rendered when it was decided. A template is rendered here, with what
-//! is known about the customer now, so correcting a template fixes every message that has not been
-//! sent yet.
+//! The action's own texts were rendered when it was decided. A template is rendered only now, by
+//! [`sojourn_email`], with what is known about the customer, so correcting a template fixes every
+//! message that has not been sent yet.
 
 mod compose;
-pub mod content_checks;
-pub(super) mod entities;
 mod headers;
 mod inbox;
 pub mod links;
 pub mod notice;
-pub mod pictures;
 pub mod preview;
 mod relay;
 pub(super) mod relay_class;
 mod reply;
 mod smtp;
-pub mod template;
 pub mod utm;
 
 pub use compose::message_id;
@@ -40,8 +36,12 @@ use crate::messages::{OTHER_RECIPIENT_CLASS, SENT_SIGNAL};
 use compose::EmailAction;
 use lettre::Message;
 use links::{LinkBuilder, LinkedSignUp};
+use relay::picture_base_url;
 use reply::SmtpFault;
 use smtp::SendError;
+use sojourn_email::address::parse_mailbox;
+use sojourn_email::template::brand::BrandSettings;
+use sojourn_email::template::{Library, Recipient, normalise_template_name};
 use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
@@ -56,7 +56,9 @@ use sojourn_proto::v1::{Email, InboxMessage, Suppression, SuppressionReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use template::{Library, Recipient, normalise_template_name};
+
+#[doc(hidden)] // the paths in earlier releases
+pub use sojourn_email::{content_checks, pictures, template};
 
 /// How long a message waits for the key that signs its links.
 const SIGNING_KEY_RETRY_DELAY: Span = Span::from_seconds(1);
@@ -86,30 +88,30 @@ impl ComposedEmail {
 impl ActionContext {
     /// A workspace's templates and layouts, as this node has them now.
     pub fn templates(&self, workspace: &str) -> Library {
-        let texts = self.endpoints.texts(TextKind::Template);
-        let pictures = self.endpoints.texts(TextKind::Picture);
+        let texts = Arc::new(self.endpoints.texts(TextKind::Template));
+        let pictures = Arc::new(self.endpoints.texts(TextKind::Picture));
         let state = self.endpoints.catalog_state();
         let record = state.workspaces.get(workspace);
         let relay = self.relay_for(workspace);
-        let brand = template::brand::BrandSettings {
+        let brand = BrandSettings {
             company: record.and_then(|record| record.company.clone()).unwrap_or_default(),
             brand: record.and_then(|record| record.brand.clone()).unwrap_or_default(),
-            can_load_pictures: pictures::base_url(relay.as_deref()).is_some(),
+            can_load_pictures: picture_base_url(relay.as_deref()).is_some(),
         };
         Library::new(workspace, texts, pictures, brand, self.parsed_templates.clone())
-            .with_broadcasts(&state.broadcasts)
+            .with_broadcast_emails(Arc::new(state.broadcasts.own_emails().clone()))
     }
 }
 
 /// The bare address that an email is sent to, if it has a valid one.
 pub(super) fn recipient(action: &Action) -> Option<String> {
-    let mailbox = compose::parse_mailbox("to", &action.to).ok()?;
+    let mailbox = parse_mailbox("to", &action.to).ok()?;
     Some(mailbox.email.to_string())
 }
 
 /// The address in a `From` header, read as it is when the message is encoded.
 pub(super) fn sender_address(from: &str) -> Result<lettre::Address, String> {
-    compose::parse_mailbox("from", from).map(|mailbox| mailbox.email)
+    parse_mailbox("from", from).map(|mailbox| mailbox.email)
 }
 
 /// Whether an action is an email that names this saved template.

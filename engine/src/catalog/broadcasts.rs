@@ -11,9 +11,9 @@ pub mod email;
 
 use super::batches::{self, BatchControl, Batches};
 use super::{CatalogState, SavedTexts};
-use crate::actions::email::template::layout_name;
 use crate::batch::once;
 use crate::batch::recipients::Recipients;
+use sojourn_email::template::{layout_name, own_email_as_template};
 use sojourn_journey::customers::broadcast::{
     MAX_SEND_DELAY, Schedule, TOO_LATE, journey_name, own_email_name,
 };
@@ -72,7 +72,7 @@ impl Broadcasts {
         let template = own_email_name(&broadcast.name);
         if broadcast.email_discarded {
             self.own_emails.remove(&(broadcast.workspace.clone(), template));
-        } else if let Some(own) = email::own_email_as_template(&broadcast)
+        } else if let Some(own) = own_email_as_template(&broadcast)
             && self.own_emails.get(&own.workspace, &template).is_none_or(|old| **old != own)
         {
             self.own_emails.put(own);
@@ -138,7 +138,7 @@ impl CatalogState {
     /// layout.
     pub fn broadcast_using_template(&self, workspace: &str, template: &str) -> Option<&str> {
         let found =
-            self.broadcasts.unfinished(workspace).find(|b| match email::own_email_as_template(b) {
+            self.broadcasts.unfinished(workspace).find(|b| match own_email_as_template(b) {
                 Some(own) => layout_name(&own) == Some(template),
                 None => email::template_name(b) == template,
             });

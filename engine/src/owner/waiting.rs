@@ -9,6 +9,7 @@ use crate::linking::owed;
 use crate::request::{CustomerKey, Reply};
 use crate::shard::queries::scan;
 use crate::shard::replica::customer::Slot;
+use sojourn_email::template::split_name;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_proto::v1;
@@ -257,7 +258,7 @@ fn may_name_template(slot: &Slot, name: &str) -> bool {
     };
     // Search for the base name only, because an action may spell the language tag differently, or
     // give the name as an unquoted number.
-    let (default, _) = email::template::split_name(name);
+    let (default, _) = split_name(name);
     let contains = |part: &[u8]| {
         let mut windows = bytes.windows(part.len().max(1));
         windows.any(|window| window.first() == part.first() && window == part)

@@ -9,10 +9,11 @@ use std::process::Command;
 /// The crates of ours that each one may use, including to build and to test. All names but
 /// `chaos-tests` have the prefix `sojourn-`.
 #[rustfmt::skip]
-const ALLOWED_DEPENDENCIES: [(&str, &str); 21] = [
+const ALLOWED_DEPENDENCIES: [(&str, &str); 22] = [
     ("proto", ""),
     ("journey", ""),
     ("paths", "proto journey"),
+    ("email", "proto journey"),
     ("cluster", "proto"),
     ("console", ""),
     ("types", "proto journey"),
@@ -20,20 +21,20 @@ const ALLOWED_DEPENDENCIES: [(&str, &str); 21] = [
     ("formats", "proto journey paths types"),
     ("cli", "proto journey paths sdk formats"),
     ("client", "proto journey paths sdk formats cli"),
-    ("engine", "proto journey paths cluster"),
+    ("engine", "proto journey paths email cluster"),
     ("node-allocator", "cluster"),
     ("node-runtime", "proto journey cluster engine sdk"),
-    ("node-journeys", "proto journey paths cluster engine formats node-runtime"),
+    ("node-journeys", "proto journey paths email cluster engine formats node-runtime"),
     // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces
     // that a vendor reports to the suppression list.
-    ("node-intake", "proto journey engine types formats node-runtime node-journeys node-messaging"),
-    ("node-messaging", "proto journey engine formats node-runtime node-journeys"),
+    ("node-intake", "proto journey email engine types formats node-runtime node-journeys node-messaging"),
+    ("node-messaging", "proto journey email engine formats node-runtime node-journeys"),
     ("node-insight", "proto journey paths cluster engine formats node-runtime node-journeys"),
-    ("node-admin", "proto journey cluster engine sdk formats node-runtime node-journeys"),
+    ("node-admin", "proto journey email cluster engine sdk formats node-runtime node-journeys"),
     ("node", "proto journey cluster console engine sdk formats cli client node-runtime node-journeys node-intake \
               node-messaging node-insight node-admin node-allocator"),
-    ("chaos-tests", "proto journey paths cluster client engine"),
-    ("fuzz", "proto journey paths cluster client engine"),
+    ("chaos-tests", "proto journey paths email cluster client engine"),
+    ("fuzz", "proto journey paths email cluster client engine"),
 ];
 
 fn full_crate_name(name: &str) -> String {
@@ -60,6 +61,23 @@ const PURE_LIBRARIES: [&str; 14] = [
     "thiserror",
     "unicode-normalization",
     "xxhash-rust",
+];
+
+/// The libraries that email templates may use. Of `lettre`, they use only the address types.
+const TEMPLATE_LIBRARIES: [&str; 13] = [
+    "bytes",
+    "hex",
+    "imagesize",
+    "lettre",
+    "mailparse",
+    "mrml",
+    "parking_lot",
+    "pulldown-cmark",
+    "regex",
+    "sha2",
+    "sojourn-journey",
+    "sojourn-proto",
+    "url",
 ];
 
 #[derive(Deserialize)]
@@ -237,6 +255,34 @@ fn the_journey_crate_has_no_access_to_io_or_clocks() {
         assert!(
             lint.contains(&format!("\"{banned}\"")),
             "journey/clippy.toml no longer bans {banned}"
+        );
+    }
+}
+
+#[test]
+fn the_email_crate_has_no_access_to_io_or_clocks() {
+    let metadata = metadata();
+    let packages = packages(&metadata);
+    let unknown: Vec<&str> = packages["sojourn-email"]
+        .dependencies
+        .iter()
+        .map(|dependency| dependency.name.as_str())
+        .filter(|name| !TEMPLATE_LIBRARIES.contains(name))
+        .collect();
+    assert!(unknown.is_empty(), "`email` does no I/O, but these libraries might: {unknown:?}");
+
+    let lint = crate::read("email/clippy.toml");
+    for banned in [
+        "std::time::SystemTime",
+        "std::time::Instant",
+        "std::fs::File",
+        "std::net::TcpStream",
+        "std::thread::spawn",
+        "std::env::var",
+    ] {
+        assert!(
+            lint.contains(&format!("\"{banned}\"")),
+            "email/clippy.toml no longer bans {banned}"
         );
     }
 }

@@ -126,7 +126,7 @@ async fn mail_relay_tags_are_rejected_only_at_feature_level_9() -> Result<()> {
 
 #[test]
 fn a_link_is_reported_only_if_markdown_alters_its_relay_tag() -> Result<()> {
-    use sojourn_engine::actions::email::template::Source;
+    use sojourn_email::template::Source;
     use sojourn_journey::language::template::Syntax;
     for (tag, survives) in [
         ("%unsubscribe_url%", true),

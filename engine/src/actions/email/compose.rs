@@ -1,15 +1,21 @@
 //! Builds an email from an action. Users' values are escaped in both headers and HTML.
 
-use super::headers::{address_header, decode_words_from_source, header, subject_header};
+#[cfg(test)]
+mod layout_tests;
+
+use super::headers::{address_header, header, subject_header};
 use super::links::{self, LinkBuilder};
 use super::relay::{Relay, is_local_host};
-use super::template::{Library, Recipient, Source, fallback_advice, link_warnings};
 use crate::messages::delivery::Delivery;
 use lettre::Message;
 use lettre::address::{Address, Envelope};
 use lettre::message::header;
 use lettre::message::{Mailbox, MultiPart, SinglePart};
 use sha2::{Digest, Sha256};
+use sojourn_email::address::{collapse_to_one_line, parse_mailbox};
+use sojourn_email::content::{RenderedContent, Sender};
+use sojourn_email::encoded_words::decode_words_from_source;
+use sojourn_email::template::{Library, Recipient, Source};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
@@ -20,9 +26,6 @@ use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// Gmail shows about this many bytes of HTML, and hides the rest behind a link.
-pub(super) const GMAIL_CLIP_BYTES: usize = 102_000;
 
 /// The parsed fields of an `email` action.
 pub(super) struct EmailAction {
@@ -39,50 +42,6 @@ pub(super) struct EmailAction {
     moved: Option<Value>,
     /// The broadcast whose UTM tags the links get.
     pub utm_campaign: Option<String>,
-}
-
-/// A rendered message, before its unsubscribe and tracking links are filled in.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct RenderedContent {
-    pub subject: String,
-    pub preheader: String,
-    pub sender: Option<Sender>,
-    pub reply_to: Option<Mailbox>,
-    pub text: Option<String>,
-    pub html: Option<String>,
-    /// Values that are not set and have no fallback.
-    pub missing: Vec<String>,
-    /// Warnings about links and attributes that had to be left out.
-    pub omitted: Vec<String>,
-    /// Warnings that only concern the author, such as about empty values.
-    pub advice: Vec<String>,
-    /// The revision of the template that was rendered.
-    pub revision: u64,
-    pub language: String,
-}
-
-/// The sender that a template or layout asks for.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Sender {
-    /// A display name for the default address.
-    Name(String),
-    Mailbox(Mailbox),
-}
-
-impl Sender {
-    pub fn has_address(&self) -> bool {
-        matches!(self, Sender::Mailbox(_))
-    }
-
-    /// This sender, with the address of `default` if it has none of its own.
-    pub fn with_default_address(self, default: Option<Sender>) -> Sender {
-        match (self, default) {
-            (Sender::Name(name), Some(Sender::Mailbox(default))) => {
-                Sender::Mailbox(Mailbox::new(Some(name), default.email))
-            }
-            (own, _) => own,
-        }
-    }
 }
 
 /// The addresses of a message. A preview may lack any of them.
@@ -231,7 +190,7 @@ impl EmailAction {
         if let Some(broadcast) = &self.utm_campaign {
             super::utm::tag_links(&mut content, broadcast);
         }
-        content.link_pictures(templates, Some(relay))?;
+        link_pictures(&mut content, templates, Some(relay))?;
         let header = AddressHeaders {
             from: Some(relay.from().clone()),
             to: Some(self.to),
@@ -245,89 +204,58 @@ impl EmailAction {
             ..Delivery::default()
         };
         let tracking = links.filter(|links| links.tracking);
-        Ok((content.into_email(header, tracking, budget)?, omitted, rendered))
+        Ok((finish_email(content, header, tracking, budget)?, omitted, rendered))
     }
 }
 
-impl RenderedContent {
-    /// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email
-    /// leaves the server.
-    pub fn link_pictures(
-        &mut self,
-        templates: &Library,
-        relay: Option<&Relay>,
-    ) -> Result<(), String> {
-        let base = super::pictures::base_url(relay);
-        let link = |html: &mut String| super::pictures::resolve_urls(html, templates, base);
-        self.html.as_mut().map_or(Ok(()), link)
-    }
+/// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email
+/// leaves the server.
+pub(super) fn link_pictures(
+    content: &mut RenderedContent,
+    templates: &Library,
+    relay: Option<&Relay>,
+) -> Result<(), String> {
+    let base = super::relay::picture_base_url(relay);
+    let link = |html: &mut String| sojourn_email::pictures::resolve_urls(html, templates, base);
+    content.html.as_mut().map_or(Ok(()), link)
+}
 
-    /// Fails if a value is missing.
-    pub fn check_no_missing_values(&self) -> Result<(), String> {
-        match self.missing.first() {
-            None => Ok(()),
-            Some(first) => Err(format!(
-                "{} {} never arrived: {}",
-                self.missing.join(", "),
-                if self.missing.len() == 1 { "has" } else { "have" },
-                fallback_advice(first)
-            )),
-        }
-    }
+/// Builds the final email by adding its addresses and filling in its links. With `tracking`,
+/// clicks and opens are counted.
+pub(super) fn finish_email(
+    content: RenderedContent,
+    header: AddressHeaders,
+    tracking: Option<&LinkBuilder<'_>>,
+    budget: &Budget,
+) -> Result<v1::Email, String> {
+    // Without a URL, readers unsubscribe by writing to the sender.
+    let unsubscribe = header.unsubscribe.clone().unwrap_or_else(|| {
+        let from = header.from.as_ref().map(|from| from.email.to_string());
+        format!("mailto:{}?subject=unsubscribe", from.unwrap_or_default())
+    });
 
-    /// What the author should know before the message is sent.
-    pub fn warnings(&self) -> Vec<String> {
-        let html = self.html.as_deref().unwrap_or_default();
-        let mut warnings = [&self.omitted[..], &self.advice, &link_warnings(html)].concat();
-        if html.len() > GMAIL_CLIP_BYTES {
-            let size = html.len() / 1000;
-            let limit = GMAIL_CLIP_BYTES / 1000;
-            warnings.push(format!("the HTML is {size} kB: Gmail hides everything after about {limit} kB, which may include the unsubscribe link"));
-        }
-        if html.contains("<img") && self.text.as_ref().is_some_and(|text| text.trim().is_empty()) {
-            warnings
-                .push("the text part is empty: add some text, or `alt` to the images".to_owned());
-        }
-        warnings
-    }
+    let show = |mailbox: Option<Mailbox>| mailbox.map(|m| m.to_string()).unwrap_or_default();
+    let from = match content.sender {
+        None => show(header.from),
+        Some(sender) => match sender.with_default_address(header.from.map(Sender::Mailbox)) {
+            Sender::Name(name) => name,
+            Sender::Mailbox(mailbox) => mailbox.to_string(),
+        },
+    };
 
-    /// Builds the final email by adding its addresses and filling in its links. With `tracking`,
-    /// clicks and opens are counted.
-    pub fn into_email(
-        self,
-        header: AddressHeaders,
-        tracking: Option<&LinkBuilder<'_>>,
-        budget: &Budget,
-    ) -> Result<v1::Email, String> {
-        // Without a URL, readers unsubscribe by writing to the sender.
-        let unsubscribe = header.unsubscribe.clone().unwrap_or_else(|| {
-            let from = header.from.as_ref().map(|from| from.email.to_string());
-            format!("mailto:{}?subject=unsubscribe", from.unwrap_or_default())
-        });
-
-        let show = |mailbox: Option<Mailbox>| mailbox.map(|m| m.to_string()).unwrap_or_default();
-        let from = match self.sender {
-            None => show(header.from),
-            Some(sender) => match sender.with_default_address(header.from.map(Sender::Mailbox)) {
-                Sender::Name(name) => name,
-                Sender::Mailbox(mailbox) => mailbox.to_string(),
-            },
-        };
-
-        let text = self.text.map(|text| links::fill_text_links(text, &unsubscribe, budget));
-        let html =
-            self.html.map(|html| links::fill_html_links(&html, &unsubscribe, tracking, budget));
-        Ok(v1::Email {
-            from,
-            to: show(header.to),
-            reply_to: show(header.reply_to.or(self.reply_to)),
-            subject: collapse_to_one_line(&self.subject),
-            preheader: self.preheader,
-            text: text.transpose()?,
-            html: html.transpose()?,
-            unsubscribe_url: header.unsubscribe.unwrap_or_default(),
-        })
-    }
+    let text = content.text.map(|text| links::fill_text_links(text, &unsubscribe, budget));
+    let html =
+        content.html.map(|html| links::fill_html_links(&html, &unsubscribe, tracking, budget));
+    Ok(v1::Email {
+        from,
+        to: show(header.to),
+        reply_to: show(header.reply_to.or(content.reply_to)),
+        subject: collapse_to_one_line(&content.subject),
+        preheader: content.preheader,
+        text: text.transpose()?,
+        html: html.transpose()?,
+        unsubscribe_url: header.unsubscribe.unwrap_or_default(),
+    })
 }
 
 /// The local part of a `Message-ID`. It is the same for every attempt, so receivers can recognise a
@@ -392,88 +320,6 @@ pub(super) fn encode_mime(
     Ok(mime)
 }
 
-/// Parses exactly one address, with an optional display name that need not be quoted:
-/// `Smith, Ann <ann@example.org>`. Several addresses are refused, since a customer's value could
-/// otherwise add recipients.
-pub(super) fn parse_mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
-    let address = address.trim();
-    if address.is_empty() {
-        return Err(format!("`{key}` is empty: expected an email address"));
-    }
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"@.+-_".contains(&byte);
-    let parsed = match address.strip_suffix('>').and_then(|a| a.rsplit_once('<')) {
-        Some((name, email)) => named_mailbox(&collapse_to_one_line(name), email.trim()),
-        // Fast path for plain addresses: the general parser is slow, and each address is parsed
-        // several times.
-        None if address.bytes().all(is_plain) => named_mailbox("", address),
-        None if address.contains('_') => {
-            address.parse().ok().or_else(|| named_mailbox("", address))
-        }
-        None => address.parse().ok(),
-    };
-    parsed.and_then(with_ascii_domain).ok_or_else(|| {
-        let shown: String = address.chars().take(100).collect();
-        format!("`{key}` is {shown:?}: expected one email address")
-    })
-}
-
-/// Parses an address without a name. A host name cannot contain `_`, but some mail domains do, so
-/// the relay decides.
-pub(super) fn parse_bare_address(text: &str) -> Option<Address> {
-    let (user, domain) = text.rsplit_once('@')?;
-    Address::new(user, domain.replace('_', "x")).ok()?;
-    Some(Address::new_dangerous(user, domain))
-}
-
-/// Converts an international domain to its ASCII form (IDNA), which every relay accepts.
-fn with_ascii_domain(mailbox: Mailbox) -> Option<Mailbox> {
-    let domain = mailbox.email.domain();
-    if domain.is_ascii() {
-        return Some(mailbox);
-    }
-    let url = reqwest::Url::parse(&format!("http://{domain}")).ok()?;
-    let email = parse_bare_address(&format!("{}@{}", mailbox.email.user(), url.domain()?))?;
-    Some(Mailbox::new(mailbox.name, email))
-}
-
-fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
-    let name = match unquote(name) {
-        Some(name) => name,
-        None if is_address_list(name) => return None,
-        None => name.to_owned(),
-    };
-    let name = Some(name).filter(|name| !name.trim().is_empty());
-    Some(Mailbox::new(name, parse_bare_address(email)?))
-}
-
-/// Whether an apparent display name contains another address, as in `a@x.org, Bob <b@x.org>`.
-/// Treating that as a name would silently drop the first recipient.
-fn is_address_list(name: &str) -> bool {
-    let after_at = name.split_once('@');
-    after_at.is_some_and(|(_, rest)| rest.contains([',', ';', '>']))
-}
-
-/// Removes the quotes and backslash escapes from `text`; `None` unless it is exactly one quoted
-/// string.
-pub(super) fn unquote(text: &str) -> Option<String> {
-    let mut characters = text.strip_prefix('"')?.strip_suffix('"')?.chars();
-    let mut content = String::new();
-    while let Some(character) = characters.next() {
-        content.push(match character {
-            '"' => return None,
-            '\\' => characters.next()?,
-            other => other,
-        });
-    }
-    Some(content)
-}
-
-/// Collapses a value to a single line, so that it cannot break out of its header.
-pub(super) fn collapse_to_one_line(text: &str) -> String {
-    let spaced = text.replace(char::is_control, " ");
-    spaced.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -498,9 +344,9 @@ mod tests {
                 to: Some(mailbox.clone()),
                 ..AddressHeaders::default()
             };
-            let email = RenderedContent::default()
-                .into_email(addresses, None, &Budget::default())
-                .expect(written);
+            let email =
+                finish_email(RenderedContent::default(), addresses, None, &Budget::default())
+                    .expect(written);
             let message = encode_mime(email, "id", &mailbox.email).expect(written);
 
             let recipients: Vec<_> =
@@ -508,26 +354,6 @@ mod tests {
             assert_eq!(recipients, ["a@x.test"], "{written}");
             let raw = String::from_utf8(message.formatted()).expect("ASCII");
             assert!(raw.contains(&format!("\r\nTo: {header}\r\n")), "{raw}");
-        }
-    }
-
-    #[test]
-    fn an_international_domain_is_sent_in_its_ascii_form() {
-        for written in ["ann@müller.example", "Ann <ann@Müller.example>"] {
-            let email = parse_mailbox("to", written).expect(written).email;
-            assert_eq!(email.to_string(), "ann@xn--mller-kva.example");
-        }
-    }
-
-    #[test]
-    fn a_domain_may_contain_an_underscore() {
-        for (written, sent) in [
-            ("a@x_y.test", "a@x_y.test"),
-            ("o'neil@x_y.test", "o'neil@x_y.test"),
-            ("Ann <a@x_y.müller.test>", "a@x_y.xn--mller-kva.test"),
-        ] {
-            let email = parse_mailbox("to", written).expect(written).email;
-            assert_eq!(email.to_string(), sent);
         }
     }
 
@@ -552,27 +378,6 @@ mod tests {
             let headers = message.headers();
             assert!(headers.get_raw("List-Unsubscribe").is_some(), "{url}");
             assert_eq!(headers.get_raw("List-Unsubscribe-Post").is_some(), is_offered, "{url}");
-        }
-    }
-
-    #[test]
-    fn a_recipient_field_with_several_addresses_is_refused() {
-        for written in [
-            "",
-            "Ann",
-            "a@x.test@y.test",
-            "a..b@x.test",
-            "a@x_y.test, b@x_y.test",
-            "a@x_y.test\r\nDATA",
-            "a@x.test, b@x.test",
-            "a@x.test; Bob <b@x.test>",
-            "Ann <a@x.test>, Bob <b@x.test>",
-            r#""Ann" <a@x.test>, "Bob" <b@x.test>"#,
-            "Ann <a@x.test> <b@x.test>",
-            "Ann <a@x.test, b@x.test>",
-            "Ann <a@x.test>\r\nBcc: b@x.test",
-        ] {
-            assert!(parse_mailbox("to", written).is_err(), "{written}");
         }
     }
 }

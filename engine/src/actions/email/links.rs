@@ -3,8 +3,8 @@
 
 mod token;
 
-use super::entities::decode;
 use crate::actions::attempt::Attempt;
+use sojourn_email::entities::decode;
 pub(super) use sojourn_journey::customers::contact::message::{PREFERENCES_URL, UNSUBSCRIBE_URL};
 use sojourn_journey::customers::contact::message::{subscribe_links, subscribe_topic};
 use sojourn_journey::customers::contact::reader::EmailReader;

@@ -2,23 +2,32 @@
 //! Every step is the one that a real send takes; only the links differ, so that a click in a
 //! preview never counts as the customer's.
 
+#[cfg(test)]
+mod brand_tests;
+#[cfg(test)]
+mod speed_tests;
+
 use super::Relay;
-use super::compose::{self, AddressHeaders, EmailAction, RenderedContent, parse_mailbox};
-use super::content_checks::content_warnings;
+use super::compose::{self, AddressHeaders, EmailAction, finish_email, link_pictures};
 use super::inbox;
 use super::links::{LinkBuilder, MailLink, PREVIEW_PATH};
-use super::template::{
+use sojourn_email::address::parse_mailbox;
+use sojourn_email::content::RenderedContent;
+use sojourn_email::content_checks::content_warnings;
+use sojourn_email::template::{
     Language, Layout, Library, Recipient, Source, Template, distinct, outdated_syntax_warning,
 };
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::executions::event::{Action, Event, EventKind};
-use sojourn_journey::executions::execution::{Execution, ROUND_VARIABLE};
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::executions::execution::ROUND_VARIABLE;
 use sojourn_journey::language::template::{Budget, Syntax};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+
+#[doc(hidden)] // the path in earlier releases
+pub use sojourn_email::template::blank_execution;
 
 /// The warning that a preview shows if the customer has unsubscribed.
 pub const UNSUBSCRIBED_WARNING: &str =
@@ -89,12 +98,12 @@ pub fn render(
 
     let mut unfinished = body_warnings(&content, &source);
 
-    let pictures = content.link_pictures(templates, relay);
+    let pictures = link_pictures(&mut content, templates, relay);
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
     let error = content.check_no_missing_values().and(pictures).err().unwrap_or_default();
     let missing = content.missing.clone();
 
-    let email = match content.into_email(header, None, budget) {
+    let email = match finish_email(content, header, None, budget) {
         Ok(email) => email,
         Err(error) => return error_response(error),
     };
@@ -189,8 +198,8 @@ pub fn dry_run(
     let budget = &Budget::default();
     let mut content = EmailAction::read(action)?.render_content(templates, Some(to), budget)?;
     let warnings = content.warnings();
-    content.link_pictures(templates, None)?;
-    let email = content.into_email(AddressHeaders::default(), None, budget)?;
+    link_pictures(&mut content, templates, None)?;
+    let email = finish_email(content, AddressHeaders::default(), None, budget)?;
     Ok((email.subject, warnings))
 }
 
@@ -228,37 +237,8 @@ pub fn encode_sample(
 
     let budget = &Budget::default();
     let content = template.fill(layout, &Language::Declared("en".to_owned()), to, budget)?;
-    let email = content.into_email(header, Some(&links), budget)?;
+    let email = finish_email(content, header, Some(&links), budget)?;
     Ok(compose::encode_mime(email, "sample", &address.email)?.formatted())
-}
-
-/// A sample execution without variables, for a customer who is in no journey.
-pub fn blank_execution(customer: &Customer, now: Time) -> Execution {
-    let started = Event {
-        number: 0,
-        at: now,
-        occurred: now,
-        what: EventKind::Started {
-            journey: String::new(),
-            version: 0,
-            customer: customer.key.clone(),
-            instance: None,
-            run: 0,
-            stage: String::new(),
-        },
-    };
-    let samples = [
-        ("stage_title", "Current stage"),
-        ("previous_stage", "previous"),
-        ("previous_stage_title", "Previous stage"),
-        ("application", "Application"),
-        ("owner", "owner@example.org"),
-        ("url", "https://sojourn.example/"),
-    ]
-    .map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));
-    Execution::begin(&started)
-        .unwrap_or_else(|| unreachable!("`Started` begins an execution"))
-        .as_of_recorded_move(Some(&Value::Map(samples.into())))
 }
 
 /// The value of `customer.email`.

@@ -14,7 +14,6 @@ pub use extra_headers::encode_extra_headers;
 pub(super) use queue::wait_for_send_permit;
 pub use setup::{PASSWORD_SECRET, Password, Relays, named_password_secret};
 
-use super::compose::parse_mailbox;
 use super::inbox::Inbox;
 use super::reply::SmtpFault;
 use super::smtp::{Connection, SendError, SmtpServer, TlsMode};
@@ -32,6 +31,7 @@ use parking_lot::Mutex;
 use pool::{ConnectionPool, ConnectionSlot, PooledConnection};
 use reqwest::Url;
 use sojourn_cluster::transport::dial::describe_error_chain;
+use sojourn_email::address::parse_mailbox;
 use sojourn_journey::data::time::Span;
 use sojourn_proto::v1;
 use speed::SpeedMeter;
@@ -491,6 +491,12 @@ pub fn is_host_name(name: &str) -> bool {
 
 pub(super) fn is_local_host(host: &str) -> bool {
     host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+}
+
+/// The start of the URL of every picture in this relay's emails; `None` if readers cannot load them.
+pub(super) fn picture_base_url(relay: Option<&Relay>) -> Option<&str> {
+    let stays_here = relay.is_none_or(|relay| relay.inbox().is_some());
+    relay.and_then(Relay::public_url).or(stays_here.then_some(""))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The UTM tags of a broadcast, which tell web analytics that a visit came from its email.
 
-use super::compose::RenderedContent;
-use super::entities::decode;
+use sojourn_email::content::RenderedContent;
+use sojourn_email::entities::decode;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{escape_html, url};
 use std::collections::BTreeMap;

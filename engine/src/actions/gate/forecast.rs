@@ -8,13 +8,14 @@
 
 use super::{RecipientKind, consent_inquiry_for_action, request};
 use crate::actions::attempt::ActionContext;
-use crate::actions::email::{self, template::Recipient};
+use crate::actions::email;
 use crate::actions::recipients;
 use crate::catalog::address::normalize;
 use crate::catalog::consent::{ConsentObjection, ConsentQuery, addresses_of};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
+use sojourn_email::template::{Library, Recipient};
 use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::contact::message::SendStatus;
 use sojourn_journey::customers::contact::screen::{
@@ -102,7 +103,7 @@ pub struct Forecast<'a> {
     /// The changes that a list's row makes to the customer's topics first.
     pub topic_changes: Option<&'a ImportedTopicChanges>,
     /// The templates to use instead of the saved ones.
-    pub templates: Option<&'a email::template::Library>,
+    pub templates: Option<&'a Library>,
 }
 
 /// The normalised address to which a customer's email goes, if it is valid.

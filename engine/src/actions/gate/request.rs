@@ -3,11 +3,11 @@
 use super::{RecipientKind, consent_inquiry, postpone, refusal_result, screen_snapshot};
 use crate::actions::attempt::{ActionContext, Attempt};
 use crate::actions::email::links::{LinkedSignUp, has_filled_subscribe_link};
-use crate::actions::email::template::normalise_template_name;
 use crate::convert::consent::consent_statement_for_signal;
 use crate::convert::value::identifier_to_proto;
 use crate::messages::OWN_SIGNAL_SOURCE;
 use crate::request::CustomerInput;
+use sojourn_email::template::normalise_template_name;
 use sojourn_journey::customers::contact::ContactVerdict;
 use sojourn_journey::customers::contact::request::{ConfirmationRequest, NO_SUBSCRIBE_LINK_REASON};
 use sojourn_journey::customers::customer::Customer;

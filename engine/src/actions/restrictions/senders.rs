@@ -2,9 +2,9 @@
 
 use super::DomainPattern;
 use crate::actions::attempt::ActionContext;
-use crate::actions::email::template::{Library, is_layout, layout_name};
 use crate::actions::email::{Relay, sender_address};
 use lettre::Address;
+use sojourn_email::template::{Library, is_layout, layout_name};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1::Workspace;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Finds a text whose characters may be escaped for HTML, JSON or a URL. Encoders disagree on which
 //! characters they escape and how, so each character is matched in all of its spellings.
 
-use crate::actions::email::entities;
+use sojourn_email::entities;
 
 /// How many times a character may have been escaped, as in HTML within JSON.
 const MAX_ESCAPE_DEPTH: usize = 3;

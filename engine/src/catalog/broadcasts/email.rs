@@ -1,12 +1,14 @@
 //! The email that a broadcast sends, and how long its record keeps it.
 
 use super::Broadcasts;
-use crate::actions::email::template::is_mjml;
 use crate::catalog::SavedTexts;
 use prost::Message;
 use sojourn_journey::customers::broadcast::own_email_name;
-use sojourn_proto::stored::{CatalogBroadcast, CatalogDraft};
+use sojourn_proto::stored::CatalogBroadcast;
 use std::cmp::Reverse;
+
+#[doc(hidden)] // the path in earlier releases
+pub use sojourn_email::template::own_email_as_template;
 
 /// The most bytes of finished broadcasts' emails that a workspace keeps. Replicas must agree on
 /// it, so changing it needs a feature level.
@@ -18,21 +20,6 @@ pub fn template_name(broadcast: &CatalogBroadcast) -> String {
         Some(content) if !content.template.is_empty() => content.template.clone(),
         _ => own_email_name(&broadcast.name),
     }
-}
-
-/// A broadcast's own email, in the form of a saved template.
-pub fn own_email_as_template(broadcast: &CatalogBroadcast) -> Option<CatalogDraft> {
-    let text = &broadcast.content.as_ref()?.email;
-    (!text.is_empty()).then(|| CatalogDraft {
-        workspace: broadcast.workspace.clone(),
-        journey: own_email_name(&broadcast.name),
-        text: text.clone(),
-        at: broadcast.created_at,
-        actor: broadcast.actor.clone(),
-        liquid: true,
-        mjml: is_mjml(text),
-        ..CatalogDraft::default()
-    })
 }
 
 /// A record without the texts that sending does not need: the copies of what it sent and, once it

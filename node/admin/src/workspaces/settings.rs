@@ -2,7 +2,7 @@
 
 use crate::limits;
 use jiff::tz::TimeZone;
-use sojourn_engine::actions::email::template::brand;
+use sojourn_email::template::brand;
 use sojourn_engine::actions::restrictions::AllowedSenders;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;

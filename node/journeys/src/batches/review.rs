@@ -5,7 +5,7 @@ use super::counts::add_exclusion_count;
 use super::reach::recipients;
 use crate::limits;
 use crate::lists::review::{DeliveryPrediction, INCIDENT_CODE, predicted_incident};
-use sojourn_engine::actions::email::template::Library;
+use sojourn_email::template::Library;
 use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};

@@ -4,12 +4,13 @@ use crate::executions::run_blocking_read;
 use crate::journeys::templates::check_kinds;
 use crate::limits;
 use prost::Message;
-use sojourn_engine::actions::email::preview;
-use sojourn_engine::actions::email::template::{
-    Library, Recipient, Source, is_layout, layout_name, split_name,
+use sojourn_email::template::{
+    Library, Recipient, Source, blank_execution, is_layout, layout_name, own_email_as_template,
+    split_name,
 };
+use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::email::{own_email_as_template, template_name};
+use sojourn_engine::catalog::broadcasts::email::template_name;
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_journey::customers::customer::Customer;
@@ -111,7 +112,7 @@ fn render_variant_sample(
 
     let now = clock::wall();
     let customer = Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
-    let execution = preview::blank_execution(&customer, now);
+    let execution = blank_execution(&customer, now);
     let to = Recipient::new(&customer, &execution, &base, now);
     let relay = api.actions.relay_for(space);
     let mut sample = preview::render(relay.as_deref(), library, variant, None, to, BTreeMap::new());

@@ -2,9 +2,9 @@
 //! pictures and language variants.
 
 use super::{pictures, templates};
+use sojourn_email::pictures::SCHEME;
+use sojourn_email::template::{Library, is_layout, layout_name, split_name};
 use sojourn_engine::access::Permission;
-use sojourn_engine::actions::email::pictures::SCHEME;
-use sojourn_engine::actions::email::template::{Library, is_layout, layout_name, split_name};
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;

@@ -37,7 +37,7 @@ use endpoints::definition::{self, PreparedEndpoint};
 use endpoints::{disabling_change, journeys_using};
 use prost::Message;
 use report::{add_active_execution_metrics, report};
-use sojourn_engine::actions::email::template::is_layout;
+use sojourn_email::template::is_layout;
 use sojourn_engine::catalog::view::journey_state_to_proto;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
 use sojourn_engine::convert::api::problem_to_proto;

@@ -3,7 +3,7 @@
 use crate::limits::{
     MAX_CLUSTER_PICTURE_BYTES, MAX_PICTURES_PER_WORKSPACE, MAX_WORKSPACE_PICTURE_BYTES,
 };
-use sojourn_engine::actions::email::pictures;
+use sojourn_email::pictures;
 use sojourn_engine::catalog::SavedTexts;
 use sojourn_node_runtime::revised::TextEdit;
 use sojourn_proto::stored::CatalogDraft;

@@ -1,7 +1,7 @@
 //! Warns of emails whose sender the workspace may not use.
 
 use super::templates;
-use sojourn_engine::actions::email::template::Library;
+use sojourn_email::template::Library;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::Body;

@@ -2,7 +2,7 @@
 //! versioned with their journeys, so each must suit every version in use.
 
 use super::{figures, templates};
-use sojourn_engine::actions::email::template::{Library, layout_name};
+use sojourn_email::template::{Library, layout_name};
 use sojourn_engine::catalog::{VersionView, View};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compile::CheckedJourney;

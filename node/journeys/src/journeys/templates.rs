@@ -3,8 +3,8 @@
 
 use super::drafts;
 use crate::limits;
-use sojourn_engine::actions::email::template::brand::BRAND_LAYOUT;
-use sojourn_engine::actions::email::template::{
+use sojourn_email::template::brand::BRAND_LAYOUT;
+use sojourn_email::template::{
     Library, check_layout_pairing, is_layout, layout_name, missing_layout_error,
     normalise_template_name, split_name,
 };

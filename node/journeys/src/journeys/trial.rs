@@ -4,8 +4,8 @@
 
 use crate::limits;
 use prost::Message;
+use sojourn_email::template::{Library, Recipient};
 use sojourn_engine::actions::email::preview;
-use sojourn_engine::actions::email::template::{Library, Recipient};
 use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_engine::convert::trial::{next_to_proto, step_to_proto};
 use sojourn_journey::customers::audience::Audience;

@@ -3,7 +3,7 @@
 
 use super::templates;
 use prost::Message;
-use sojourn_engine::actions::email::template::{Library, layout_name};
+use sojourn_email::template::{Library, layout_name};
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::place::Place;

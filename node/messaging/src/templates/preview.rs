@@ -3,11 +3,11 @@
 
 use super::saved::not_found;
 use crate::limits;
+use sojourn_email::template::{
+    Library, Recipient, Source, blank_execution, brand, parse_language_tag, split_name,
+};
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::preview;
-use sojourn_engine::actions::email::template::{
-    Library, Recipient, Source, brand, parse_language_tag, split_name,
-};
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
@@ -207,7 +207,7 @@ impl Preview {
             customer.attributes.insert(name.clone(), attribute);
         }
         let id = execution.map(|e| e.id(&self.workspace).to_string());
-        let blank = preview::blank_execution(&customer, now);
+        let blank = blank_execution(&customer, now);
         let base = self.base_settings(execution);
         let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
 

@@ -2,8 +2,8 @@
 
 use super::{TemplatesService, usage};
 use crate::{limits, sending};
-use sojourn_engine::actions::email::content_checks::content_warnings;
-use sojourn_engine::actions::email::template::{
+use sojourn_email::content_checks::content_warnings;
+use sojourn_email::template::{
     self, Dialect, Library, Source, normalise_template_name, split_name,
 };
 use sojourn_engine::catalog::{SavedTexts, TextKind};

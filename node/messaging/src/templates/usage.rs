@@ -1,7 +1,7 @@
 //! Finds what depends on each template, which then cannot be deleted.
 
 use crate::sending::WaitingEmails;
-use sojourn_engine::actions::email::template::{Library, layout_name, split_name};
+use sojourn_email::template::{Library, layout_name, split_name};
 use sojourn_engine::catalog::SavedTexts;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::templates;

@@ -3,7 +3,7 @@
 
 use super::text_or_default;
 use serde_json::{Value, json};
-use sojourn_engine::actions::email::template::brand::CONFIRMATION_TEMPLATE;
+use sojourn_email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::customers::form::submission_source;
 use sojourn_proto::v1::{FormConfirmation, Hook};
 

@@ -5,7 +5,7 @@ use super::text_or_default;
 use crate::hooks::deliver::{HookIntake, Refusal};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use sojourn_engine::actions::email::template::brand::CONFIRMATION_TEMPLATE;
+use sojourn_email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::language::template::escape_html;
 use sojourn_node_messaging::links::Branding;
 use sojourn_proto::v1::PublicForm;

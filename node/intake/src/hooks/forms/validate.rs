@@ -2,7 +2,7 @@
 
 use super::journey::confirmation_journey_text;
 use crate::hooks::validate::ensure;
-use sojourn_engine::actions::email::template::is_layout;
+use sojourn_email::template::is_layout;
 use sojourn_formats::hook::public_form::{EMAIL_FIELD, HONEYPOT_FIELD};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};

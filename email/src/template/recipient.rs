@@ -1,0 +1,87 @@
+//! The values, language and time zone with which a template is rendered.
+
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::event::{Event, EventKind};
+use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::expr::{EvalSettings, Scope};
+
+/// The customer, execution and language for which a message is rendered.
+pub struct Recipient<'a> {
+    pub customer: &'a Customer,
+    pub execution: Execution,
+    pub(super) base: &'a EvalSettings,
+    /// The reader's language.
+    pub(super) language: Option<String>,
+    pub(super) is_staff: bool,
+    now: Time,
+}
+
+impl<'a> Recipient<'a> {
+    /// Creates the recipient for an execution's customer. `base` holds the journey's settings.
+    pub fn new(
+        customer: &'a Customer,
+        execution: &Execution,
+        base: &'a EvalSettings,
+        now: Time,
+    ) -> Self {
+        Recipient {
+            customer,
+            execution: execution.clone(),
+            base,
+            language: base.language_for(customer),
+            is_staff: false,
+            now,
+        }
+    }
+
+    /// Marks the reader as staff, who get the language of the journey or workspace instead of the
+    /// customer's.
+    #[must_use]
+    pub fn with_staff_reader(mut self, is_staff: bool) -> Self {
+        if is_staff {
+            self.language = self.sender_language();
+            self.is_staff = true;
+        }
+        self
+    }
+
+    /// The language of the journey or workspace.
+    pub(super) fn sender_language(&self) -> Option<String> {
+        self.base.language_for(&Customer::new(self.customer.key.clone()))
+    }
+
+    pub(super) fn scope(&self) -> Scope<'_> {
+        Scope::for_execution(self.customer, &self.execution, self.now)
+    }
+}
+
+/// A sample execution without variables, for a customer who is in no journey.
+pub fn blank_execution(customer: &Customer, now: Time) -> Execution {
+    let started = Event {
+        number: 0,
+        at: now,
+        occurred: now,
+        what: EventKind::Started {
+            journey: String::new(),
+            version: 0,
+            customer: customer.key.clone(),
+            instance: None,
+            run: 0,
+            stage: String::new(),
+        },
+    };
+    let samples = [
+        ("stage_title", "Current stage"),
+        ("previous_stage", "previous"),
+        ("previous_stage_title", "Previous stage"),
+        ("application", "Application"),
+        ("owner", "owner@example.org"),
+        ("url", "https://sojourn.example/"),
+    ]
+    .map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));
+    Execution::begin(&started)
+        .unwrap_or_else(|| unreachable!("`Started` begins an execution"))
+        .as_of_recorded_move(Some(&Value::Map(samples.into())))
+}
