@@ -4,8 +4,8 @@
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use sojourn_engine::convert::signal::signal_to_proto;
+use sojourn_engine::decision_id::DecisionId;
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
-use sojourn_engine::shard::replica::customer::DecisionId;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};

@@ -24,7 +24,6 @@ mod log;
 mod outage_log;
 pub mod outgoing;
 pub mod priority;
-pub mod recipients;
 mod record;
 pub mod restrictions;
 mod sandbox;
@@ -38,3 +37,6 @@ mod webhook;
 pub mod work_board;
 
 pub use webhook::{EndpointTestCall, Notice, NoticeError};
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::messages::recipients;

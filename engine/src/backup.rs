@@ -7,7 +7,6 @@ pub mod consent;
 pub mod export;
 pub mod import;
 pub mod repeats;
-pub(crate) mod restoring;
 pub mod stops;
 
 use prost::Message;

@@ -47,7 +47,7 @@ pub enum Bug {
 #[cfg(feature = "put-back")]
 mod there {
     use super::Bug;
-    use crate::shard::replica::customer::DecisionId;
+    use crate::decision_id::DecisionId;
     use parking_lot::Mutex;
     use sojourn_journey::data::signal::Identifier;
     use std::cell::RefCell;
@@ -117,7 +117,7 @@ pub use there::{enable_bug, has};
 #[cfg(not(feature = "put-back"))]
 mod none {
     use super::Bug;
-    use crate::shard::replica::customer::DecisionId;
+    use crate::decision_id::DecisionId;
     use sojourn_journey::data::signal::Identifier;
 
     pub(crate) const fn cache_pointer(_from: &Identifier, _to: &Identifier) {}

@@ -3,6 +3,7 @@
 
 pub mod address;
 pub mod alerts;
+pub(crate) mod audit;
 pub mod batcher;
 pub mod batches;
 pub mod broadcasts;
@@ -22,7 +23,6 @@ mod parts;
 pub mod path_definitions;
 pub mod retention;
 pub mod revised;
-pub mod secrets;
 pub mod sending;
 pub mod staff;
 pub mod subscriptions;
@@ -45,3 +45,6 @@ pub use path_definitions::PathDefinitions;
 pub use revised::{SavedTexts, SavedViews, TextKind};
 pub use titles::Titles;
 pub use view::{JourneyView, VersionView, View, WorkspaceView};
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::secrets::stored as secrets;

@@ -1,11 +1,14 @@
 //! Erases customers. `docs/decisions/0015-erasure.md` explains the design.
 //!
-//! One decision replaces a record with a [`tombstone`]. That decision names the record by its
-//! [`RecordId`] and is stored in history like any other, so lagging replicas and backups learn of
+//! One decision replaces a record with a [tombstone]. That decision names the record by its
+//! [record ID] and is stored in history like any other, so lagging replicas and backups learn of
 //! it. Each replica deletes the history before it. [`matcher`] decides which records and other data
 //! are the person's, [`inspect`] follows their links, and [`addresses`] finds where their messages
 //! went. [`mentions`] removes the customer from other customers' conflicts, and [`offline`] erases
 //! them from a restore.
+//!
+//! [tombstone]: crate::shard::replica::tombstone
+//! [record ID]: crate::record_id::RecordId
 
 pub mod addresses;
 mod fields;
@@ -17,93 +20,13 @@ pub mod mentions;
 pub mod offline;
 pub mod old_rows;
 pub mod quotes;
-pub mod tombstone;
 pub(crate) mod unconfirmed;
 
-use sha2::{Digest, Sha256};
-use sojourn_journey::data::identifier::customer_hash;
-use sojourn_journey::data::signal::Identifier;
-use sojourn_proto::v1;
-use std::fmt;
+#[doc(hidden)] // the paths in earlier releases
+pub use crate::record_id::{RecordId, hash_of};
 
-/// Names a record without revealing its key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RecordId {
-    /// The customer hash, which determines the record's shard.
-    pub hash: u64,
-    /// A second hash, which tells apart records with the same customer hash.
-    pub check: u64,
-}
+#[doc(hidden)] // the paths in earlier releases
+pub use crate::catalog::address::{hashed_address, is_hashed};
 
-impl RecordId {
-    /// The ID of the record with this key, which may be [anonymous](RecordId::anonymous_key).
-    pub fn from_key(workspace: &str, key: &Identifier) -> RecordId {
-        RecordId::from_anonymous_key(key).unwrap_or_else(|| {
-            let digest = digest(&[workspace, &key.name, &key.value]);
-            RecordId {
-                hash: customer_hash(workspace, key),
-                check: digest[..8].iter().fold(0, |n, b| n << 8 | u64::from(*b)),
-            }
-        })
-    }
-
-    /// Like [`RecordId::from_key`], for a key in its stored form.
-    pub fn from_stored_key(workspace: &str, key: Option<&v1::Identifier>) -> RecordId {
-        let key = crate::convert::value::identifier_from_proto(key.cloned().unwrap_or_default());
-        RecordId::from_key(workspace, &key)
-    }
-
-    /// The inverse of [`RecordId::anonymous_key`]. Returns `None` for a real identifier.
-    pub fn from_anonymous_key(key: &Identifier) -> Option<RecordId> {
-        key.name.is_empty().then(|| RecordId::parse(&key.value))?
-    }
-
-    /// Parses the result of `to_string`.
-    pub fn parse(text: &str) -> Option<RecordId> {
-        let (hash, check) = text.split_at_checked(16)?;
-        Some(RecordId {
-            hash: u64::from_str_radix(hash, 16).ok()?,
-            check: u64::from_str_radix(check, 16).ok()?,
-        })
-    }
-
-    /// An *anonymous key*, which stands in for the record's real key after an erasure. Its name is
-    /// empty, so it cannot clash with a real identifier.
-    pub fn anonymous_key(self) -> Identifier {
-        Identifier { name: String::new(), value: self.to_string() }
-    }
-}
-
-impl fmt::Display for RecordId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}{:016x}", self.hash, self.check)
-    }
-}
-
-/// The customer hash of a key, which may be anonymous.
-pub fn hash_of(workspace: &str, key: &Identifier) -> u64 {
-    RecordId::from_anonymous_key(key).map_or_else(|| customer_hash(workspace, key), |id| id.hash)
-}
-
-pub(crate) const HASHED_ADDRESS_PREFIX: &str = "sha256:";
-
-/// The form in which the suppression list keeps an erased customer's normalised address.
-pub fn hashed_address(workspace: &str, address: &str) -> String {
-    let digest = digest(&["address", workspace, address]);
-    format!("{HASHED_ADDRESS_PREFIX}{}", hex::encode(&digest[..16]))
-}
-
-/// Whether an address is the result of [`hashed_address`].
-pub fn is_hashed(address: &str) -> bool {
-    let digits = address.strip_prefix(HASHED_ADDRESS_PREFIX);
-    digits.is_some_and(|digits| digits.len() == 32 && digits.bytes().all(|b| b.is_ascii_hexdigit()))
-}
-
-fn digest(parts: &[&str]) -> [u8; 32] {
-    let mut hasher = Sha256::new();
-    for part in parts {
-        hasher.update((part.len() as u64).to_le_bytes());
-        hasher.update(part.as_bytes());
-    }
-    hasher.finalize().into()
-}
+#[doc(hidden)] // the path in earlier releases
+pub use crate::shard::replica::tombstone;

@@ -15,6 +15,7 @@ pub use events::{DEFAULT_EVENT_TYPES, batch_id, is_relevant};
 pub(crate) use messages::consent_change;
 pub use messages::{MESSAGE_TYPES, has_message_types};
 
+use crate::catalog::event_streams::events::subscribes_to_type_prefix;
 use crate::history::stream_index::{StreamPosition, workspace_hash};
 use crate::limits::{STREAM_PAGE_BYTES, STREAM_RETENTION};
 use crate::messages::{may_have_events, replay};
@@ -185,7 +186,7 @@ fn read_stream_change(
     for decision in &decisions {
         change.merges.extend(events::merged_customer_of(decision));
         if has_message_types(stream) {
-            let events = if messages::subscribes_to_type_prefix(stream, "message.") {
+            let events = if subscribes_to_type_prefix(stream, "message.") {
                 page_messages.take(shard, decision)?
             } else {
                 Vec::new()

@@ -11,16 +11,15 @@ pub(crate) use trim::HistoryTrim;
 
 use crate::convert::Unreadable;
 use crate::convert::activity::{activity_from_proto, activity_to_proto};
-use crate::convert::linking::unpack_merged;
 use crate::limits::{MAX_EVENTS_PER_TRACE, STREAM_RETENTION};
 use crate::messages::{MessageTracker, SENT_SIGNAL};
 use crate::past::ActivityCollector;
 use crate::shard::decision::Decision;
+use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, records_while};
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, unpack_merged};
 use crate::shard::replica::state::ShardState;
-use crate::table::decision::DecisionOutline;
 use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
 use sojourn_journey::customers::notice::is_internal;

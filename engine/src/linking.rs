@@ -9,6 +9,7 @@
 
 pub mod audit;
 pub mod claim;
+pub mod forwarding;
 pub mod owed;
 pub mod progress;
 pub mod record;
@@ -17,16 +18,16 @@ pub mod route;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
-use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::linking::Conflict;
-use sojourn_proto::stored::PastPage;
-use sojourn_proto::v1::{Receipt, TimelineRequest, TimelineResponse};
+use sojourn_proto::v1::{TimelineRequest, TimelineResponse};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// A request to one specific record, such as a step of a merge, as it travels between nodes.
 pub use sojourn_proto::stored::record_request::Step;
+
+#[doc(hidden)] // the paths in earlier releases
+pub use crate::request::linking::{Answer, Routing};
 
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
 pub const MERGE_IN_PROGRESS: Reply =
@@ -47,47 +48,6 @@ pub trait Records: Send + Sync {
     fn timeline(&self, _request: TimelineRequest) -> BoxFuture<'_, Option<TimelineResponse>> {
         Box::pin(async { None })
     }
-}
-
-/// The routing node's instructions for a signal in a workspace that links identifiers.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Routing {
-    /// Only check whether this record has already processed the signal, without deciding it.
-    pub receipt_only: bool,
-    /// The signal's identifiers that could not be linked. The customer must own all the others.
-    pub conflicts: Vec<Conflict>,
-    /// A new identifier that the router has just reserved for this customer. The customer merges it
-    /// in before deciding the signal.
-    pub claim: Option<claim::Claim>,
-}
-
-/// A record's answer to a step, or its reason for not deciding a signal. Clients never see these
-/// answers.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
-    /// The record is frozen, or is not ready for another reason. Ask again later.
-    Busy,
-    /// The step had already been applied, or was unnecessary.
-    Yes,
-    /// The step is rejected for good or, for a lookup, nothing was found.
-    No,
-    /// The customer or execution was merged into the record with this key. Ask there instead.
-    Pointer(Identifier),
-    /// The record is a customer. An identifier without a record is an empty customer at revision 0.
-    Customer(route::ResolvedCustomer),
-    /// The customer does not own all of the signal's identifiers. If the customer's state is
-    /// included, the router may claim the missing identifiers.
-    Unlinked(Option<route::ResolvedCustomer>),
-    /// The step is not possible, for this reason.
-    Refused(String),
-    /// A batch does not apply to the execution, for this reason.
-    Skipped(String),
-    /// The request produced a decision, either now or in an earlier attempt.
-    Done,
-    /// A page of the record's signals.
-    Past(PastPage),
-    /// The receipt for a duplicate signal, if this record has the original.
-    FirstCopy(Option<Box<Receipt>>),
 }
 
 /// Exponential backoff with jitter, so that competing merges stop colliding.

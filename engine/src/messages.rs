@@ -9,6 +9,8 @@
 pub(crate) mod delivery;
 mod follow;
 pub(crate) mod provider_id;
+pub mod recipients;
+pub(crate) mod smtp_reply;
 
 pub use delivery::ChannelDelivery;
 pub(crate) use follow::{
@@ -20,7 +22,8 @@ use crate::catalog::WorkspaceView;
 use crate::catalog::broadcasts::email::template_name;
 use crate::convert::value::identifier_to_proto;
 use crate::limits;
-use crate::linking::{Answer, Records};
+use crate::linking::Records;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
@@ -36,6 +39,8 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::event::Action;
+use sojourn_journey::language::place::Place;
 use sojourn_proto::stored::{CatalogBroadcast, PastPage, PastRequest, SweepCause, cause::Cause};
 use sojourn_proto::v1::message_event::Kind;
 use sojourn_proto::v1::{self, MessageEvent, MessageRecord, MessageStatus};
@@ -84,7 +89,7 @@ pub(crate) fn execution_of(event: &MessageEvent) -> &str {
 /// The ID of the skipped message that is recorded when a broadcast leaves out one of its audience's
 /// members.
 pub fn exclusion_message_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
-    let record = crate::erasure::hash_of(&broadcast.workspace, key);
+    let record = crate::record_id::hash_of(&broadcast.workspace, key);
     format!("{record:016x}-{}", broadcast.name)
 }
 
@@ -339,6 +344,20 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
             untracked: event.untracked,
             ..std::mem::take(record)
         };
+    }
+}
+
+/// Precedes the new address in the result of an email whose recipient changed while it waited.
+pub(crate) const CHANGED_RECIPIENT_NOTE_PREFIX: &str = "; sent to ";
+
+/// An action's idempotency key, which is the same for every automatic attempt. It consists of the
+/// execution, the number of the event that created the action (or of the manual retry that asked
+/// for a new key), the action's position in its list, and its fingerprint.
+pub(crate) fn idempotency_key(execution: ExecutionId, number: u64, action: &Action) -> String {
+    let place = Place::parse(&action.place).action().unwrap_or(0);
+    match action.fingerprint {
+        Some(fingerprint) => format!("{execution}.{number}.{place}.{fingerprint:016x}"),
+        None => format!("{execution}.{number}.{place}"),
     }
 }
 

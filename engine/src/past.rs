@@ -11,8 +11,9 @@ pub mod recall;
 
 use crate::convert::signal::signal_from_stored;
 use crate::limits;
-use crate::linking::{Answer, Step};
+use crate::linking::Step;
 use crate::messages::SENT_SIGNAL;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;

@@ -10,7 +10,6 @@ mod tests;
 
 pub use meter::{Meter, Meters, QuotaUsage};
 
-use crate::catalog::workspaces::is_closed;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -54,13 +53,13 @@ impl Drop for MoveReservation<'_> {
 
 impl Allowance {
     /// Combines the quotas in a workspace's record with this node's meter for that workspace.
-    pub fn new(record: &v1::Workspace, meters: &Meters) -> Allowance {
+    pub fn new(record: &v1::Workspace, closed: bool, meters: &Meters) -> Allowance {
         Allowance {
             name: record.name.clone(),
             zone: sojourn_journey::data::reading::parse_zone_name(&record.time_zone)
                 .unwrap_or(TimeZone::UTC),
             quotas: record.quotas.unwrap_or_default(),
-            closed: is_closed(record),
+            closed,
             meter: meters.for_workspace(&record.name),
         }
     }

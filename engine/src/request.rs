@@ -2,6 +2,7 @@
 //!
 //! The queues behind a request are unbounded, so callers take a [`Permit`] first.
 
+pub mod linking;
 mod permit;
 mod record;
 mod share;
@@ -13,8 +14,8 @@ pub(crate) use share::SharedSchedulerPermit;
 pub use sojourn_journey::customers::turn::ExecutionKey;
 
 use crate::convert::signal::{ValidatedSignal, Violation, validate_signal};
-use crate::linking::{Answer, Routing};
 use crate::spans::ParentSpan;
+use linking::{Answer, Routing};
 use sojourn_journey::customers::contact::statement::ConsentStatement;
 use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};

@@ -10,16 +10,16 @@
 
 mod file;
 mod keys;
+pub mod stored;
 
 pub use keys::{KeySource, Keyring, generate_key, key_id_of};
 
-use crate::access::ALL_WORKSPACES;
-use crate::catalog::CatalogState;
-use crate::catalog::secrets::StoredSecrets;
+use crate::access::{ALL_WORKSPACES, AccessState};
 use file::read_file;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use std::path::Path;
+use stored::StoredSecrets;
 
 /// A file setting that starts with this prefix names a stored secret instead of a path.
 const STORED_PREFIX: &str = "secret:";
@@ -140,13 +140,13 @@ pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
 }
 
 /// Explains why this node cannot decrypt everything that the catalog holds, if that is so.
-pub fn key_problem(source: &KeySource, state: &CatalogState) -> Option<String> {
-    let mut sealed = state
-        .secrets
-        .all()
-        .map(|secret| &*secret.sealed)
-        .chain(state.access.sealed_values())
-        .peekable();
+pub fn key_problem(
+    source: &KeySource,
+    stored: &StoredSecrets,
+    access: &AccessState,
+) -> Option<String> {
+    let mut sealed =
+        stored.all().map(|secret| &*secret.sealed).chain(access.sealed_values()).peekable();
     if sealed.peek().is_none() && !source.is_configured() {
         return None;
     }

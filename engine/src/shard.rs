@@ -7,6 +7,7 @@
 // decisions (`pending`). The third check would hide the removal of the first in simulations, so
 // `--bug sequence-number` disables both.
 
+pub(crate) mod audit;
 pub mod decision;
 pub mod env;
 pub mod leader;

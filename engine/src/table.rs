@@ -3,7 +3,6 @@
 //! Decision record 19 explains the design.
 
 mod columns;
-pub(crate) mod decision;
 mod executions;
 mod messages;
 pub mod rows;
@@ -13,6 +12,7 @@ mod state;
 use crate::convert::Unreadable;
 use crate::history::lower_bound::is_decision_older_than;
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
+use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot, Page, page};
 use crate::shard::queries::remembered::NameInterner;
@@ -20,7 +20,6 @@ use crate::shard::replica::customer::{Slot, bytes_after_header as packed_states}
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
-use decision::DecisionOutline;
 use executions::{EncodedDecision, ExecutionRowCollector};
 use messages::EmailEventCollector;
 use prost::Message;

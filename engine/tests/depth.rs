@@ -1,7 +1,8 @@
 //! Values at the maximum nesting depth survive a round trip through every stored form.
 
+use sojourn_engine::decision_id::DecisionId;
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
-use sojourn_engine::shard::replica::customer::{CustomerState, DecisionId, pack, unpack};
+use sojourn_engine::shard::replica::customer::{CustomerState, pack, unpack};
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};

@@ -13,6 +13,7 @@ use crate::catalog::View;
 use crate::clock;
 use crate::erasure::old_rows;
 use crate::linking::Records;
+use crate::messages::{CHANGED_RECIPIENT_NOTE_PREFIX, idempotency_key};
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::{ClusterServices, ShardContext};
 use crate::shard::leader::outlet::{ActionId, SavedResult};
@@ -31,14 +32,10 @@ use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use sojourn_journey::language::compiled;
-use sojourn_journey::language::place::Place;
 use sojourn_proto::stored::EntryReservation;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
-
-/// Precedes the new address in the result of an email whose recipient changed while it waited.
-pub(crate) const CHANGED_RECIPIENT_NOTE_PREFIX: &str = "; sent to ";
 
 #[derive(Clone)]
 pub struct Attempt {
@@ -154,20 +151,9 @@ impl Attempt {
         self.customer.execution_id(&self.key, self.origin.as_deref())
     }
 
-    /// The idempotency key, which is the same for every automatic attempt. It consists of the
-    /// execution, the number of the event that created the action (or of the manual retry that
-    /// asked for a new key), the action's position in its list, and its fingerprint.
+    /// The action's [`idempotency_key`].
     pub fn idempotency_key(&self) -> String {
         idempotency_key(self.execution(), self.id, &self.action)
-    }
-}
-
-/// See [`Attempt::idempotency_key`].
-pub(crate) fn idempotency_key(execution: ExecutionId, number: u64, action: &Action) -> String {
-    let place = Place::parse(&action.place).action().unwrap_or(0);
-    match action.fingerprint {
-        Some(fingerprint) => format!("{execution}.{number}.{place}.{fingerprint:016x}"),
-        None => format!("{execution}.{number}.{place}"),
     }
 }
 

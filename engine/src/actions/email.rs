@@ -12,7 +12,6 @@ pub mod notice;
 pub mod preview;
 mod relay;
 pub(super) mod relay_class;
-mod reply;
 mod smtp;
 pub mod utm;
 
@@ -31,13 +30,14 @@ use super::signal;
 use crate::catalog::TextKind;
 use crate::clock;
 use crate::convert::value::identifier_to_proto;
-use crate::messages::delivery::Delivery;
+use crate::messages::recipients::email_recipient;
+use crate::messages::smtp_reply::SmtpFault;
 use crate::messages::{OTHER_RECIPIENT_CLASS, SENT_SIGNAL};
+use crate::shard::decision::delivery::Delivery;
 use compose::EmailAction;
 use lettre::Message;
 use links::{LinkBuilder, LinkedSignUp};
 use relay::picture_base_url;
-use reply::SmtpFault;
 use smtp::SendError;
 use sojourn_email::address::parse_mailbox;
 use sojourn_email::template::brand::BrandSettings;
@@ -103,12 +103,6 @@ impl ActionContext {
     }
 }
 
-/// The bare address that an email is sent to, if it has a valid one.
-pub(super) fn recipient(action: &Action) -> Option<String> {
-    let mailbox = parse_mailbox("to", &action.to).ok()?;
-    Some(mailbox.email.to_string())
-}
-
 /// The address in a `From` header, read as it is when the message is encoded.
 pub(super) fn sender_address(from: &str) -> Result<lettre::Address, String> {
     parse_mailbox("from", from).map(|mailbox| mailbox.email)
@@ -118,15 +112,6 @@ pub(super) fn sender_address(from: &str) -> Result<lettre::Address, String> {
 pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
     action.kind.has_destination(Destination::Relay)
         && template_of(action).is_some_and(|own| normalise_template_name(&own.to_text()) == name)
-}
-
-/// Whether an email that failed with this error bounced, as opposed to failing because of the relay
-/// or the message itself.
-pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
-    recipient(action).is_none_or(|to| {
-        let fault = smtp::classify_stored_error(error, &to);
-        matches!(fault, Some(SmtpFault::HardBounce | SmtpFault::SoftBounce))
-    })
 }
 
 /// The template that an email names.
@@ -158,7 +143,7 @@ pub(super) async fn run(
     // a mistake in the journey and only fails the action.
     let action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,
-        Err(error) if recipient(&attempt.action).is_some() => {
+        Err(error) if email_recipient(&attempt.action).is_some() => {
             return AttemptResult::Failed { error };
         }
         Err(error) => return report_bounce(context, attempt, error, true).await,
@@ -388,7 +373,7 @@ pub(super) fn dry_run<'a>(
 /// tries again.
 async fn suppress_bounced_address(context: &ActionContext, attempt: &Attempt, reply: &str) {
     let entry = Suppression {
-        address: recipient(&attempt.action).unwrap_or_default(),
+        address: email_recipient(&attempt.action).unwrap_or_default(),
         reason: SuppressionReason::HardBounce.into(),
         note: reply.to_owned(),
         ..Suppression::default()

@@ -1,8 +1,10 @@
 //! Keeps the opt-outs of erased customers on the suppression list, as hashes.
 
 use super::attempt::ActionContext;
+use crate::catalog::address::hashed_address;
 use crate::catalog::topics::REASON_LEFT;
-use crate::erasure::{RecordId, hashed_address, late};
+use crate::erasure::late;
+use crate::record_id::RecordId;
 use crate::request::CustomerKey;
 use sojourn_journey::data::signal::Signal;
 use sojourn_proto::v1::{Suppression, SuppressionReason};

@@ -9,17 +9,16 @@
 mod forecast;
 pub(super) mod request;
 
-pub(crate) use forecast::email_address;
 pub use forecast::{Forecast, Prediction, Refusal};
 
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
-use super::recipients;
 use crate::batch::recipients::Recipients;
 use crate::catalog::View;
 use crate::catalog::broadcasts::withdrawal_reason;
 use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
+use crate::messages::recipients;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;

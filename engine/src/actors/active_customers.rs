@@ -7,10 +7,10 @@
 use super::arrivals::{ArrivalTracker, ExpectedActivity};
 use super::customer::AwakeCustomer;
 use super::session::LeaderSession;
+use crate::decision_id::DecisionId;
 use crate::request::{
     CustomerInput, CustomerKey, InFlightCounter, Permit, RejectedRequest, Reply, Request, Responder,
 };
-use crate::shard::replica::customer::DecisionId;
 use crate::shard::replica::state::idle_cutoff;
 use foldhash::fast::FixedState;
 use parking_lot::Mutex;

@@ -5,7 +5,7 @@ use super::active_customers::{ActiveCustomers, ReadyTurn};
 use super::customer::AwakeCustomer;
 use super::node::FailureCounts;
 use crate::bugs;
-use crate::shard::replica::apply::panic_text;
+use crate::panics::panic_text;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use std::panic::AssertUnwindSafe;

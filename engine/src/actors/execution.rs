@@ -12,8 +12,8 @@ pub use recovery::RecoveryMode;
 pub use sojourn_journey::customers::turn::{ExecutionAnswer, MigrationTarget};
 pub use spares::ExecutionActors;
 
+use crate::panics::panic_text;
 use crate::request::CustomerInput;
-use crate::shard::replica::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn;

@@ -3,10 +3,10 @@
 use super::execution::ExecutionActors;
 use super::reloads::ReloadBatcher;
 use crate::clock::trust::NEGLIGIBLE_DRIFT;
+use crate::decision_id::DecisionId;
 use crate::shard::leader::confirm::ConfirmationQueue;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer::Proposal;
-use crate::shard::replica::customer::DecisionId;
 use ractor::ActorCell;
 use sojourn_journey::data::time::Time;
 use std::sync::Arc;

@@ -1,24 +1,24 @@
 //! The engine's part of the consent log, which lets a restore keep the opt-outs that are newer than
 //! its backup. `docs/decisions/0022-consent-log.md` explains the design.
 //!
-//! Each replica notes its latest changes in a [`journal`]. [`shard_changes`] and [`list_changes`]
-//! turn those into the log's entries, and [`restore_customers`] and [`restore_list`] apply the
-//! entries to a backup.
+//! Each replica notes its latest changes in a [`crate::journal`].
+//! [`crate::shard::replica::consent_changes`] and [`crate::catalog::consent::list_changes`] turn
+//! those into the log's entries, and [`restore_customers`] and [`restore_list`] apply the entries
+//! to a backup.
 
-pub mod journal;
-pub mod list_changes;
 pub mod restore_customers;
 pub mod restore_list;
-pub mod shard_changes;
 
-use sha2::{Digest, Sha256};
-use sojourn_journey::data::time::{Span, Time};
-use sojourn_proto::stored::{ConsentSpan, RestoredConsent};
-use sojourn_proto::v1;
-use std::sync::Arc;
+use sojourn_proto::stored::ConsentSpan;
 
-/// How long after a restore the catalog keeps the times of consent signals.
-const SIGNAL_TIME_RETENTION: Span = Span::from_seconds(35 * 24 * 3_600);
+#[doc(hidden)] // the path in earlier releases
+pub use crate::journal;
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::catalog::consent::list_changes;
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::shard::replica::consent_changes as shard_changes;
 
 /// The consent logs that apply when one backup is restored.
 #[derive(Default)]
@@ -36,41 +36,5 @@ impl ConsentLogs {
     /// All segments of the consent logs, from the backup's own cluster and from related clusters.
     pub fn spans(&self) -> impl Iterator<Item = &ConsentSpan> {
         self.own.iter().chain(self.related.iter().flatten())
-    }
-}
-
-/// The hash that identifies a resent signal. It includes the customer, because signal IDs are
-/// unique only per customer.
-fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
-    let customer = signal
-        .identifiers
-        .iter()
-        .take(1)
-        .flat_map(|first| [first.name.as_str(), first.value.as_str()]);
-    let mut hasher = Sha256::new();
-    for part in customer.chain([workspace, signal.source.as_str(), signal.id.as_str()]) {
-        hasher.update((part.len() as u64).to_le_bytes());
-        hasher.update(part.as_bytes());
-    }
-    let digest = hasher.finalize();
-    digest[..8].iter().fold(0, |n, b| n << 8 | u64::from(*b))
-}
-
-/// For a consent signal that is resent after a restore, the time at which it occurred according to
-/// the original cluster.
-pub(crate) fn original_signal_time(
-    restored: &RestoredConsent,
-    workspace: &str,
-    signal: &v1::Signal,
-) -> Option<Time> {
-    let found = restored.signals.get(&signal_hash(workspace, signal));
-    found.copied().map(Time)
-}
-
-/// Drops the original times of consent signals [`SIGNAL_TIME_RETENTION`] after the restore, when no
-/// more resends are expected.
-pub(crate) fn expire_original_signal_times(restored: &mut Arc<RestoredConsent>, now: Time) {
-    if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNAL_TIME_RETENTION {
-        Arc::make_mut(restored).signals.clear();
     }
 }

@@ -3,8 +3,8 @@
 use super::for_each_part;
 use crate::catalog::CatalogDecoder;
 use crate::history::{RetentionLimits, Store};
+use crate::panics::panic_text;
 use crate::shard::env::ShardEnv;
-use crate::shard::replica::apply::panic_text;
 use crate::shard::replica::machine::ShardMachine;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Machine, Position};

@@ -3,9 +3,9 @@
 //! address, so no merge or address change can add a copy.
 
 use super::mark::MarkSubject;
-use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
 use crate::catalog::address::normalize;
+use crate::messages::recipients::email_address;
 use sojourn_journey::customers::broadcast::{
     CHANGED_RECIPIENT_REASON, SHARED_ADDRESS_REASON, broadcast_of_journey, journey_name,
 };

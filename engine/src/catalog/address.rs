@@ -1,7 +1,8 @@
-//! The forms in which email addresses and phone numbers are listed and compared.
+//! The forms in which email addresses and phone numbers are listed, compared and hashed.
 
 pub mod dialling;
 
+use crate::hashing::digest;
 use reqwest::Url;
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::signal::Identifier;
@@ -86,6 +87,20 @@ fn normalize_email(text: &str) -> Option<String> {
     // Parsing the domain as a host converts it to its ASCII (IDNA) form.
     let url = Url::parse(&format!("http://{}/", domain.trim_end_matches('.'))).ok()?;
     Some(format!("{local}@{}", url.host_str()?))
+}
+
+pub(crate) const HASHED_ADDRESS_PREFIX: &str = "sha256:";
+
+/// The form in which the suppression list keeps an erased customer's normalised address.
+pub fn hashed_address(workspace: &str, address: &str) -> String {
+    let digest = digest(&["address", workspace, address]);
+    format!("{HASHED_ADDRESS_PREFIX}{}", hex::encode(&digest[..16]))
+}
+
+/// Whether an address is the result of [`hashed_address`].
+pub fn is_hashed(address: &str) -> bool {
+    let digits = address.strip_prefix(HASHED_ADDRESS_PREFIX);
+    digits.is_some_and(|digits| digits.len() == 32 && digits.bytes().all(|b| b.is_ascii_hexdigit()))
 }
 
 #[cfg(test)]

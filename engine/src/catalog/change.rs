@@ -12,7 +12,9 @@ mod turns;
 
 pub use list::SuppressionRequest;
 
+use super::audit::rows_for_change;
 use super::cluster::ClusterState;
+use super::consent::list_changes::ListJournal;
 use super::hooks::Hooks;
 use super::machine::{CatalogMachine, CatalogState};
 use super::path_definitions::PathDefinitions;
@@ -20,10 +22,10 @@ use super::revised::{SavedTexts, SavedViews, TextKind};
 use super::titles::Titles;
 use super::view::View;
 use crate::access::AccessState;
-use crate::audit;
-use crate::backup::consent::list_changes::ListJournal;
+use crate::audit::current_operation;
 use crate::clock;
 use crate::history::Store;
+use crate::history::audit::chain::finalise_row;
 use crate::level::ClusterLevel;
 use crate::secrets::{KeySource, SecretReader};
 use prost::Message;
@@ -322,7 +324,7 @@ impl Catalog {
     ) -> bytes::Bytes {
         let at = clock::wall().0;
         for row in &mut rows {
-            audit::finalise_row(row, at, self.history());
+            finalise_row(row, at, self.history());
         }
         let message = stored::CatalogChange {
             change: Some(change),
@@ -432,7 +434,7 @@ impl Catalog {
     ) -> Vec<v1::AuditRow> {
         let raises_level = matches!(change, stored::catalog_change::Change::Level(_));
         if self.level.has(Feature::Audit) || raises_level {
-            audit::catalog::rows_for_change(audit::current_operation().as_deref(), state, change)
+            rows_for_change(current_operation().as_deref(), state, change)
         } else {
             Vec::new()
         }
@@ -481,7 +483,7 @@ impl Catalog {
 /// Logs the audit rows of an entry that this node proposed and has applied.
 fn log_audit(history: &Store, index: u64) {
     match history.catalog_audit_at(index) {
-        Ok(records) => records.iter().for_each(audit::log),
+        Ok(records) => records.iter().for_each(crate::audit::log),
         Err(error) => tracing::error!(%error, index, "audit rows could not be logged"),
     }
 }

@@ -2,7 +2,9 @@
 
 mod evidence;
 mod inherited;
+pub mod list_changes;
 mod lookup;
+pub(crate) mod resent_signals;
 
 pub use evidence::add_topic_evidence;
 pub(super) use evidence::evidence_from_suppression;
@@ -11,9 +13,9 @@ pub use lookup::{ConsentObjection, ConsentQuery, refused_all_messages_at};
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};
+use super::address::hashed_address;
 use super::address::{Recipients, normalize};
 use crate::clock;
-use crate::erasure::hashed_address;
 use sojourn_journey::customers::contact::reader::is_own_address;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;

@@ -1,6 +1,8 @@
 //! Event streams and their cursors. Advancing a cursor does not affect decisions, so it does not
 //! rebuild the catalog's view.
 
+pub(crate) mod events;
+
 use super::revised::{ConditionalSave, RevisedItem, RevisedItems};
 use sojourn_proto::stored::{CatalogEventStream, EventStreamAdvance, EventStreamChange};
 use sojourn_proto::v1::StreamPosition;

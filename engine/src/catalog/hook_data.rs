@@ -15,7 +15,7 @@ pub use search::SearchableEvent;
 
 use super::erasures::Erasures;
 use super::hooks::Hooks;
-use crate::erasure::RecordId;
+use crate::record_id::RecordId;
 use records::ExternalRecords;
 use sojourn_proto::stored::{self, KeptEvent, RecordLink};
 use std::collections::BTreeMap;

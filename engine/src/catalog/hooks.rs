@@ -1,12 +1,14 @@
 //! Hooks in the catalog. A hook's URL secret is not stored. It is derived from the cluster's key,
 //! the hook's name and its renewal count, so anyone who can read the hook can retrieve its URL.
 
-use hmac::{Hmac, KeyInit, Mac};
 use prost::Message;
 use sojourn_proto::stored::{CatalogHook, HookChange};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::hashing::keyed_hash;
 
 /// The prefix of hook tokens, by which secret scanners can recognise them.
 const TOKEN_PREFIX: &str = "sjw_";
@@ -18,19 +20,6 @@ pub struct Hooks {
     hooks: BTreeMap<(String, String), Arc<CatalogHook>>,
     /// Empty until the key has been generated.
     pub(super) key: Vec<u8>,
-}
-
-/// The HMAC-SHA256 of `words` under the cluster's key.
-pub fn keyed_hash(key: &[u8], words: &[&str]) -> [u8; 32] {
-    // HMAC accepts keys of any length.
-    let Ok(mut mac) = Hmac::<sha2::Sha256>::new_from_slice(key) else {
-        return [0; 32];
-    };
-    for word in words {
-        mac.update(&(word.len() as u64).to_le_bytes());
-        mac.update(word.as_bytes());
-    }
-    mac.finalize().into_bytes().into()
 }
 
 impl Hooks {

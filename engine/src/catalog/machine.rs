@@ -12,6 +12,7 @@ use super::alerts::Alerts;
 use super::batches::Batches;
 use super::broadcasts::Broadcasts;
 use super::cluster::ClusterState;
+use super::consent::list_changes::ListJournal;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
 use super::event_streams::EventStreams;
@@ -21,15 +22,14 @@ use super::named_relays::NamedRelays;
 use super::parts::CatalogParts;
 use super::path_definitions::PathDefinitions;
 use super::revised::{SavedTexts, SavedViews, TextKind};
-use super::secrets::StoredSecrets;
 use super::sending::SendingPauses;
 use super::suppression_feed::SuppressionFeed;
 use super::suppressions::Suppressions;
 use super::titles::Titles;
 use super::workspaces::Workspaces;
 use crate::access::AccessState;
-use crate::backup::consent::list_changes::ListJournal;
 use crate::history::Store;
+use crate::secrets::stored::StoredSecrets;
 use checkpoint::CheckpointReader;
 use parking_lot::Mutex;
 use sojourn_proto::stored;
@@ -197,5 +197,7 @@ impl CatalogMachine {
     }
 }
 
+#[cfg(test)]
+mod secret_tests;
 #[cfg(test)]
 mod tests;

@@ -1,9 +1,8 @@
 //! Decides whether a colleague may still be sent a workspace's emails, tasks, reports and alerts.
 
 use super::CatalogState;
-use super::address::normalize;
+use super::address::{hashed_address, normalize};
 use crate::access::{ALL_WORKSPACES, AccessState};
-use crate::erasure::hashed_address;
 use sojourn_proto::stored::{AccessChange, Departure, Principal};
 
 fn hash_address(address: &str) -> String {

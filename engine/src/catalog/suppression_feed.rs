@@ -1,13 +1,13 @@
 //! The latest changes to the suppression list, kept for each event stream that asks for them. An
 //! address need not belong to a customer, so no shard's history has these changes.
 
+use super::address::{hashed_address, is_hashed};
 use super::event_streams::EventStreams;
+use super::event_streams::events::{encode_suppression_event, wants_suppression};
 use super::hook_data::erasure_cutoff;
 use super::packed::{PackedMap, unpack};
 use super::suppressions::Suppressions;
 use super::topics::is_customer_choice;
-use crate::erasure::{hashed_address, is_hashed};
-use crate::event_stream::messages::{encode_suppression_event, wants_suppression};
 use crate::limits::STREAM_RETENTION;
 use prost::Message;
 use sojourn_proto::stored::{CatalogEventStream, Erasure, StreamedSuppression, SuppressionChange};

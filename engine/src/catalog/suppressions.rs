@@ -1,9 +1,9 @@
 //! The suppression list: addresses that a workspace must not contact.
 
+use super::address::{hashed_address, is_hashed};
 use super::packed::{Entry, PackedMap, unpack};
 use super::topics::is_customer_choice;
 use super::wire::{self, EncodedPieces};
-use crate::erasure::{hashed_address, is_hashed};
 use prost::Message;
 use sojourn_proto::stored::{CatalogSuppressions, SuppressionChange};
 use sojourn_proto::v1::Suppression;

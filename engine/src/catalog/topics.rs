@@ -6,9 +6,10 @@
 //! lists them.
 
 use super::CatalogState;
+use super::address::hashed_address;
 use super::consent::{addresses_of, evidence_from_suppression};
 use crate::convert::value::identifier_to_proto;
-use crate::erasure::{RecordId, hashed_address};
+use crate::record_id::RecordId;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;

@@ -11,14 +11,15 @@ pub use journeys::{JourneyView, VersionView, journey_state_from_proto, journey_s
 pub use workspace::WorkspaceView;
 
 use super::batches::{Batches, has_ended};
+use super::event_streams::events::subscribes_to_type_prefix;
 use super::identities::settings_from_proto;
 use super::machine::CatalogState;
 use super::retention::{HISTORY_SETTING, RetentionPeriod};
 use super::sending::SendingPauses;
 use super::subscriptions::LiveCatalogHandle;
 use super::undecided::ENDPOINT_KIND;
+use super::workspaces::is_closed;
 use crate::batch::selection::Selection;
-use crate::event_stream::messages::subscribes_to_type_prefix;
 use crate::quota::{Allowance, Meters};
 use journeys::{compile, journey_view};
 use prost::Message;
@@ -97,7 +98,7 @@ impl View {
 
         for record in state.workspaces.all() {
             let to = view.workspaces.entry(record.name.clone()).or_default();
-            to.allowance = Some(Allowance::new(record, &view.meters));
+            to.allowance = Some(Allowance::new(record, is_closed(record), &view.meters));
             to.sandbox = record.sandbox;
             to.records_everything = record.record_everything;
             to.formats = (record.time_zone.clone(), record.locale.clone());

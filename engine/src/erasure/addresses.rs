@@ -2,10 +2,10 @@
 //! and the recipients of their messages. Other people's addresses are left out.
 
 use super::fields::{self, AddressHolder, Field};
-use crate::actions::recipients;
 use crate::catalog::address::Recipients;
 use crate::catalog::consent::CONTACT_POLICY_NAME;
 use crate::catalog::{CatalogState, View};
+use crate::messages::recipients;
 use crate::shard::decision::Decision;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::{ContactPolicy, message};

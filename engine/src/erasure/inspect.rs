@@ -1,14 +1,16 @@
 //! Collects a record's links, addresses and message destinations before it is erased.
 
 use super::addresses::{AddressBook, Definitions};
+use super::inactivity;
 use super::matcher::PersonMatcher;
-use super::{RecordId, hashed_address, inactivity, tombstone};
-use crate::catalog::address::Recipients;
+use crate::catalog::address::{Recipients, hashed_address};
 use crate::catalog::consent::{addresses_of, consented_at};
 use crate::history::id_hash;
+use crate::record_id::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::tombstone;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::data::signal::Identifier;

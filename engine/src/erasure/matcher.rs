@@ -18,8 +18,7 @@ pub use households::{HouseholdMember, differs_from};
 pub use records::IdentifierSearch;
 
 use super::fields::{self, Field};
-use super::hashed_address;
-use crate::catalog::address::{dialling, normalize};
+use crate::catalog::address::{dialling, hashed_address, normalize};
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::stored::Erasure;

@@ -5,9 +5,9 @@
 //! conflict stays, with an anonymous owner, so that a rebuild reaches the same state once it has
 //! applied that decision.
 
-use super::RecordId;
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_to_proto;
+use crate::record_id::RecordId;
 use crate::shard::replica::customer::{pack, unpack};
 use bytes::Bytes;
 use prost::Message;

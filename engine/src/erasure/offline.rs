@@ -1,14 +1,15 @@
 //! Applies erasures to shards that are being restored, before they are stored. All functions here
 //! block.
 
-use super::RecordId;
 use super::mentions::ErasedRecords;
-use super::tombstone;
-use crate::backup::restoring::Restore;
+use crate::decision_id::DecisionId;
+use crate::record_id::RecordId;
 use crate::shard::queries::read;
-use crate::shard::replica::customer::{CustomerState, DecisionId};
+use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::restoring::Restore;
 use crate::shard::replica::state::Verdict;
+use crate::shard::replica::tombstone;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_journey::data::signal::Identifier;

@@ -1,9 +1,9 @@
 //! Keeps a row of an old file from bringing back a person who was erased on request. Customer
 //! imports, enrolments and signal imports all ask here.
 
-use super::RecordId;
 use super::fields::{self, AddressHolder, Field};
 use crate::catalog::CatalogState;
+use crate::record_id::RecordId;
 use sojourn_journey::customers::contact::unconfirmed;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -114,9 +114,9 @@ fn requested_erasures_matching_field(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::catalog::address::hashed_address;
     use crate::convert::signal::signal_from_stored;
     use crate::convert::value::identifier_to_proto;
-    use crate::erasure::hashed_address;
     use sojourn_journey::customers::customer::Attribute;
     use sojourn_journey::data::time::Time;
     use sojourn_journey::data::value::Value;

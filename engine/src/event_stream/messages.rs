@@ -1,6 +1,9 @@
 //! The JSON events about messages and consent. A stream gets them only if it names their types.
 
 use crate::catalog::WorkspaceView;
+use crate::catalog::event_streams::events::{
+    SUPPRESSION_ADDED, SUPPRESSION_REMOVED, id_of, none_if_empty, subscribes_to_type,
+};
 use crate::messages::{self, event_id, execution_of, type_of};
 use crate::shard::decision::Decision;
 use bytes::Bytes;
@@ -12,15 +15,12 @@ use sojourn_journey::customers::contact::consent::{
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
-use sojourn_proto::stored::{StreamedSuppression, cause::Cause, link_step::Step};
+use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1;
-use xxhash_rust::xxh3::xxh3_128;
 
 const UNSUBSCRIBED: &str = "consent.unsubscribed";
 const SUBSCRIBED: &str = "consent.subscribed";
 const TOPICS_CHANGED: &str = "consent.topics_changed";
-const SUPPRESSION_ADDED: &str = "suppression.added";
-const SUPPRESSION_REMOVED: &str = "suppression.removed";
 
 /// The opt-in event types, which a stream receives only if it lists them.
 pub const MESSAGE_TYPES: [&str; 13] = [
@@ -39,23 +39,9 @@ pub const MESSAGE_TYPES: [&str; 13] = [
     SUPPRESSION_REMOVED,
 ];
 
-fn subscribes_to_type(stream: &v1::EventStream, kind: &str) -> bool {
-    stream.types.iter().any(|named| named == kind)
-}
-
-/// Whether a stream names a type with this prefix.
-pub(crate) fn subscribes_to_type_prefix(stream: &v1::EventStream, prefix: &str) -> bool {
-    stream.types.iter().any(|kind| kind.starts_with(prefix))
-}
-
 /// Whether a stream names any of [`MESSAGE_TYPES`].
 pub fn has_message_types(stream: &v1::EventStream) -> bool {
     MESSAGE_TYPES.iter().any(|kind| subscribes_to_type(stream, kind))
-}
-
-/// Whether a stream asks for additions to the suppression list, or for removals.
-pub(crate) fn wants_suppression(stream: &v1::EventStream, removed: bool) -> bool {
-    subscribes_to_type(stream, if removed { SUPPRESSION_REMOVED } else { SUPPRESSION_ADDED })
 }
 
 /// The customer's new consent, if a signal or merge changes it. Repeating an opt-out is not a
@@ -148,14 +134,6 @@ pub(super) fn select_events(
     found
 }
 
-fn id_of(identity: &str) -> String {
-    format!("evt_{:032x}", xxh3_128(identity.as_bytes()))
-}
-
-fn none_if_empty(text: &str) -> Option<&str> {
-    (!text.is_empty()).then_some(text)
-}
-
 fn message_data_json(event: &v1::MessageEvent) -> Value {
     json!({
         "message_id": event.id,
@@ -171,24 +149,4 @@ fn message_data_json(event: &v1::MessageEvent) -> Value {
         "subject": none_if_empty(&event.subject),
         "reason": none_if_empty(&event.reason),
     })
-}
-
-/// The event for a change to the suppression list, unless its address has been erased.
-pub(crate) fn encode_suppression_event(change: &StreamedSuppression) -> Option<Bytes> {
-    let entry = change.entry.as_ref()?;
-    let (kind, occurred) = if change.removed {
-        (SUPPRESSION_REMOVED, change.at)
-    } else {
-        (SUPPRESSION_ADDED, entry.at)
-    };
-    let reason =
-        entry.reason().as_str_name().trim_start_matches("SUPPRESSION_REASON_").to_lowercase();
-    let json = json!({
-        "id": id_of(&format!("{}/{}/{kind}/{}/{reason}/{}", change.workspace, change.at, entry.address, entry.topic)),
-        "type": kind,
-        "occurred_at": Time(occurred).to_string(),
-        "recorded_at": Time(change.at).to_string(),
-        "data": { "address": entry.address, "reason": reason, "topic": none_if_empty(&entry.topic) },
-    });
-    Some(json.to_string().into())
 }

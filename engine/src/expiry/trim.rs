@@ -1,11 +1,10 @@
 //! Reduces an old decision to the events of the executions that are kept. Reads apply the same
 //! rule, so they give the same result before and after the data is deleted from disk.
 
-use crate::convert::linking::{pack_for_merge, unpack_merged};
 use crate::convert::{Unreadable, require_field};
 use crate::history::Record;
 use crate::shard::decision::Decision;
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, pack_for_merge, unpack_merged};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::identifier::ExecutionId;

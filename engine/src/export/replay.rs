@@ -11,10 +11,10 @@
 use super::Page;
 use super::rows::{self, VisitEnd};
 use crate::convert::Unreadable;
-use crate::convert::linking::unpack_merged;
 use crate::convert::value::{identifier_from_proto, identifier_to_proto};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{ReadError, Replica, records_while};
+use crate::shard::replica::customer::unpack_merged;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::event::EventKind;

@@ -5,6 +5,8 @@
 //! write can wait for another shard's sync. The next read or checkpoint writes them, the group's
 //! next checkpoint syncs them, and a replay writes the same bytes under the same keys.
 
+pub mod chain;
+
 use super::engine::{Batch, Rows};
 use super::index::FORMAT;
 use super::{HistoryError, Store};
@@ -226,8 +228,8 @@ impl HistoryPieces for CatalogAudit {
 
 #[cfg(test)]
 mod tests {
+    use super::chain::{append_to_chain, finalise_row};
     use super::*;
-    use crate::audit::{append_to_chain, finalise_row};
     use sojourn_proto::v1::AuditRow;
 
     const DAY: i64 = 86_400_000_000;

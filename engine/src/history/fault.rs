@@ -145,7 +145,7 @@ impl FaultTracker {
             }
             Err(panic) => {
                 // fjall's assertion messages span several lines.
-                let why = crate::shard::replica::apply::panic_text(panic.as_ref())
+                let why = crate::panics::panic_text(panic.as_ref())
                     .split_whitespace()
                     .collect::<Vec<_>>()
                     .join(" ");

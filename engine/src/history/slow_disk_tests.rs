@@ -1,9 +1,9 @@
 //! Tests that a slow sync delays only the calls that need it. Each test holds a lock that fjall
 //! holds across its syncs, which is the same as a disk that does not finish them.
 
+use super::audit::chain::append_to_chain;
 use super::engine::{Db, SimulatedDisk, Space};
 use super::{HistoryBuffer, HistoryError, Record, Store};
-use crate::audit::append_to_chain;
 use fjall::{AbstractTree as _, Database};
 use sojourn_proto::stored::{AuditRecord, HistoryMark};
 use sojourn_proto::v1::AuditRow;

@@ -207,7 +207,7 @@ impl Store {
             unmatched,
             audit,
             streamed,
-            audit_keep_days: AtomicU32::new(crate::audit::DEFAULT_RETENTION_DAYS),
+            audit_keep_days: AtomicU32::new(super::audit::chain::DEFAULT_RETENTION_DAYS),
             audit_queue: AuditQueue::default(),
             receipt_bytes: AtomicU64::new(days.values().map(Space::disk_bytes).sum()),
             days: Mutex::new(days),

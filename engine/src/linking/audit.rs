@@ -2,9 +2,9 @@
 //! copied at different moments, as in a restore from one node's data directory.
 
 use super::record::RecordState;
-use crate::convert::linking::{merge_from_proto, unpack_merged};
+use crate::convert::linking::merge_from_proto;
 use crate::shard::queries::read::{self, ReadError, Replica};
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, unpack_merged};
 use sojourn_journey::data::signal::Identifier;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,9 +5,9 @@
 //! signal. The decisions are those of any other merge, and the record's owner still completes it if
 //! the router does not.
 
-use super::route::ResolvedCustomer;
-use super::{Answer, Records, Step, owed, send_step, step_to_input};
+use super::{Records, Step, owed, send_step, step_to_input};
 use crate::convert::linking::{cause_to_proto, merge_to_proto};
+use crate::request::linking::{Answer, ResolvedCustomer};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use sojourn_journey::customers::customer::Customer;
@@ -16,17 +16,11 @@ use sojourn_journey::linking::{LinkCause, Route, Settings};
 use sojourn_proto::stored::{self, cause::Cause, link_step};
 use tokio::time::Instant;
 
+#[doc(hidden)] // the path in earlier releases
+pub use crate::request::linking::Claim;
+
 /// The revision of a claimed record, which has had exactly one step: its freeze.
 const CLAIMED_REVISION: u64 = 1;
-
-/// A new identifier that is reserved for merging into a signal's customer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
-    /// The key of the claimed record.
-    pub identifier: Identifier,
-    /// The customer's revision, as the router saw it.
-    pub expected: u64,
-}
 
 impl Decision {
     /// Whether this decision freezes a record that did not exist before, at the request of a router

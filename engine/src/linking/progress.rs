@@ -1,8 +1,8 @@
 //! An owner's in-memory view of its shard's merges: whether a backup has paused them, and which
 //! ones are waiting.
 
+use crate::decision_id::DecisionId;
 use crate::request::CustomerKey;
-use crate::shard::replica::customer::DecisionId;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::time::Duration;

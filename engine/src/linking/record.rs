@@ -1,10 +1,11 @@
 //! A record's replicated state in the merge protocol, and how each committed step changes it.
 
 use crate::bugs::{self, Bug};
-use crate::convert::linking::{merge_from_proto, unpack_merged};
+use crate::convert::linking::{convert_all, merge_from_proto, merge_to_proto, require_identifier};
+use crate::convert::value::identifier_to_proto;
 use crate::convert::{Unreadable, require_field};
 use crate::erasure::mentions::ErasedRecords;
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, unpack_merged};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
@@ -194,4 +195,58 @@ fn become_pointer(record: &mut CustomerState, to: Identifier, counters: &mut Tal
     }
     let revision = record.linking.revision;
     record.linking.state = RecordState::Pointer { to, revision };
+}
+
+/// Returns `None` if the record has never been involved in a merge.
+pub fn record_to_proto(record: &Record) -> Option<stored::LinkRecord> {
+    if record.revision == 0 {
+        return None;
+    }
+    let moved = |(id, to): &(ExecutionId, Identifier)| stored::MovedExecution {
+        customer: id.customer,
+        slot: id.slot,
+        run: id.run,
+        to: Some(identifier_to_proto(to)),
+    };
+    let adopted = record.adopted.iter();
+    let mut to = stored::LinkRecord {
+        revision: record.revision,
+        adopted: adopted.map(|(key, revision)| merge_to_proto(key, *revision)).collect(),
+        moved: record.moved.iter().map(moved).collect(),
+        detaches: record.detaches.clone(),
+        ..Default::default()
+    };
+    match &record.state {
+        RecordState::Customer => {}
+        RecordState::Frozen(freeze) => to.frozen = Some((**freeze).clone()),
+        RecordState::Pointer { to: key, revision } => {
+            to.pointer = Some(merge_to_proto(key, *revision))
+        }
+    }
+    Some(to)
+}
+
+pub fn record_from_proto(record: Option<stored::LinkRecord>) -> Result<Record, Unreadable> {
+    let Some(record) = record else {
+        return Ok(Record::default());
+    };
+    let state = match (record.frozen, record.pointer) {
+        (Some(freeze), _) => RecordState::Frozen(Box::new(freeze)),
+        (None, None) => RecordState::Customer,
+        (None, pointer) => {
+            let (to, revision) = merge_from_proto(pointer)?;
+            RecordState::Pointer { to, revision }
+        }
+    };
+    let moved = |moved: stored::MovedExecution| {
+        let id = ExecutionId { customer: moved.customer, slot: moved.slot, run: moved.run };
+        Ok((id, require_identifier(moved.to)?))
+    };
+    Ok(Record {
+        revision: record.revision,
+        state,
+        adopted: convert_all(record.adopted, |merge| merge_from_proto(Some(merge)))?,
+        moved: convert_all(record.moved, moved)?,
+        detaches: record.detaches,
+    })
 }

@@ -6,14 +6,12 @@
 
 mod commands;
 
-use super::claim::{self, Claim};
-use super::{
-    Answer, JitteredBackoff, MERGE_IN_PROGRESS, Records, Routing, Step, send_step, step_to_input,
-};
+use super::claim;
+use super::{JitteredBackoff, MERGE_IN_PROGRESS, Records, Step, send_step, step_to_input};
 use crate::bugs;
 use crate::convert::linking::merge_to_proto;
+use crate::request::linking::{Answer, Claim, Routing};
 use crate::request::{CustomerInput, CustomerKey, Reply};
-use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::linking::{Conflict, Route, Settings};
@@ -21,6 +19,9 @@ use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::request::linking::ResolvedCustomer;
 
 const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// No request is sent with less than this time left before its deadline, because its outcome would
@@ -37,18 +38,6 @@ pub enum LinkFailure {
     TimedOut,
     /// The request is not possible, for this reason.
     Refused(String),
-}
-
-/// The customer that an identifier belongs to, after following all merges.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ResolvedCustomer {
-    /// The customer, which is empty if the identifier has no record.
-    pub customer: Arc<Customer>,
-    /// The record's revision.
-    pub revision: u64,
-    /// The time of the record's last decision, or 0 if it has been evicted and has no signals in
-    /// its history.
-    pub last_at: Time,
 }
 
 /// Routes one request through a workspace's records.

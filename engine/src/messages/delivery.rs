@@ -1,66 +1,19 @@
-//! The facts about an email that are known only when it is sent. They travel as its attempt's
-//! result, and are stored with the decision on that result.
+//! Decides which details of a sent message are stored with the result of its action.
 
-use super::{MessageTracker, SENT_SIGNAL, build_email_signal, is_customer_email, provider_id};
-use crate::actions::recipients;
+use super::{
+    MessageTracker, SENT_SIGNAL, build_email_signal, is_customer_email, provider_id, recipients,
+};
 use crate::catalog::WorkspaceView;
 use crate::request::CustomerInput;
+use crate::shard::decision::delivery::Delivery;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::CustomerState;
 use serde::{Deserialize, Serialize};
-use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_proto::v1::MessageEvent;
-
-/// The maximum number of characters of a subject that are recorded.
-pub(super) const MAX_SUBJECT_CHARS: usize = 200;
-
-/// The details of a sent email. History stores them as JSON, so fields may be added but never
-/// changed.
-#[derive(Clone, Default, Deserialize, Serialize)]
-#[serde(default)]
-pub(crate) struct Delivery {
-    pub to: String,
-    pub class: String,
-    pub subject: String,
-    pub revision: u64,
-    pub language: String,
-    /// Whether an `email.sent` signal has been raised for this email.
-    pub signalled: bool,
-    /// Whether the email has no means of reporting opens and clicks.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub untracked: bool,
-}
-
-impl Delivery {
-    /// The result of the attempt. `detail` is the relay's reply.
-    pub fn into_result(mut self, detail: String) -> AttemptResult {
-        self.subject = self.subject.chars().take(MAX_SUBJECT_CHARS).collect();
-        match Value::from_json(&serde_json::to_vec(&self).unwrap_or_default()) {
-            Ok(result) => AttemptResult::Completed { detail, result },
-            Err(_) => AttemptResult::Done { detail },
-        }
-    }
-
-    pub(super) fn add_to(self, event: &mut MessageEvent) {
-        event.to = self.to;
-        event.class = self.class;
-        event.subject = self.subject;
-        event.template_revision = self.revision;
-        event.language = self.language;
-        event.untracked = self.untracked;
-    }
-}
-
-/// Whether the JSON that is stored with an action's result describes an untracked email.
-pub(crate) fn is_untracked_email(json: &[u8]) -> bool {
-    !json.is_empty()
-        && serde_json::from_slice::<Delivery>(json).is_ok_and(|delivery| delivery.untracked)
-}
 
 /// Stored with a webhook's or call's result to show that the action counted as a message to the
 /// customer at the time, even if the contact policy changes later. Before feature level 11, it is

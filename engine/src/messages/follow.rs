@@ -1,22 +1,20 @@
 //! Derives the events of messages from one record's decisions. It follows the rules of
 //! `Tally::count_messages`, so the records agree with the journeys' message counts.
 
-use super::delivery::{Delivery, MAX_SUBJECT_CHARS, is_on_channel};
+use super::delivery::is_on_channel;
+use super::smtp_reply::is_bounce;
 use super::{
-    ChannelDelivery, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event, fill_in_class,
-    is_customer_email, provider_id,
+    CHANGED_RECIPIENT_NOTE_PREFIX, ChannelDelivery, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events,
+    exclusion_event, fill_in_class, idempotency_key, is_customer_email, provider_id, recipients,
 };
-use crate::actions::attempt::{CHANGED_RECIPIENT_NOTE_PREFIX, idempotency_key};
-use crate::actions::email::is_bounce;
-use crate::actions::recipients;
 use crate::convert::Unreadable;
-use crate::convert::linking::unpack_merged;
 use crate::convert::state::execution_from_proto;
 use crate::history::Record;
+use crate::shard::decision::delivery::{Delivery, MAX_SUBJECT_CHARS};
 use crate::shard::decision::{Decision, DecisionPart};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, records_while};
-use crate::shard::replica::customer::unpack;
+use crate::shard::replica::customer::{unpack, unpack_merged};
 use crate::wire;
 use bytes::Bytes;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;

@@ -6,9 +6,9 @@
 
 use crate::history::id_hash;
 use crate::shard::decision::Decision;
+use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, decisions_at, records_while};
-use crate::table::decision::DecisionOutline;
 use crate::wire::field;
 use sojourn_journey::data::time::{Span, Time};
 use std::collections::BTreeMap;

@@ -4,7 +4,8 @@
 use super::{page, query_record};
 use crate::convert::signal::signal_from_stored;
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
-use crate::linking::{Answer, Step};
+use crate::linking::Step;
+use crate::request::linking::Answer;
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;

@@ -1,5 +1,4 @@
 use super::{Allowance, DailyQuota, Meters};
-use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::UsageReport;
 use sojourn_proto::v1::{Quotas, Workspace};
@@ -11,11 +10,12 @@ fn parse_time(text: &str) -> Time {
 
 fn allowance(meters: &Meters, zone: &str) -> Allowance {
     let record = Workspace {
+        name: "shop".to_owned(),
         time_zone: zone.to_owned(),
         quotas: Some(Quotas { moves_per_day: 3, signals_per_second: 10, ..Quotas::default() }),
-        ..with_defaults("shop")
+        ..Workspace::default()
     };
-    Allowance::new(&record, meters)
+    Allowance::new(&record, false, meters)
 }
 
 fn synced_meters() -> Meters {

@@ -1,8 +1,8 @@
 //! The inputs that are addressed to one specific record, and their encoding between nodes.
 
 use super::CustomerInput;
-use crate::linking::Step;
 use sojourn_proto::stored;
+use sojourn_proto::stored::record_request::Step;
 
 /// A request of the [merge protocol](crate::linking). Every step is safe to repeat.
 #[derive(Clone, Debug)]

@@ -1,11 +1,12 @@
 //! A decision: the result of one input for one customer. Decisions are the unit that the log
 //! replicates and that history stores.
 
+pub(crate) mod delivery;
 mod encode;
+pub(crate) mod outline;
 
 pub use sojourn_journey::customers::turn::DecisionPart;
 
-use super::replica::customer::DecisionId;
 use crate::convert::event::{bare_fate_from_proto, event_from_stored};
 use crate::convert::linking::origin_from_proto;
 use crate::convert::replaced::replaced_from_proto;
@@ -13,6 +14,7 @@ use crate::convert::state::change_from_proto;
 use crate::convert::tally::engagement_from_proto;
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
+use crate::decision_id::DecisionId;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
@@ -178,7 +180,7 @@ impl Decision {
         let occurred = Time(message.occurred);
         let customer =
             identifier_from_proto(require_field(message.customer, "the customer of a decision")?);
-        let hash = crate::erasure::hash_of(&message.workspace, &customer);
+        let hash = crate::record_id::hash_of(&message.workspace, &customer);
         let cause = require_field(message.cause.and_then(|c| c.cause), "the cause of a decision")?;
 
         let mut parts = Vec::with_capacity(message.parts.len());

@@ -1,7 +1,6 @@
 //! Builds the event table's execution rows from the events in a customer's decisions.
 
 use super::columns::Columns;
-use super::decision::{DecisionOutline, Part};
 use super::rows::{
     AFTER_SPLIT_COLUMN, ENDING_COLUMN, ENDINGS, REPEATED_SIGNAL_COLUMN, Row, Rows,
     SHARED_SIGNAL_COLUMN, Values, put_value,
@@ -9,6 +8,7 @@ use super::rows::{
 use super::state::{decode, put_named_value};
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from_proto;
+use crate::shard::decision::outline::{DecisionOutline, Part};
 use crate::shard::queries::read_stages::{detail_label, end_label};
 use crate::shard::queries::remembered::NameInterner;
 use crate::wire::{Field, field, fields};
@@ -341,7 +341,7 @@ impl ExecutionRowCollector {
             Some(origin) => {
                 let origin: stored::Origin = decode(origin)?;
                 let key = identifier_from_proto(origin.key.unwrap_or_default());
-                (crate::erasure::hash_of(decided.workspace, &key), origin.run)
+                (crate::record_id::hash_of(decided.workspace, &key), origin.run)
             }
         };
 

@@ -2,11 +2,11 @@
 //! trace of signals.
 
 use super::columns::{Columns, put_stored_value};
-use super::decision::DecisionOutline;
 use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from_proto;
 use crate::convert::value::{identifier_from_proto, value_from_proto};
+use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::replica::customer::CustomerState;
 use crate::wire::{Field, field, fields};
 use prost::Message;

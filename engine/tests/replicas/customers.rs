@@ -2,10 +2,9 @@
 
 use crate::{Owner, ReplicaPair, SIGNAL_SEQUENCE, apply_entry};
 use prost::Message;
+use sojourn_engine::decision_id::DecisionId;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
-use sojourn_engine::shard::replica::customer::{
-    CustomerState, DecisionId, Quarantine, Slot, pack, unpack,
-};
+use sojourn_engine::shard::replica::customer::{CustomerState, Quarantine, Slot, pack, unpack};
 use sojourn_engine::shard::replica::state::{ShardState, Verdict};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;

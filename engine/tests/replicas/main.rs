@@ -5,9 +5,9 @@ mod agree;
 mod customers;
 
 use bytes::Bytes;
+use sojourn_engine::decision_id::DecisionId;
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
 use sojourn_engine::shard::replica::apply::apply;
-use sojourn_engine::shard::replica::customer::DecisionId;
 use sojourn_engine::shard::replica::state::{ShardState, Verdict};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;

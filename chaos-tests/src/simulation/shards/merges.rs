@@ -17,11 +17,11 @@ use claims::{CrashingExchange, Victim};
 use exchange::Exchange;
 use sojourn_cluster::GroupId;
 use sojourn_cluster::sim::Dice;
-use sojourn_engine::backup::export;
 use sojourn_engine::bugs::{self, Bug};
 use sojourn_engine::linking::audit;
 use sojourn_engine::linking::route::Router;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::owner::merge_pause::{pause_merges, resume_merges};
 use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
@@ -276,7 +276,7 @@ async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
     let pauses = !bugs::has(Bug::BackupWithoutPause);
     let mut before = Vec::new();
     for group in groups.clone().filter(|_| pauses) {
-        let pause = |shard: Arc<Shard>| async move { Some(export::pause_merges(&shard).await) };
+        let pause = |shard: Arc<Shard>| async move { Some(pause_merges(&shard).await) };
         before.push(exchange.call_once(group, pause).await);
     }
 
@@ -286,7 +286,7 @@ async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
         let mark = |shard: Arc<Shard>| async move {
             let confirmed = shard.group.read_index(Instant::now() + DEADLINE).await;
             let records = audit::linked_records(&*shard).ok();
-            let steps = export::resume_merges(&shard);
+            let steps = resume_merges(&shard);
             Some((steps, records.filter(|_| confirmed.is_ok())?))
         };
         let marked = exchange.call_once(group, mark).await;

@@ -298,7 +298,7 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
         ..Default::default()
     };
     let bo = "+447700900102";
-    let hashed = sojourn_engine::erasure::hashed_address("default", bo);
+    let hashed = sojourn_engine::catalog::address::hashed_address("default", bo);
     for refused in [entry(&hashed, "", "", 1), entry(bo, "news", "", 1), entry(bo, "", "note", 1)] {
         let error = sender.add_opt_outs(vec![refused], "import").await.err();
         ensure_contains(&format!("{error:?}"), "use Suppressions.Add")?;

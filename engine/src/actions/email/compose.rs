@@ -6,7 +6,7 @@ mod layout_tests;
 use super::headers::{address_header, header, subject_header};
 use super::links::{self, LinkBuilder};
 use super::relay::{Relay, is_local_host};
-use crate::messages::delivery::Delivery;
+use crate::shard::decision::delivery::Delivery;
 use lettre::Message;
 use lettre::address::{Address, Envelope};
 use lettre::message::header;

@@ -15,11 +15,11 @@ pub(super) use queue::wait_for_send_permit;
 pub use setup::{PASSWORD_SECRET, Password, Relays, named_password_secret};
 
 use super::inbox::Inbox;
-use super::reply::SmtpFault;
 use super::smtp::{Connection, SendError, SmtpServer, TlsMode};
 use crate::actions::backoff::Backoff;
 use crate::actions::endpoint_limiter::{AttemptPermit, EndpointLimiter, nonzero_or};
 use crate::clock;
+use crate::messages::smtp_reply::SmtpFault;
 use crate::secrets::read_local;
 use health::Health;
 use lettre::message::Mailbox;

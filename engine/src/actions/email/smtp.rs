@@ -5,7 +5,7 @@
 //! mistaken for the answer to a later command. Commands are not pipelined, because lettre sends one
 //! line at a time and waits for its reply.
 
-use super::reply::{SmtpFault, SmtpStep, classify};
+use crate::messages::smtp_reply::{SmtpFault, SmtpStep, classify};
 use lettre::Address;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -14,7 +14,7 @@ use lettre::transport::smtp::commands::{Data, Mail, Noop, Rcpt, Rset};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter};
 use lettre::transport::smtp::response::Response;
 use sojourn_cluster::transport::dial::describe_error_chain;
-use sojourn_proto::legacy::{DATA, MESSAGE, RCPT_TO, REFUSED, RelayRefusal};
+use sojourn_proto::legacy::{DATA, MESSAGE, RCPT_TO, REFUSED};
 use std::error::Error as _;
 use std::time::Duration;
 
@@ -241,14 +241,6 @@ fn to_send_error(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> 
         code: Some(code),
         text: format!("{what}{REFUSED}{code} {}", shorten(&reply)),
     }
-}
-
-/// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
-/// the relay rejected the recipient or the message.
-pub(super) fn classify_stored_error(error: &str, recipient: &str) -> Option<SmtpFault> {
-    let refusal = RelayRefusal::parse(error)?;
-    let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };
-    Some(classify(step, refusal.code, refusal.reply, recipient))
 }
 
 fn timeout_error(what: &str, within: Duration) -> SendError {

@@ -9,9 +9,8 @@
 use super::{RecipientKind, consent_inquiry_for_action, request};
 use crate::actions::attempt::ActionContext;
 use crate::actions::email;
-use crate::actions::recipients;
-use crate::catalog::address::normalize;
 use crate::catalog::consent::{ConsentObjection, ConsentQuery, addresses_of};
+use crate::messages::recipients::{self, email_address};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
@@ -104,12 +103,6 @@ pub struct Forecast<'a> {
     pub topic_changes: Option<&'a ImportedTopicChanges>,
     /// The templates to use instead of the saved ones.
     pub templates: Option<&'a Library>,
-}
-
-/// The normalised address to which a customer's email goes, if it is valid.
-pub(crate) fn email_address(customer: &Customer) -> Option<String> {
-    let address = email::sender_address(&customer.address(EMAIL_CHANNEL)?).ok()?;
-    normalize(address.as_ref()).ok()
 }
 
 impl Forecast<'_> {

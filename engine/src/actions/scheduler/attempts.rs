@@ -148,7 +148,7 @@ impl Scheduler {
                 biased;
                 () = context.wait_for_cancellation(&action), if is_outgoing => None,
                 made = made => Some(made.unwrap_or_else(|panic| {
-                    let error = crate::shard::replica::apply::panic_text(panic.as_ref());
+                    let error = crate::panics::panic_text(panic.as_ref());
                     AttemptResult::Failed { error }
                 })),
             };

@@ -5,13 +5,13 @@
 use super::Scheduler;
 use crate::actions::contact;
 use crate::actions::work_board::WorkItem;
-use crate::convert::linking::{merge_to_proto, pack_for_merge};
+use crate::convert::linking::merge_to_proto;
 use crate::linking::owed;
 use crate::linking::record::RecordState;
 use crate::past;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::leader::context::ShardContext;
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, pack_for_merge};
 use crate::shard::replica::state::AppliedDecision;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::action_kind::Destination;

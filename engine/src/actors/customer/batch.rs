@@ -8,7 +8,7 @@ use crate::batch::mark::MarkSubject;
 use crate::batch::selection::{self, Operation, Selection};
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_to_proto;
-use crate::linking::Answer;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, ExecutionKey, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;

@@ -5,7 +5,7 @@
 //! was sent.
 
 use super::state::PendingState;
-use crate::backup::consent::original_signal_time;
+use crate::catalog::consent::resent_signals::original_signal_time;
 use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::turn::future_consent::opt_out_time_for_future_consent;

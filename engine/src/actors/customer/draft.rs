@@ -3,9 +3,9 @@
 use super::state::LoadStatus;
 use super::{AwakeCustomer, FatalTurnError};
 use crate::catalog::WorkspaceView;
-use crate::erasure::RecordId;
-use crate::linking::Answer;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};
+use crate::record_id::RecordId;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply, Request, Responder};
 use crate::shard::decision::{CounterInputs, DecidedState, Decision};
 use crate::shard::leader::proposer::Proposal;
@@ -124,7 +124,7 @@ impl AwakeCustomer {
         };
 
         let audit = request.responder.operation.as_deref().and_then(|o| {
-            crate::audit::shard::row_for_decision(o, &decision, &self.state.context.history)
+            crate::shard::audit::row_for_decision(o, &decision, &self.state.context.history)
         });
         if let Some(span) = request.start_step_span("commit") {
             span.add_number("sojourn.shard", self.state.context.shard.into());

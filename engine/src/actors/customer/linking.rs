@@ -8,17 +8,16 @@ use super::draft::{DecisionDraft, Response};
 use super::past::read_error_reply;
 use super::state::PendingState;
 use crate::convert::linking::{
-    cause_from_proto, conflicts_from_proto, link_to_proto, merge_from_proto, pack_for_merge,
-    unpack_merged,
+    cause_from_proto, conflicts_from_proto, link_to_proto, merge_from_proto,
 };
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
 use crate::erasure::mentions::ErasedRecords;
-use crate::linking::Answer;
 use crate::linking::record::{self, RecordState};
 use crate::past::PastSignalScan;
+use crate::request::linking::Answer;
 use crate::request::{MergeStep, Reply};
-use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::customer::{CustomerState, pack_for_merge, unpack_merged};
 use crate::{batch, limits};
 use prost::Message;
 use sojourn_journey::customers::adoption::{self, MergeParameters, RunPosition};

@@ -2,9 +2,9 @@
 //! the customer that it was merged into.
 
 use super::state::PendingState;
-use crate::linking::Answer;
 use crate::past::{PastSignalScan, page, recall};
 use crate::request::Reply;
+use crate::request::linking::Answer;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::activity::{

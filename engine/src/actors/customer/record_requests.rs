@@ -10,7 +10,7 @@ use super::time_repair::TimeRepair;
 use super::turn::to_turn_input;
 use super::{AwakeCustomer, repeated_rows};
 use crate::convert::linking::result_from_proto;
-use crate::linking::Answer;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, ExecutionKey, MergeStep, Reply};
 use sojourn_proto::stored;
 use std::sync::Arc;

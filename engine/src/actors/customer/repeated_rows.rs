@@ -7,8 +7,9 @@
 use super::past::read_error_reply;
 use super::state::PendingState;
 use crate::history::id_hash;
-use crate::linking::{Answer, Step};
+use crate::linking::Step;
 use crate::past::{self, old_ids};
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::queries::read::ReadError;
 use crate::shard::receipt;

@@ -2,8 +2,8 @@
 //! a signal has identifiers that must be linked first.
 
 use super::state::PendingState;
-use crate::linking::route::ResolvedCustomer;
-use crate::linking::{Answer, MERGE_IN_PROGRESS, Routing};
+use crate::linking::MERGE_IN_PROGRESS;
+use crate::request::linking::{Answer, ResolvedCustomer, Routing};
 use crate::request::{CustomerInput, MergeStep, Reply};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Signal;

@@ -7,20 +7,18 @@ use crate::actors::session::LeaderSession;
 use crate::bugs;
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_to_proto;
-use crate::erasure::tombstone;
+use crate::decision_id::DecisionId;
 use crate::history::{command_hash, id_hash};
-use crate::linking::Answer;
 use crate::linking::record::RecordState;
-use crate::linking::route::ResolvedCustomer;
+use crate::request::linking::{Answer, ResolvedCustomer};
 use crate::request::{CustomerInput, CustomerKey, MergeStep, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::receipt;
-use crate::shard::replica::customer::{
-    Bucket, CustomerState, DecisionId, RecentSignalId, customer_of,
-};
+use crate::shard::replica::customer::{Bucket, CustomerState, RecentSignalId, customer_of};
 use crate::shard::replica::state::Lookup;
+use crate::shard::replica::tombstone;
 use bytes::Bytes;
 use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::customer::Customer;

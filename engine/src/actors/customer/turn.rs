@@ -10,8 +10,8 @@ use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::author_to_proto;
 use crate::convert::signal::signal_to_proto;
 use crate::convert::state::execution_to_proto;
-use crate::linking::Answer;
 use crate::messages::delivery;
+use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{

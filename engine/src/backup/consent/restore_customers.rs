@@ -5,14 +5,14 @@
 //! tombstone that holds only their consent. Their first signal or merge turns it into their record.
 
 use super::ConsentLogs;
-use crate::backup::restoring::Restore;
 use crate::clock;
 use crate::convert::consent::consent_record_from_proto;
 use crate::convert::linking::{merge_from_proto, merge_to_proto};
-use crate::erasure::RecordId;
 use crate::linking::record::RecordState;
+use crate::record_id::RecordId;
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::restoring::Restore;
 use crate::shard::replica::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;

@@ -6,12 +6,12 @@
 //! snapshots reuses log indexes.
 
 use super::ConsentLogs;
-use super::list_changes::address_hash;
+use crate::catalog::address::HASHED_ADDRESS_PREFIX;
 use crate::catalog::consent::addresses_of;
+use crate::catalog::consent::list_changes::address_hash;
 use crate::catalog::erasures::{Erasures, find_unhashed_suppressions};
 use crate::catalog::suppressions::Suppressions;
 use crate::catalog::topics::{REASON_JOINED, is_customer_choice};
-use crate::erasure::HASHED_ADDRESS_PREFIX;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::machine::ShardMachine;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
@@ -301,9 +301,9 @@ impl UnresolvedHashes {
 
 #[cfg(test)]
 mod tests {
-    use super::super::list_changes::{ListJournal, record_change, snapshot};
     use super::*;
-    use crate::erasure::{hashed_address, is_hashed};
+    use crate::catalog::address::{hashed_address, is_hashed};
+    use crate::catalog::consent::list_changes::{ListJournal, record_change, snapshot};
     use sojourn_proto::stored::{CatalogChange, LoggedListChange, catalog_change::Change};
 
     const POSITION: u64 = 10;

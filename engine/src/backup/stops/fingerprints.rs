@@ -6,9 +6,9 @@
 
 use crate::access::{ALL_WORKSPACES, AccessState};
 use crate::catalog::retention::LATEST_RUN_SETTING;
-use crate::catalog::secrets::StoredSecrets;
 use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND};
 use crate::catalog::{CatalogState, TextKind};
+use crate::secrets::stored::StoredSecrets;
 use crate::secrets::stored_secret_name;
 use prost::Message;
 use sojourn_proto::stored::{self, CatalogDraft, Fingerprint, Fingerprints};

@@ -8,10 +8,11 @@
 
 use super::{consented_at, has_consented_since};
 use crate::catalog::CatalogState;
+use crate::catalog::address::hashed_address;
 use crate::catalog::topics::{
     REASON_JOINED, REASON_LEFT, Subscriber, choice_key, is_customer_choice,
 };
-use crate::erasure::{RecordId, hashed_address};
+use crate::record_id::RecordId;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;

@@ -7,7 +7,8 @@
 //! deleted rather than kept for replay.
 
 use super::{HookData, HookState};
-use crate::erasure::{RecordId, hashed_address};
+use crate::catalog::address::hashed_address;
+use crate::record_id::RecordId;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, KeptEvent};
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@
 //! event goes to the same customer as before.
 
 use crate::catalog::packed::{PackedMap, unpack};
-use crate::erasure::RecordId;
+use crate::record_id::RecordId;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_proto::stored::{HookRecord, RecordLink};

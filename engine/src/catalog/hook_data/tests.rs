@@ -1,5 +1,5 @@
 use super::*;
-use crate::erasure::hashed_address;
+use crate::catalog::address::hashed_address;
 use bytes::Bytes;
 use sojourn_proto::stored::{CatalogHook, Erasure, HookDataChange, HookRecord};
 use sojourn_proto::v1;

@@ -3,7 +3,7 @@
 
 use self::CatalogPositionChange::{Advance, Keep};
 use super::CatalogState;
-use crate::backup::consent::expire_original_signal_times;
+use crate::catalog::consent::resent_signals::expire_original_signal_times;
 use crate::catalog::revised::{ConditionalSave, SavedTexts};
 use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;

@@ -2,8 +2,8 @@
 
 use super::CatalogMachine;
 use super::checkpoint::{CatalogSnapshot, CheckpointReader};
-use crate::audit;
-use crate::backup::consent::list_changes::{self, ListJournal};
+use crate::catalog::audit;
+use crate::catalog::consent::list_changes::{self, ListJournal};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::format::decode_cover;
@@ -35,7 +35,7 @@ impl Machine for CatalogMachine {
             let rows = std::mem::take(&mut change.audit);
             let conflict = state.change(at.index, change);
             if conflict.is_none() {
-                audit::catalog::append(&mut state.audit, &self.history, at.index, rows);
+                audit::append(&mut state.audit, &self.history, at.index, rows);
             }
 
             if state.cluster.position != cluster {

@@ -4,9 +4,8 @@
 use super::{
     MIN_LOOSE_MATCH_BYTES, MatchStrength, SearchTermKind, is_long_enough_for_id, phone_spellings,
 };
-use crate::catalog::address::normalize;
+use crate::catalog::address::{hashed_address, normalize};
 use crate::erasure::fields::{self, AddressHolder, Field};
-use crate::erasure::hashed_address;
 use serde_json::Value as Json;
 use sojourn_journey::data::phone::Phone;
 use std::borrow::Cow;

@@ -8,7 +8,7 @@ use crate::convert::linking::origin_to_proto;
 use crate::convert::replaced::replaced_to_proto;
 use crate::convert::state::change_to_proto;
 use crate::convert::tally::engagement_to_proto;
-use crate::shard::replica::customer::DecisionId;
+use crate::decision_id::DecisionId;
 use crate::wire::Writer;
 use bytes::Bytes;
 use sojourn_journey::customers::turn::EventlessFate;

@@ -2,12 +2,12 @@
 //! gets its receipt when its decision is applied, or `Reply::Unknown` if the outcome is not known
 //! in time.
 
+use crate::decision_id::DecisionId;
 use crate::hashing::HashMap;
 use crate::request::{Reply, Request};
 use crate::shard::decision::Decision;
 use crate::shard::leader::confirm::ConfirmationQueue;
 use crate::shard::receipt;
-use crate::shard::replica::customer::DecisionId;
 use crate::shard::replica::state::Verdict;
 use parking_lot::Mutex;
 use sojourn_cluster::id::Position;

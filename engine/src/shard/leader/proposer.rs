@@ -1,10 +1,10 @@
 //! Collects decisions while the previous entry is in flight, and proposes them as one entry.
 
+use crate::decision_id::DecisionId;
 use crate::limits;
 use crate::shard::decision::Decision;
 use crate::shard::leader::pace::AdaptiveLimit;
 use crate::shard::leader::pending::PendingDecisions;
-use crate::shard::replica::customer::DecisionId;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Group, ProposeError};

@@ -3,16 +3,16 @@
 //! Apply never fails. A decision that was made on a different state is ignored and counted, and an
 //! execution whose events cannot be applied is quarantined, identically on every replica.
 
+use super::tombstone;
 use super::unmatched::{self, Unmatched};
 use crate::bugs;
 use crate::convert::Unreadable;
 use crate::convert::state::{execution_from_proto, execution_to_proto};
 use crate::convert::value::identifier_to_proto;
-use crate::erasure::tombstone;
 use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
-use crate::linking;
-use crate::messages::delivery::is_untracked_email;
+use crate::linking::record;
+use crate::shard::decision::delivery::is_untracked_email;
 use crate::shard::decision::{DecidedState, Decision, DecisionPart};
 use crate::shard::queries::census::findings;
 use crate::shard::replica::customer::{
@@ -33,6 +33,9 @@ use sojourn_journey::reports::tally::hourly::HourlyEvent;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+
+#[doc(hidden)] // the path in earlier releases
+pub use crate::panics::panic_text;
 
 /// Applies one decision.
 ///
@@ -115,7 +118,7 @@ pub fn apply(
     let awaited = customer.customer.awaited_journeys();
 
     let link_result = match &decision.cause {
-        Cause::Link(step) => linking::record::apply(customer, step, &mut counters).map(Some),
+        Cause::Link(step) => record::apply(customer, step, &mut counters).map(Some),
         _ => Ok(None),
     };
     let customers_added = match link_result {
@@ -456,13 +459,4 @@ fn evolve_part(
     }
     part.update_runs(record, &decision.change);
     Some(execution)
-}
-
-/// The message of a panic.
-pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
-    panic
-        .downcast_ref::<&str>()
-        .map(|s| (*s).to_owned())
-        .or_else(|| panic.downcast_ref::<String>().cloned())
-        .unwrap_or_else(|| "a panic without words".into())
 }

@@ -8,15 +8,14 @@ pub use slot::{
 };
 pub(crate) use slot::{bytes_after_header, hash_decision_ids, unpack_part};
 
-use crate::convert::linking::{record_from_proto, record_to_proto};
 use crate::convert::state::{
     customer_from_proto, customer_to_proto, execution_from_proto, execution_to_proto,
 };
 use crate::convert::{Unreadable, require_field};
-use crate::linking::record::Record;
+use crate::linking::record::{Record, record_from_proto, record_to_proto};
 use crate::request::CustomerKey;
+use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::id_text::IdText;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
@@ -26,43 +25,11 @@ use sojourn_proto::stored;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+#[doc(hidden)] // the path in earlier releases
+pub use crate::decision_id::DecisionId;
+
 /// How many signal ids a customer record keeps itself; older ones are in the receipt index.
 pub const MAX_RECENT_IDS: usize = 8;
-
-/// The id of a decision, unique forever.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct DecisionId {
-    /// The term of the leader that decided.
-    pub term: u64,
-    pub node: u64,
-    /// When the leadership began, in microseconds. Unique on each node.
-    pub epoch: u64,
-    /// A sequence number within the leadership.
-    pub counter: u64,
-}
-
-impl std::fmt::Display for DecisionId {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let DecisionId { term, node, epoch, counter } = self;
-        let mut text = IdText::default();
-        for part in [term, node, epoch] {
-            text.push_hex(*part, 1).push_separator(b'.');
-        }
-        f.write_str(text.push_hex(*counter, 1).as_str())
-    }
-}
-
-impl From<stored::DecisionId> for DecisionId {
-    fn from(id: stored::DecisionId) -> Self {
-        DecisionId { term: id.term, node: id.node, epoch: id.epoch, counter: id.counter }
-    }
-}
-
-impl From<DecisionId> for stored::DecisionId {
-    fn from(id: DecisionId) -> Self {
-        stored::DecisionId { term: id.term, node: id.node, epoch: id.epoch, counter: id.counter }
-    }
-}
 
 /// A recent signal: its id's hash and the log index of its decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -366,4 +333,21 @@ pub fn customer_of<'a>(
     key: &Identifier,
 ) -> Option<&'a CustomerState> {
     bucket.iter().find(|c| c.workspace == workspace && c.customer.key == *key)
+}
+
+/// Packs a customer and executions for a merge, without the parts of the record that stay on the
+/// original shard.
+pub fn pack_for_merge(
+    customer: Arc<Customer>,
+    executions: Vec<Arc<Execution>>,
+    last_at: Time,
+) -> Bytes {
+    let empty = CustomerState::new(String::new(), Customer::new(customer.key.clone()), 0);
+    let state = CustomerState { customer, executions, last_at, ..empty };
+    pack(&vec![state]).into()
+}
+
+/// Reads the result of [`pack_for_merge`].
+pub fn unpack_merged(packed: &[u8]) -> Result<CustomerState, Unreadable> {
+    require_field(unpack(packed)?.pop(), "the customer of a merge")
 }

@@ -1,10 +1,11 @@
 //! The shard's state machine for the replication layer, which applies entries, writes checkpoints
 //! and restores from them.
 
+use super::consent_changes::{self, ShardJournal};
+use super::tombstone;
 use crate::audit;
-use crate::backup::consent::shard_changes::{self, ShardJournal};
 use crate::convert::Unreadable;
-use crate::erasure::tombstone;
+use crate::history::audit::chain::append_to_chain;
 use crate::history::{HistoryError, Record, RetentionLimits, Store};
 use crate::shard::decision::Decision;
 use crate::shard::env::ShardEnv;
@@ -208,7 +209,7 @@ impl ShardMachine {
                 if let Some(indexes) = &state.indexes {
                     indexes.changed(decision.hash, decision.erasure().is_some());
                 }
-                if shard_changes::may_change_consent(&state, &decision) {
+                if consent_changes::may_change_consent(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
                 }
                 state.note_audiences_due(decision.hash);
@@ -225,7 +226,7 @@ impl ShardMachine {
                     && let Some(row) = audited.row.clone()
                 {
                     let chain = state.audit.get_or_insert_default();
-                    rows.push(audit::append_to_chain(chain, Some(self.shard), index, row));
+                    rows.push(append_to_chain(chain, Some(self.shard), index, row));
                 }
             }
 

@@ -5,6 +5,7 @@ use crate::limits;
 use parking_lot::Mutex;
 use sojourn_engine::backup::export::{self, BackupPages};
 use sojourn_engine::owner::Shard;
+use sojourn_engine::owner::merge_pause::{pause_merges, resume_merges};
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
@@ -142,7 +143,7 @@ impl BackupsService {
     ) -> Result<v1::PauseBackupResponse, Status> {
         let shard = validate_shard(&self.api.membership, request.shard)?;
         let here = |shard: Arc<Shard>| async move {
-            let merge_steps = export::pause_merges(&shard).await;
+            let merge_steps = pause_merges(&shard).await;
             Ok(v1::PauseBackupResponse { merge_steps })
         };
         let owners = &self.api.owners;
@@ -204,7 +205,7 @@ impl BackupsService {
         )
         .await
         .map_err(unavailable_error)?;
-        mark.merge_steps = export::resume_merges(&shard);
+        mark.merge_steps = resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
             return Err(refusal_status(
                 "this cluster links identifiers, and an earlier version of `sojourn backup` could lose merged \

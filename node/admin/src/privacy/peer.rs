@@ -3,8 +3,8 @@
 use super::{coordinator, export, retention, scan, search, shard};
 use crate::privacy::service::PrivacyService;
 use sojourn_cluster::NodeId;
-use sojourn_engine::erasure::RecordId;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::record_id::RecordId;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::serve;

@@ -3,8 +3,8 @@
 use crate::privacy::{peer, receipt, records};
 use futures::future::join_all;
 use sojourn_engine::convert::value::identifier_to_proto;
-use sojourn_engine::erasure::RecordId;
 use sojourn_engine::erasure::matcher::address_of;
+use sojourn_engine::record_id::RecordId;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;

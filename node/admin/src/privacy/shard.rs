@@ -3,14 +3,16 @@
 use super::peer::parse_record_id;
 use super::service::PrivacyService;
 use sojourn_engine::clock;
+use sojourn_engine::erasure;
 use sojourn_engine::erasure::addresses::Definitions;
 use sojourn_engine::erasure::mentions::ErasedRecords;
-use sojourn_engine::erasure::{self, RecordId, tombstone};
 use sojourn_engine::linking::Step;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::record_id::{RecordId, hash_of};
 use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use sojourn_engine::shard::queries::read;
 use sojourn_engine::shard::queries::read_links;
+use sojourn_engine::shard::replica::tombstone;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
@@ -51,8 +53,7 @@ async fn submit(
     (workspace, key): (&str, Identifier),
     step: Step,
 ) -> Result<bool, Status> {
-    let record =
-        CustomerKey { hash: erasure::hash_of(workspace, &key), workspace: workspace.into(), key };
+    let record = CustomerKey { hash: hash_of(workspace, &key), workspace: workspace.into(), key };
     let (tx, reply) = oneshot::channel();
     let input = Arc::new(CustomerInput::from(step));
     if let Err(undelivered) = shard.customers.submit_internal(record, input, Responder::oneshot(tx))

@@ -4,11 +4,12 @@
 use super::records::{self, InspectedRecords};
 use super::scan::{IdentifierScan, MAX_MATCHING_RECORDS};
 use super::service::PrivacyService;
+use sojourn_engine::catalog::address::is_hashed;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::erasure::matcher::{
     HouseholdMember, MatchStrength, PersonMatcher, PersonalDetails, address_of, differs_from,
 };
-use sojourn_engine::erasure::{RecordId, is_hashed};
+use sojourn_engine::record_id::RecordId;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::customer_or_empty;

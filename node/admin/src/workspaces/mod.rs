@@ -74,7 +74,7 @@ impl WorkspacesService {
         let allowance = view.workspace(name).and_then(|w| w.allowance.as_ref());
         let resets_at = match allowance {
             Some(allowance) => allowance.resets_at(now),
-            None => Allowance::new(&record, &Default::default()).resets_at(now),
+            None => Allowance::new(&record, is_closed(&record), &Default::default()).resets_at(now),
         };
         Ok(v1::GetWorkspaceResponse {
             usage: usage::quota_usage(&state, &view, name, now),

@@ -6,7 +6,7 @@ use super::values::parse_json_object;
 use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
-use sojourn_engine::erasure::RecordId;
+use sojourn_engine::record_id::RecordId;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;

@@ -3,8 +3,8 @@
 use super::origin::{EmailOrigin, recorded_address};
 use crate::suppressions::topics::{policy, resolve_customer};
 use sojourn_engine::actions::email::links::MailLink;
-use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::erasure::{RecordId, hashed_address};
+use sojourn_engine::catalog::address::{hashed_address, normalize};
+use sojourn_engine::record_id::RecordId;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::contact::reader::{
     EmailReader, is_own_address, strip_display_name,

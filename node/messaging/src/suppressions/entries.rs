@@ -3,12 +3,11 @@
 use super::capacity;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::address::normalize;
+use sojourn_engine::catalog::address::{hashed_address, is_hashed, normalize};
 use sojourn_engine::catalog::change::SuppressionRequest;
 use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
 use sojourn_engine::catalog::topics::is_customer_choice;
 use sojourn_engine::clock;
-use sojourn_engine::erasure::{hashed_address, is_hashed};
 use sojourn_journey::customers::contact::topic::check_name;
 use sojourn_node_runtime::access::AuthMethod;
 use sojourn_node_runtime::context::ApiContext;

@@ -7,7 +7,7 @@
 use super::{SuppressionsService, add};
 use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
 use sojourn_engine::access::Permission;
-use sojourn_engine::erasure::is_hashed;
+use sojourn_engine::catalog::address::is_hashed;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;

@@ -1,7 +1,7 @@
 //! The `[audit]` section of the configuration.
 
 use serde::{Deserialize, Serialize};
-use sojourn_engine::audit::DEFAULT_RETENTION_DAYS;
+use sojourn_engine::history::audit::chain::DEFAULT_RETENTION_DAYS;
 use std::ops::RangeInclusive;
 
 const KEEP_DAYS_RANGE: RangeInclusive<u32> = 90..=36_500;

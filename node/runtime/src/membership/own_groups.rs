@@ -128,7 +128,8 @@ fn operational_warnings(membership: &ClusterContext) -> Vec<String> {
     }
 
     let catalog = &membership.catalog;
-    warnings.extend(key_problem(catalog.secret_keys(), &catalog.state()));
+    let state = catalog.state();
+    warnings.extend(key_problem(catalog.secret_keys(), &state.secrets, &state.access));
     warnings.extend(membership.backup_failure.lock().clone());
     warnings.extend(membership.consent_log_failures.lock().clone());
     warnings

@@ -12,13 +12,13 @@ use bytes::Bytes;
 use futures::TryFutureExt;
 use prost::Message;
 use sojourn_engine::audit;
-use sojourn_engine::convert::linking::{
-    answer_from_proto, answer_to_proto, routing_from_proto, routing_to_proto,
-};
 use sojourn_engine::convert::signal::format_traceparent;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
-use sojourn_engine::linking::{Answer, Routing};
+use sojourn_engine::linking::forwarding::{
+    answer_from_proto, answer_to_proto, routing_from_proto, routing_to_proto,
+};
 use sojourn_engine::owner::Shard;
+use sojourn_engine::request::linking::{Answer, Routing};
 use sojourn_engine::request::{CustomerInput, CustomerKey, Reply, Responder};
 use sojourn_engine::spans::Tracer;
 use sojourn_journey::data::trace_parent::TraceParent;

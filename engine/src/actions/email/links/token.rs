@@ -2,7 +2,7 @@
 //! feature level 9, is readable base64 followed by a dot and a signature.
 
 use super::LinkKind;
-use crate::catalog::hooks::keyed_hash;
+use crate::hashing::keyed_hash;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};

@@ -3,13 +3,14 @@
 
 use super::{Linker, Response};
 use crate::actors::customer::past::read_error_reply;
-use crate::convert::linking::{link_to_proto, merge_from_proto, merge_to_proto, pack_for_merge};
+use crate::convert::linking::{link_to_proto, merge_from_proto, merge_to_proto};
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
-use crate::linking::Answer;
 use crate::linking::record::RecordState;
 use crate::past::PastSignalScan;
 use crate::request::Reply;
+use crate::request::linking::Answer;
+use crate::shard::replica::customer::pack_for_merge;
 use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;

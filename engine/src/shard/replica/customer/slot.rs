@@ -1,8 +1,9 @@
 //! The three forms of a bucket in memory (awake, packed and evicted), and the byte format of the
 //! last two.
 
-use super::{Bucket, CustomerState, DecisionId};
+use super::{Bucket, CustomerState};
 use crate::convert::Unreadable;
+use crate::decision_id::DecisionId;
 use crate::wire;
 use prost::Message;
 use sojourn_journey::data::time::Time;

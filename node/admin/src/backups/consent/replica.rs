@@ -3,10 +3,11 @@
 use super::GroupKey;
 use crate::backups::BackupError;
 use sojourn_cluster::Group;
-use sojourn_engine::backup::consent::{list_changes, shard_changes};
 use sojourn_engine::catalog::Catalog;
+use sojourn_engine::catalog::consent::list_changes;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::replica::consent_changes;
 use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_proto::stored::ConsentSpan;
 use std::sync::Arc;
@@ -93,16 +94,17 @@ impl Replica {
             }
             Replica::Shard(shard) => {
                 let machine = shard.machine.clone();
-                let hashes =
-                    spawn_blocking(move || shard_changes::possibly_changed_hashes(&machine, after))
-                        .await
-                        .map_err(BackupError::store)?;
+                let hashes = spawn_blocking(move || {
+                    consent_changes::possibly_changed_hashes(&machine, after)
+                })
+                .await
+                .map_err(BackupError::store)?;
                 for page in hashes.chunks(CUSTOMERS_PER_BLOCKING_TASK) {
                     let machine = shard.machine.clone();
                     let page = page.to_vec();
                     let read = spawn_blocking(move || {
                         let collect = |hash| {
-                            shard_changes::collect_consent_changes(&machine, hash, &mut span)
+                            consent_changes::collect_consent_changes(&machine, hash, &mut span)
                         };
                         page.into_iter().try_for_each(collect).map(|()| span)
                     })

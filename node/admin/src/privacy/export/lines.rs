@@ -4,9 +4,10 @@
 use super::audiences::{measures_to_json, memberships_to_json};
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::address::hashed_address;
 use sojourn_engine::catalog::topics::{REASON_JOINED, choice_key};
-use sojourn_engine::erasure::{RecordId, hashed_address};
 use sojourn_engine::messages::{ChannelDelivery, exclusion_event};
+use sojourn_engine::record_id::RecordId;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::customer::Customer;

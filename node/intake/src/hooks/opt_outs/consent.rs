@@ -3,8 +3,9 @@
 use super::OptOutRecorder;
 use super::customer::{attribute_true_since, covered_addresses};
 use serde_json::json;
+use sojourn_engine::catalog::address::hashed_address;
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_engine::erasure::{RecordId, hashed_address};
+use sojourn_engine::record_id::RecordId;
 use sojourn_formats::hook::{Consent, Items, OptOut};
 use sojourn_journey::customers::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED};
 use sojourn_journey::data::signal::Identifier;

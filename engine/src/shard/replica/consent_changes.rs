@@ -1,14 +1,14 @@
 //! Finds the customers of a shard whose consent has changed.
 
-use super::journal::Journal;
+use super::customer::CustomerState;
+use super::machine::ShardMachine;
+use super::state::ShardState;
 use crate::convert::consent::consent_record_to_proto;
 use crate::convert::value::identifier_from_proto;
-use crate::erasure::RecordId;
+use crate::journal::Journal;
+use crate::record_id::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError};
-use crate::shard::replica::customer::CustomerState;
-use crate::shard::replica::machine::ShardMachine;
-use crate::shard::replica::state::ShardState;
 use sojourn_journey::customers::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::unconfirmed::is_form_only_cleared;
 use sojourn_journey::data::signal::Identifier;
@@ -161,7 +161,10 @@ impl ConsentChanges {
         match &decision.cause {
             Cause::Signal(signal) if sets_consent(decision) => {
                 self.signals.push(stored::ConsentSignal {
-                    hash: super::signal_hash(&decision.workspace, signal),
+                    hash: crate::catalog::consent::resent_signals::signal_hash(
+                        &decision.workspace,
+                        signal,
+                    ),
                     occurred: decision.occurred.0,
                 });
                 let given = decision.change.attributes.get(RESUBSCRIBED_AT);

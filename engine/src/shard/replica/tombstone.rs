@@ -4,15 +4,13 @@
 //! record's decision chain, merge revision and run numbers, so that stale decisions and merge steps
 //! are rejected and execution IDs are never reused.
 
-use super::RecordId;
+use super::customer::{Bucket, CustomerState, Slot, customer_of, hash_decision_ids};
+use super::state::{ShardState, Verdict};
 use crate::convert::{Unreadable, require_field};
 use crate::history::Record;
+use crate::record_id::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::census::findings;
-use crate::shard::replica::customer::{
-    Bucket, CustomerState, Slot, customer_of, hash_decision_ids,
-};
-use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -183,7 +181,7 @@ pub(crate) fn write_unchecked(
 ) -> Result<(), Unreadable> {
     let id = require_field(RecordId::parse(&step.record), "an erased record")?;
     if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
-        state.put(id.hash, Slot::Packed(crate::shard::replica::customer::pack(&Vec::new()).into()));
+        state.put(id.hash, Slot::Packed(super::customer::pack(&Vec::new()).into()));
     }
 
     let mut customer = Customer::new(id.anonymous_key());

@@ -1,4 +1,4 @@
-//! The parts of a stored decision that the table needs, borrowed from its bytes.
+//! The parts of a stored decision that scans of history need, borrowed from its bytes.
 
 use crate::convert::Unreadable;
 use crate::wire::{field, fields};
@@ -49,7 +49,7 @@ impl<'a> DecisionOutline<'a> {
 
 /// A `stored::Part`, without its events.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Part<'a> {
+pub(crate) struct Part<'a> {
     pub journey: &'a str,
     pub instance: Option<&'a str>,
     pub run: u32,

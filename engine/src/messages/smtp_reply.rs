@@ -4,9 +4,13 @@
 //! step and the enhanced status code (RFC 3463) decide. When in doubt the relay is blamed, since a
 //! retry is harmless and a false bounce is not.
 
+use super::recipients::email_recipient;
+use sojourn_journey::executions::event::Action;
+use sojourn_proto::legacy::RelayRefusal;
+
 /// The step of the SMTP dialogue that was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SmtpStep {
+pub(crate) enum SmtpStep {
     /// The greeting, `EHLO`, `STARTTLS` or `AUTH`.
     Handshake,
     /// `MAIL FROM`.
@@ -19,7 +23,7 @@ pub(super) enum SmtpStep {
 
 /// Why a message was not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SmtpFault {
+pub(crate) enum SmtpFault {
     /// The address does not exist.
     HardBounce,
     /// The mailbox exists but cannot take this message.
@@ -47,7 +51,7 @@ const MALFORMED_ADDRESS_PHRASES: [&str; 6] = [
 
 /// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text
 /// quotes it.
-pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> SmtpFault {
+pub(crate) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> SmtpFault {
     let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
     let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
     let about_us = mentions(&["sender", "from address", "helo", "ehlo", "authenticat"]);
@@ -129,6 +133,23 @@ fn enhanced_status(text: &str) -> Option<(u16, u16)> {
     };
     let mut words = text.split_whitespace();
     words.next().and_then(parse).or_else(|| words.filter(|word| word.contains('#')).find_map(parse))
+}
+
+/// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
+/// the relay rejected the recipient or the message.
+fn classify_stored_error(error: &str, recipient: &str) -> Option<SmtpFault> {
+    let refusal = RelayRefusal::parse(error)?;
+    let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };
+    Some(classify(step, refusal.code, refusal.reply, recipient))
+}
+
+/// Whether an email that failed with this error bounced, as opposed to failing because of the relay
+/// or the message itself.
+pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
+    email_recipient(action).is_none_or(|to| {
+        let fault = classify_stored_error(error, &to);
+        matches!(fault, Some(SmtpFault::HardBounce | SmtpFault::SoftBounce))
+    })
 }
 
 #[cfg(test)]

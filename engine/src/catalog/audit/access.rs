@@ -1,9 +1,9 @@
 //! Describes changes to people, service accounts, tokens and profiles as audit rows.
 
-use super::USER_OBJECT_TYPE;
-use super::catalog::Row;
+use super::Row;
 use crate::access::token::TokenKind;
 use crate::access::{ALL_WORKSPACES, AccessState, credential_expires_at};
+use crate::audit::USER_OBJECT_TYPE;
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1::{AuditRow, Profile};
 use std::collections::BTreeSet;

@@ -1,13 +1,15 @@
 //! Reads and changes the records of shards that are being restored, before they are stored. All
 //! functions here block.
 
-use crate::erasure::{RecordId, tombstone};
+use super::apply::apply;
+use super::customer::CustomerState;
+use super::machine::ShardMachine;
+use super::state::Verdict;
+use super::tombstone;
+use crate::decision_id::DecisionId;
+use crate::record_id::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read;
-use crate::shard::replica::apply::apply;
-use crate::shard::replica::customer::{CustomerState, DecisionId};
-use crate::shard::replica::machine::ShardMachine;
-use crate::shard::replica::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_cluster::ring::shard_of;

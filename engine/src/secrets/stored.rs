@@ -27,7 +27,7 @@ impl StoredSecrets {
         self.0.values()
     }
 
-    pub(super) fn apply_change(&mut self, at: i64, actor: String, change: SecretChange) {
+    pub(crate) fn apply_change(&mut self, at: i64, actor: String, change: SecretChange) {
         let all = Arc::make_mut(&mut self.0);
         let workspace = change.workspace;
         match change.step {
@@ -49,48 +49,12 @@ impl StoredSecrets {
         }
     }
 
-    pub(super) fn remove_workspace(&mut self, workspace: &str) {
+    pub(crate) fn remove_workspace(&mut self, workspace: &str) {
         Arc::make_mut(&mut self.0).retain(|key, _| key.0 != workspace);
     }
 
-    pub(super) fn from_stored(all: Vec<CatalogSecret>) -> Self {
+    pub(crate) fn from_stored(all: Vec<CatalogSecret>) -> Self {
         let keyed = all.into_iter().map(|one| ((one.workspace.clone(), one.name.clone()), one));
         StoredSecrets(Arc::new(keyed.collect()))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::catalog::CatalogState;
-    use sojourn_proto::stored::catalog_change::Change;
-    use sojourn_proto::stored::workspace_change::Kind;
-    use sojourn_proto::stored::{CatalogChange, SealedSecret, WorkspaceChange};
-
-    fn apply(state: &mut CatalogState, change: Change) {
-        let change = CatalogChange { change: Some(change), ..Default::default() };
-        assert_eq!(state.change(1, change), None);
-    }
-
-    #[test]
-    fn a_deleted_workspace_keeps_its_secrets_until_it_is_erased() {
-        let mut state = CatalogState::default();
-        for workspace in ["*", "shop", "shop-2"] {
-            let change = SecretChange {
-                workspace: workspace.to_owned(),
-                step: Some(Step::Set(SealedSecret::default())),
-            };
-            apply(&mut state, Change::Secret(change));
-        }
-        assert_eq!(state.workspace_names(), ["default", "shop", "shop-2"].into());
-        for (kind, left) in [(Kind::Delete, 1), (Kind::Erased, 0)] {
-            let change = WorkspaceChange {
-                kind: kind.into(),
-                workspace: Some(crate::catalog::workspaces::with_defaults("shop")),
-            };
-            apply(&mut state, Change::Workspace(change));
-            assert_eq!(state.secrets.in_workspace("shop").count(), left);
-            assert_eq!(state.secrets.all().count(), left + 2);
-        }
     }
 }

@@ -1,10 +1,11 @@
 //! Works out which addresses a message goes to, so that they can be looked up in the suppression
 //! list.
 
-use super::email;
 use crate::catalog::View;
 use crate::catalog::address::{Recipients, normalize};
 use crate::catalog::consent::addresses_of;
+use sojourn_email::address::parse_mailbox;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::Destination;
@@ -25,7 +26,7 @@ const RECIPIENT_FIELDS: [&str; 9] = [
 ];
 
 /// The error for a recipient that looks like a phone number but cannot be parsed.
-pub(super) const UNREADABLE_PHONE_ERROR: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
+pub(crate) const UNREADABLE_PHONE_ERROR: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
                                      suppression list; write it like +15005550101";
 
 /// How many trailing digits of a phone number stay the same, with or without area codes and
@@ -55,7 +56,7 @@ pub fn addresses(
 ) -> Result<BTreeSet<String>, &'static str> {
     match action.kind.destination() {
         Destination::Relay => {
-            let to = email::recipient(action).and_then(|to| normalize(&to).ok());
+            let to = email_recipient(action).and_then(|to| normalize(&to).ok());
             Ok(to.into_iter().collect())
         }
         Destination::Endpoint | Destination::Worker => {
@@ -94,4 +95,16 @@ pub fn addresses_in_body(action: &Action) -> BTreeSet<String> {
         .filter(|(name, _)| is_recipient(name))
         .flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses)
         .collect()
+}
+
+/// The bare address that an email is sent to, if it has a valid one.
+pub(crate) fn email_recipient(action: &Action) -> Option<String> {
+    let mailbox = parse_mailbox("to", &action.to).ok()?;
+    Some(mailbox.email.to_string())
+}
+
+/// The normalised address to which a customer's email goes, if it is valid.
+pub(crate) fn email_address(customer: &Customer) -> Option<String> {
+    let address = parse_mailbox("to", &customer.address(EMAIL_CHANNEL)?).ok()?.email;
+    normalize(address.as_ref()).ok()
 }

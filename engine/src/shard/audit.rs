@@ -1,9 +1,10 @@
 //! Describes a shard's decisions as audit rows.
 
-use super::{Operation, finalise_row, pseudonym_text};
+use super::decision::Decision;
+use crate::audit::{Operation, pseudonym_text};
 use crate::convert::value::identifier_from_proto;
 use crate::history::Store;
-use crate::shard::decision::Decision;
+use crate::history::audit::chain::finalise_row;
 use sojourn_proto::stored::{MergeId, cause::Cause, link_step::Step};
 use sojourn_proto::v1::AuditRow;
 

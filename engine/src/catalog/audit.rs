@@ -4,10 +4,13 @@
 //! object. Rows name the fields that changed and never their values, which may be secret or
 //! personal.
 
-use super::{Operation, append_to_chain, pseudonym_text};
-use crate::catalog::cluster::state_of;
-use crate::catalog::{CatalogState, workspaces};
+mod access;
+
+use super::cluster::state_of;
+use super::{CatalogState, workspaces};
+use crate::audit::{Operation, pseudonym_text};
 use crate::history::Store;
+use crate::history::audit::chain::append_to_chain;
 use prost::Name;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::audit::changed_fields;
@@ -36,7 +39,7 @@ pub(crate) fn rows_for_change(
         (None, None) => return Vec::new(),
     };
     if let Change::Access(change) = change {
-        return super::access::rows_for_access_change(start, &state.access, change);
+        return access::rows_for_access_change(start, &state.access, change);
     }
     let mut row = Row(start);
     describe_catalog_change(&mut row, state, change);
@@ -278,7 +281,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         },
         Change::Batch(batch) => row
             .set_object(&batch.workspace, "batch", &batch.number.to_string())
-            .set_detail(crate::catalog::batches::operation_name(batch)),
+            .set_detail(super::batches::operation_name(batch)),
         Change::Broadcast(change) => match &change.broadcast {
             Some(new) => {
                 let state = last_word(new.state().as_str_name());
@@ -290,7 +293,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 };
                 row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
                     "{state}: template {} to at most {} members of {audience}",
-                    crate::catalog::broadcasts::email::template_name(new),
+                    super::broadcasts::email::template_name(new),
                     new.at_most
                 ))
             }
@@ -345,7 +348,7 @@ fn describe_suppression_change<'a>(
         .add
         .iter()
         .chain(&change.remove)
-        .filter(|s| !crate::catalog::topics::is_customer_choice(s.reason))
+        .filter(|s| !super::topics::is_customer_choice(s.reason))
         .map(|s| &s.address);
     if let Some(first) = addresses.next()
         && addresses.all(|other| other == first)

@@ -1,8 +1,8 @@
 //! Describes changes to the suppression list without their addresses, actors and notes.
 
-use super::journal::Journal;
+use crate::catalog::address::{HASHED_ADDRESS_PREFIX, hashed_address};
 use crate::catalog::suppressions::Suppressions;
-use crate::erasure::{HASHED_ADDRESS_PREFIX, hashed_address};
+use crate::journal::Journal;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogChange, LoggedListChange, LoggedSuppression};
 use sojourn_proto::v1::Suppression;
@@ -16,7 +16,7 @@ const CHANGE_OVERHEAD_ENTRIES: usize = 5;
 pub type ListJournal = Journal<LoggedListChange, MAX_JOURNAL_ENTRIES>;
 
 /// The hash of an address, whether it is listed in readable or in hashed form.
-pub(super) fn address_hash(workspace: &str, address: &str) -> u128 {
+pub(crate) fn address_hash(workspace: &str, address: &str) -> u128 {
     let parse =
         |text: &str| u128::from_str_radix(text.strip_prefix(HASHED_ADDRESS_PREFIX)?, 16).ok();
     let hash = parse(address).or_else(|| parse(&hashed_address(workspace, address)));
