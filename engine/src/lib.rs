@@ -4,6 +4,8 @@
 //! performs side effects. [`owner`] connects the three. [`history`] stores past decisions,
 //! [`catalog`] stores journeys and cluster state, and [`convert`] translates between protobuf types
 //! and those of the rules. The `sojourn-node` crate builds the server around this one.
+//!
+//! Each module imports only those below it. `ARCHITECTURE.md` gives their order.
 
 pub mod access;
 pub mod actions;

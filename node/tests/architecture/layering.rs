@@ -163,25 +163,6 @@ fn cargo_test_reuses_the_dependencies_compiled_for_the_demo() {
 }
 
 #[test]
-fn the_layers_of_the_engine_import_none_above_them() {
-    let layers = ["request", "shard", "actors", "actions", "owner"];
-    let source = root().join("engine/src");
-    for (n, layer) in layers.iter().enumerate() {
-        let mut files = crate::files(&source.join(layer), &[".rs"]);
-        files.push(source.join(format!("{layer}.rs")));
-        for file in files {
-            let text = std::fs::read_to_string(&file).expect("a source file");
-            let code = text.lines().filter(|line| !line.trim().starts_with("//"));
-            for line in code {
-                let mut above = layers[n + 1..].iter();
-                let found = above.find(|above| line.contains(&format!("crate::{above}")));
-                assert_eq!(found, None, "{}: {line}", file.display());
-            }
-        }
-    }
-}
-
-#[test]
 fn crates_depend_only_on_lower_layers() {
     let metadata = metadata();
     let packages = packages(&metadata);

@@ -4,7 +4,9 @@
 mod cli;
 mod documents;
 mod embedded_manual;
+mod engine_layers;
 mod examples;
+mod imports;
 mod layering;
 mod packaging;
 mod released;
