@@ -68,7 +68,7 @@ fn a_misspelt_page_fails_with_a_suggestion() {
 #[test]
 fn every_page_that_help_or_an_error_names_is_in_the_binary() {
     let names = listed_names(&[]);
-    let folders = ["client/cli/src", "engine/src", "journey/src", "node"];
+    let folders = ["client/cli/src", "email/src", "engine/src", "journey/src", "node"];
     let mut mentions = 0;
     for path in folders.iter().flat_map(|folder| files(&root().join(folder), &[".rs"])) {
         let source = std::fs::read_to_string(&path).expect("a source file");

@@ -1,8 +1,8 @@
 //! Finds the paths by which a Rust source file refers to the rest of its crate.
 
-/// The paths that start with `crate` or `super`, in `use` declarations or anywhere else in the code.
-/// Each is returned from the crate's root, as in `shard::decision::Decision`. `module` is the file's
-/// own path.
+/// The paths that start with `crate` or `super`, in `use` declarations or anywhere else in the
+/// code. Each is returned from the crate's root, as in `shard::decision::Decision`. `module` is the
+/// file's own path.
 pub fn paths_within_crate(source: &str, module: &[&str]) -> Vec<String> {
     let tokens = tokens(source);
     let mut paths = Vec::new();

@@ -308,7 +308,7 @@ fn only_the_servers_command_modules_import_the_cli_crate() {
 #[test]
 fn action_kinds_are_queried_through_methods_instead_of_compared_directly() {
     let mut found = Vec::new();
-    for folder in ["journey/src", "engine/src", "node", "client/cli/src"] {
+    for folder in ["journey/src", "email/src", "engine/src", "node", "client/cli/src"] {
         let files = crate::files(&root().join(folder), &[".rs"]).into_iter();
         for path in files.filter(|path| !path.starts_with(root().join("node/tests"))) {
             let text = std::fs::read_to_string(&path).expect("a source file");
