@@ -5,6 +5,7 @@
 
 pub mod audit;
 pub mod codec;
+pub mod definition_kinds;
 pub mod legacy;
 pub mod list_limits;
 pub mod node_names;

@@ -11,6 +11,7 @@ mod directory;
 mod drift;
 mod fingerprints;
 mod form;
+mod kind;
 mod local;
 mod object;
 mod plan;
@@ -29,9 +30,10 @@ use crate::{ActorArgs, GlobalOpts, Output};
 use drift::OnDrift;
 use futures_util::future::BoxFuture;
 use local::Objects;
-use object::{DefinitionFile, Kind, Problem};
+use object::{DefinitionFile, Problem};
 use plan::{Action, Change, Plan};
 use report::ChangeStatus;
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_sdk::{Client, Code, DEADLINE_MAX, Error};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -203,7 +205,7 @@ async fn check_directory(
     Ok((Some(client), plan))
 }
 
-fn kinds_of(objects: &Objects) -> BTreeSet<Kind> {
+fn kinds_of(objects: &Objects) -> BTreeSet<AppliedKind> {
     objects.keys().map(|(kind, _)| *kind).collect()
 }
 
@@ -217,7 +219,7 @@ async fn plan_and_rehearse(
 ) -> Result<Plan, Error> {
     let mut kinds = kinds_of(&objects);
     if args.prune {
-        kinds.extend(Kind::ALL.into_iter().filter(|kind| kind.folder().is_some()));
+        kinds.extend(AppliedKind::ALL.iter().copied().filter(|kind| kind.folder().is_some()));
     }
     let remote = remote::read(client, &kinds).await?;
 
@@ -274,7 +276,7 @@ async fn execute_plan(
                 // The server saves an integration in several steps, so a failure may leave it
                 // partly saved.
                 let exit = match error.exit {
-                    Exit::No if change.kind == Kind::Integration.word() => Exit::Unknown,
+                    Exit::No if change.kind() == AppliedKind::Integration => Exit::Unknown,
                     exit => exit,
                 };
                 failure = Some(stopped_run_error(exit, statuses.len(), plan.changes.len()));

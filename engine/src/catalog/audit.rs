@@ -1,8 +1,6 @@
 //! Describes catalog changes as audit rows.
 //!
-//! A change that is not listed here still gets a row if an operation proposed it, but without an
-//! object. Rows name the fields that changed and never their values, which may be secret or
-//! personal.
+//! Rows name the fields that changed and never their values, which may be secret or personal.
 
 mod access;
 
@@ -14,6 +12,7 @@ use crate::history::audit::chain::append_to_chain;
 use prost::Name;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::audit::changed_fields;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::{self, catalog_change::Change, paths_change};
 use sojourn_proto::v1::{self, AuditRow};
 
@@ -90,6 +89,10 @@ impl Row {
         self
     }
 
+    fn set_definition(&mut self, workspace: &str, kind: DefinitionKind, name: &str) -> &mut Row {
+        self.set_object(workspace, kind.audit_name(), name)
+    }
+
     pub(super) fn set_detail(&mut self, detail: impl Into<String>) -> &mut Row {
         self.0.detail = detail.into();
         self
@@ -115,8 +118,12 @@ impl Row {
         self.set_detail(if is_saved { "saved" } else { "deleted" })
     }
 
-    fn describe_text_change(&mut self, kind: &str, change: &stored::DraftChange) -> &mut Row {
-        let row = self.set_object(&change.workspace, kind, &change.journey);
+    fn describe_text_change(
+        &mut self,
+        kind: DefinitionKind,
+        change: &stored::DraftChange,
+    ) -> &mut Row {
+        let row = self.set_definition(&change.workspace, kind, &change.journey);
         row.mark_saved_or_deleted(change.save.is_some())
     }
 }
@@ -124,7 +131,7 @@ impl Row {
 fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change) {
     match change {
         Change::Publish(version) => row
-            .set_object(&version.workspace, "journey", &version.journey)
+            .set_definition(&version.workspace, DefinitionKind::Journey, &version.journey)
             .set_detail(match version.rollout {
                 Some(rollout) => format!("version {} for {}%", version.version, rollout.share),
                 None => format!("version {}", version.version),
@@ -137,27 +144,30 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 (false, _) if new.admit_stale_entries => "active, with stale entries".to_owned(),
                 (false, _) => last_word(state.as_str_name()),
             };
-            row.set_object(&new.workspace, "journey", &new.journey).set_detail(detail)
+            row.set_definition(&new.workspace, DefinitionKind::Journey, &new.journey)
+                .set_detail(detail)
         }
         Change::PutEndpoint(new) => {
             let key = (new.workspace.clone(), new.name.clone());
             let decode = |e: &stored::PutEndpoint| decode_or_default::<v1::Endpoint>(&e.endpoint);
             let old = state.endpoints.get(&key).map(decode);
-            row.set_object(&new.workspace, "endpoint", &new.name)
+            row.set_definition(&new.workspace, DefinitionKind::Endpoint, &new.name)
                 .describe_difference(old.as_ref(), Some(&decode(new)))
         }
-        Change::DeleteEndpoint(old) => {
-            row.set_object(&old.workspace, "endpoint", &old.name).mark_saved_or_deleted(false)
-        }
+        Change::DeleteEndpoint(old) => row
+            .set_definition(&old.workspace, DefinitionKind::Endpoint, &old.name)
+            .mark_saved_or_deleted(false),
         Change::Hook(hook) => {
             let decode = |h: &stored::CatalogHook| decode_or_default::<v1::Hook>(&h.hook);
             let old = state.hooks.get(&hook.workspace, &hook.name).map(|old| decode(old));
             let new = hook.save.as_ref().map(decode);
-            row.set_object(&hook.workspace, "hook", &hook.name)
+            row.set_definition(&hook.workspace, DefinitionKind::Hook, &hook.name)
                 .describe_difference(old.as_ref(), new.as_ref())
         }
         Change::HookData(all) => match all.changes.first() {
-            Some(change) => row.set_object(&change.workspace, "hook", &change.hook),
+            Some(change) => {
+                row.set_definition(&change.workspace, DefinitionKind::Hook, &change.hook)
+            }
             None => row,
         },
         Change::Sending(change) => {
@@ -178,38 +188,48 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
             row.set_object(workspace, "outgoing messages", journey).set_detail(detail)
         }
         Change::Secret(change) => describe_secret_change(row, state, change),
-        Change::Draft(text) => row.describe_text_change("journey draft", text),
-        Change::PathsDraft(text) => row.describe_text_change("path draft", text),
-        Change::BroadcastDraft(text) => row.describe_text_change("broadcast draft", text),
-        Change::Dashboard(text) => row.describe_text_change("dashboard", text),
-        Change::DashboardTypes(new) => row.set_object(&new.workspace, "dashboard", &new.journey),
-        Change::DashboardSchedule(text) => row.describe_text_change("dashboard schedule", text),
-        Change::Applied(new) => row.set_object(&new.workspace, "workspace", &new.workspace),
-        Change::Picture(picture) => row.describe_text_change("picture", picture),
+        Change::Draft(text) => row.describe_text_change(DefinitionKind::JourneyDraft, text),
+        Change::PathsDraft(text) => row.describe_text_change(DefinitionKind::PathsDraft, text),
+        Change::BroadcastDraft(text) => {
+            row.describe_text_change(DefinitionKind::BroadcastDraft, text)
+        }
+        Change::Dashboard(text) => row.describe_text_change(DefinitionKind::Dashboard, text),
+        Change::DashboardTypes(new) => {
+            row.set_definition(&new.workspace, DefinitionKind::Dashboard, &new.journey)
+        }
+        Change::DashboardSchedule(text) => {
+            row.describe_text_change(DefinitionKind::DashboardSchedule, text)
+        }
+        Change::Applied(new) => {
+            row.set_definition(&new.workspace, DefinitionKind::Workspace, &new.workspace)
+        }
+        Change::Picture(picture) => row.describe_text_change(DefinitionKind::Picture, picture),
         Change::NamedRelay(new) => row
-            .set_object("", "email relay", &new.name)
+            .set_definition("", DefinitionKind::NamedRelay, &new.name)
             .describe_difference(state.named_relays.get(&new.name), new.save.as_ref()),
         Change::EmailSettings(new) => row
-            .set_object("", "email settings", "")
+            .set_definition("", DefinitionKind::EmailSettings, "")
             .describe_difference(state.email_settings.as_ref(), new.settings.as_ref()),
-        Change::Template(text) => row.describe_text_change("template", text),
-        Change::ContactPolicy(text) => row.describe_text_change("contact policy", text),
-        Change::Integration(text) => row.describe_text_change("integration", text),
+        Change::Template(text) => row.describe_text_change(DefinitionKind::Template, text),
+        Change::ContactPolicy(text) => {
+            row.describe_text_change(DefinitionKind::ContactPolicy, text)
+        }
+        Change::Integration(text) => row.describe_text_change(DefinitionKind::Integration, text),
         Change::PrivacySetting(text) => row
-            .set_object(&text.workspace, "privacy setting", &text.journey)
+            .set_definition(&text.workspace, DefinitionKind::PrivacySetting, &text.journey)
             .set_detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
-        Change::Audience(text) => row.describe_text_change("audience", text),
+        Change::Audience(text) => row.describe_text_change(DefinitionKind::Audience, text),
         Change::EventStream(change) => {
             let old = state
                 .event_streams
                 .get(&change.workspace, &change.name)
                 .and_then(|old| old.settings.as_ref());
             let new = change.save.as_ref().and_then(|new| new.settings.as_ref());
-            row.set_object(&change.workspace, "event stream", &change.name)
+            row.set_definition(&change.workspace, DefinitionKind::EventStream, &change.name)
                 .describe_difference(old, new)
         }
         Change::View(view) => row
-            .set_object(&view.workspace, "view", &view.name)
+            .set_definition(&view.workspace, DefinitionKind::View, &view.name)
             .mark_saved_or_deleted(view.save.is_some()),
         Change::Paths(paths) => {
             let detail = match paths.change {
@@ -218,21 +238,22 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 Some(paths_change::Change::Delete(_)) => "deleted",
                 Some(paths_change::Change::Publish(_)) | None => "published",
             };
-            row.set_object(&paths.workspace, "path definition", &paths.name).set_detail(detail)
+            row.set_definition(&paths.workspace, DefinitionKind::Paths, &paths.name)
+                .set_detail(detail)
         }
         Change::Titles(change) => {
             let types: Vec<_> = change.titles.iter().map(|t| t.r#type.as_str()).collect();
             let workspace = change.titles.first().map_or("", |t| t.workspace.as_str());
-            row.set_object(workspace, "signal type", &types.join(", "))
+            row.set_definition(workspace, DefinitionKind::Titles, &types.join(", "))
         }
         Change::Alerts(change) => {
             let old = state.alerts.for_workspace(&change.workspace).settings.clone();
-            row.set_object(&change.workspace, "alert settings", "")
+            row.set_definition(&change.workspace, DefinitionKind::Alerts, "")
                 .describe_difference(Some(&old.unwrap_or_default()), change.settings.as_ref())
         }
         Change::Identity(new) => {
             let old = state.identities.get(&new.workspace).and_then(|old| old.settings.as_ref());
-            row.set_object(&new.workspace, "identity settings", "")
+            row.set_definition(&new.workspace, DefinitionKind::Identity, "")
                 .describe_difference(old, new.settings.as_ref())
         }
         Change::Workspace(change) => {
@@ -242,7 +263,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 .get(&new.name)
                 .cloned()
                 .unwrap_or_else(|| workspaces::with_defaults(&new.name));
-            row.set_object(&new.name, "workspace", &new.name)
+            row.set_definition(&new.name, DefinitionKind::Workspace, &new.name)
                 .describe_difference(Some(&old), Some(&new))
                 .set_detail("")
         }
@@ -311,7 +332,15 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::Level(level) => {
             row.set_object("", "cluster", "").set_detail(format!("feature level {level}"))
         }
-        _ => row,
+        // `rows_for_access_change` describes this one.
+        Change::Access(_) => row,
+        Change::Bootstrap(_)
+        | Change::Key(_)
+        | Change::AuditOnly(_)
+        | Change::QuotaUsage(_)
+        | Change::ReserveEntry(_)
+        | Change::ReserveEntries(_)
+        | Change::EventStreamAdvance(_) => row,
     };
 }
 
@@ -334,7 +363,7 @@ fn describe_secret_change<'a>(
         crate::access::ALL_WORKSPACES => "",
         workspace => workspace,
     };
-    row.set_object(workspace, "secret", name).set_detail(detail)
+    row.set_definition(workspace, DefinitionKind::Secret, name).set_detail(detail)
 }
 
 /// Describes a change to the suppression list. If it concerns a single address, the row carries

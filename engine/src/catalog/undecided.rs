@@ -5,26 +5,22 @@
 //! or accepting the definition ends the wait.
 
 use super::ClusterState;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::v1::ChangedDefinition;
-
-/// The [`ChangedDefinition::kind`] of hooks.
-pub const HOOK_KIND: &str = "hook";
-/// The [`ChangedDefinition::kind`] of endpoints.
-pub const ENDPOINT_KIND: &str = "endpoint";
 
 /// Whether an entry is about this definition.
 pub fn matches_definition(
     entry: &ChangedDefinition,
-    kind: &str,
+    kind: DefinitionKind,
     workspace: &str,
     name: &str,
 ) -> bool {
-    entry.kind == kind && entry.workspace == workspace && entry.name == name
+    entry.kind == kind.restore_name() && entry.workspace == workspace && entry.name == name
 }
 
 /// Whether two entries are about the same definition.
 pub fn is_same_definition(one: &ChangedDefinition, other: &ChangedDefinition) -> bool {
-    matches_definition(one, &other.kind, &other.workspace, &other.name)
+    one.kind == other.kind && one.workspace == other.workspace && one.name == other.name
 }
 
 impl ClusterState {
@@ -35,7 +31,12 @@ impl ClusterState {
         self.restored.iter().flat_map(|restore| &restore.changed).filter(|entry| entry.waiting)
     }
 
-    pub fn awaits_restore_decision(&self, kind: &str, workspace: &str, name: &str) -> bool {
+    pub fn awaits_restore_decision(
+        &self,
+        kind: DefinitionKind,
+        workspace: &str,
+        name: &str,
+    ) -> bool {
         self.definitions_awaiting_restore_decision()
             .any(|entry| matches_definition(entry, kind, workspace, name))
     }
@@ -43,7 +44,7 @@ impl ClusterState {
     /// Says that an endpoint is disabled, and what to do. Saving an undecided one unchanged could
     /// send data to a receiver that was removed on purpose.
     pub fn explain_disabled_endpoint(&self, workspace: &str, name: &str) -> String {
-        if self.awaits_restore_decision(ENDPOINT_KIND, workspace, name) {
+        if self.awaits_restore_decision(DefinitionKind::Endpoint, workspace, name) {
             return format!(
                 "endpoint {name} was changed or deleted after the restored backup, and waits for a \
                  decision; see `sojourn cluster restored`"

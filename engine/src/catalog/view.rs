@@ -17,7 +17,6 @@ use super::machine::CatalogState;
 use super::retention::{HISTORY_SETTING, RetentionPeriod};
 use super::sending::SendingPauses;
 use super::subscriptions::LiveCatalogHandle;
-use super::undecided::ENDPOINT_KIND;
 use super::workspaces::is_closed;
 use crate::batch::selection::Selection;
 use crate::quota::{Allowance, Meters};
@@ -32,6 +31,7 @@ use sojourn_journey::language::endpoint;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::linking::Settings;
 use sojourn_paths::Definition;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -201,7 +201,11 @@ impl View {
         for ((workspace, name), endpoint) in &state.endpoints {
             match v1::Endpoint::decode(endpoint.endpoint.clone()) {
                 Ok(mut endpoint) => {
-                    if state.cluster.awaits_restore_decision(ENDPOINT_KIND, workspace, name) {
+                    if state.cluster.awaits_restore_decision(
+                        DefinitionKind::Endpoint,
+                        workspace,
+                        name,
+                    ) {
                         endpoint.disabled = Some(disabled_by_restore(state));
                     }
                     let to = self.workspaces.entry(workspace.clone()).or_default();

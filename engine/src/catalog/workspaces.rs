@@ -4,9 +4,9 @@
 //! has the default settings.
 
 use super::machine::CatalogState;
-use super::revised::TextKind;
 use crate::quota::is_future_day;
 use sojourn_journey::data::time::Time;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::{ProcessUsage, UsageReport, WorkspaceChange, WorkspaceUsage};
 use sojourn_proto::v1::{Workspace, WorkspaceState};
 use std::collections::{BTreeMap, BTreeSet};
@@ -139,36 +139,74 @@ impl CatalogState {
     /// Every workspace that has a record or any definition, including deleted ones.
     pub fn workspace_names(&self) -> BTreeSet<&str> {
         let mut names = BTreeSet::from([DEFAULT]);
-        names.extend(self.workspaces.all().map(|w| w.name.as_str()));
-        let keys = self.journeys.keys().chain(self.endpoints.keys());
-        names.extend(keys.map(|(workspace, _)| workspace.as_str()));
-        names.extend(self.identities.keys().map(String::as_str));
-        names.extend(self.paths.all().map(|paths| paths.workspace.as_str()));
-        for kind in TextKind::ALL {
-            names.extend(self.texts(*kind).workspaces());
+        for kind in DefinitionKind::ALL {
+            self.add_workspaces_with(*kind, &mut names);
         }
+
         let places = self
             .access
             .principals()
             .flat_map(|one| &one.account)
             .map(|account| account.workspace.as_str());
         names.extend(places.filter(|place| *place != crate::access::ALL_WORKSPACES));
-        names.extend(self.views.workspaces());
-        names.extend(self.event_streams.workspaces());
-        names.extend(self.alerts.all().map(|alerts| alerts.workspace.as_str()));
         names.extend(self.broadcasts.all().map(|b| b.workspace.as_str()));
-        names.extend(self.titles.workspaces());
-        names.extend(self.hooks.workspaces());
-        let scopes = self.secrets.all().map(|secret| secret.workspace.as_str());
-        names.extend(scopes.filter(|scope| *scope != crate::access::ALL_WORKSPACES));
         names.extend(self.suppressions.workspaces());
         names
+    }
+
+    /// Adds the workspaces that exist because they have a definition of this kind.
+    fn add_workspaces_with<'a>(&'a self, kind: DefinitionKind, names: &mut BTreeSet<&'a str>) {
+        match kind {
+            DefinitionKind::Workspace => {
+                names.extend(self.workspaces.all().map(|w| w.name.as_str()))
+            }
+            DefinitionKind::Identity => names.extend(self.identities.keys().map(String::as_str)),
+            DefinitionKind::Endpoint => {
+                names.extend(self.endpoints.keys().map(|key| key.0.as_str()))
+            }
+            DefinitionKind::Integration => names.extend(self.integrations.workspaces()),
+            DefinitionKind::ContactPolicy => names.extend(self.contact_policies.workspaces()),
+            DefinitionKind::Picture => names.extend(self.pictures.workspaces()),
+            DefinitionKind::Template => names.extend(self.templates.workspaces()),
+            DefinitionKind::Audience => names.extend(self.audiences.workspaces()),
+            DefinitionKind::Paths => {
+                names.extend(self.paths.all().map(|one| one.workspace.as_str()))
+            }
+            DefinitionKind::Journey => names.extend(self.journeys.keys().map(|key| key.0.as_str())),
+            DefinitionKind::Hook => names.extend(self.hooks.workspaces()),
+            DefinitionKind::EventStream => names.extend(self.event_streams.workspaces()),
+            DefinitionKind::Titles => names.extend(self.titles.workspaces()),
+            DefinitionKind::Dashboard => names.extend(self.dashboards.workspaces()),
+            DefinitionKind::View => names.extend(self.views.workspaces()),
+            DefinitionKind::Alerts => {
+                names.extend(self.alerts.all().map(|one| one.workspace.as_str()))
+            }
+            DefinitionKind::JourneyDraft => names.extend(self.drafts.workspaces()),
+            DefinitionKind::PathsDraft => names.extend(self.paths_drafts.workspaces()),
+            DefinitionKind::BroadcastDraft => names.extend(self.broadcast_drafts.workspaces()),
+            DefinitionKind::DashboardSchedule => {
+                names.extend(self.dashboard_schedules.workspaces())
+            }
+            DefinitionKind::PrivacySetting => names.extend(self.privacy_settings.workspaces()),
+            DefinitionKind::Secret => {
+                let scopes = self.secrets.all().map(|secret| secret.workspace.as_str());
+                names.extend(scopes.filter(|scope| *scope != crate::access::ALL_WORKSPACES));
+            }
+            // A profile alone does not make its workspace exist.
+            DefinitionKind::Profile => {}
+            // These belong to the cluster.
+            DefinitionKind::EmailSettings
+            | DefinitionKind::NamedRelay
+            | DefinitionKind::LoginPolicy
+            | DefinitionKind::LoginProvider => {}
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::catalog::TextKind;
     use sojourn_proto::stored::{CatalogChange, DraftChange};
 
     fn report(day: u32, process: u64, moves: u64) -> UsageReport {

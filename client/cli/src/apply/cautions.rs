@@ -1,9 +1,11 @@
 //! Warns about side effects of a valid plan that the user may not expect.
 
+use super::kind::has_endpoint;
 use super::local::Objects;
-use super::object::{Kind, Problem};
+use super::object::Problem;
 use super::plan::{Action, Plan};
 use super::remote::RemoteWorkspace;
+use sojourn_proto::definition_kinds::AppliedKind;
 
 /// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable`
 /// is set.
@@ -15,7 +17,7 @@ pub(super) fn find_plan_warnings(
 ) -> Vec<Problem> {
     let mut found = Vec::new();
     for change in plan.changes.iter().filter(|change| change.is_off) {
-        let sends = [Kind::Endpoint, Kind::Integration].map(Kind::word).contains(&change.kind);
+        let sends = has_endpoint(change.kind());
         let enables = "the endpoint is disabled, and saving this would enable it and send the webhooks that are waiting; add \
                        --enable-endpoints to allow that";
         match (sends, may_enable) {
@@ -28,14 +30,14 @@ pub(super) fn find_plan_warnings(
         }
     }
 
-    let is_changed = |kind: Kind, name: &str| {
-        plan.changes.iter().any(|change| change.kind == kind.word() && change.name == name)
+    let is_changed = |kind: AppliedKind, name: &str| {
+        plan.changes.iter().any(|change| change.kind() == kind && change.name == name)
     };
     let adds_journey = plan
         .changes
         .iter()
         .filter(|change| change.action == Some(Action::Create))
-        .any(|change| change.kind == Kind::Journey.word());
+        .any(|change| change.kind() == AppliedKind::Journey);
 
     for (key, (object, state)) in &remote.objects {
         let name = &object.name;
@@ -48,7 +50,7 @@ pub(super) fn find_plan_warnings(
                 );
                 found.push(Problem::warning(&own.path, why));
             }
-            None if adds_journey && object.kind == Kind::Journey && !state.is_off => {
+            None if adds_journey && object.kind == AppliedKind::Journey && !state.is_off => {
                 let why = format!(
                     "journey {name} has no file but stays active; if you have renamed it, customers will enter both until \
                      you run `sojourn journey deactivate {name} --mode drain`"

@@ -1,7 +1,8 @@
 //! Finds the files of a directory, and decides from its path what each one is.
 
-use super::object::{DefinitionFile, Kind, Problem, normalize_file_text};
+use super::object::{DefinitionFile, Problem, normalize_file_text};
 use crate::exit::CliError;
+use sojourn_proto::definition_kinds::AppliedKind;
 use std::path::Path;
 
 /// The most files that are read.
@@ -23,24 +24,38 @@ pub(super) fn stem_and_extension(path: &str) -> (&str, String) {
     (stem, extension.to_lowercase())
 }
 
-fn kind_of_folder(name: &str) -> Option<Kind> {
+fn kind_of_folder(name: &str) -> Option<AppliedKind> {
     let name = name.to_lowercase();
-    Kind::ALL.into_iter().find(|kind| kind.folder() == Some(name.as_str()))
+    AppliedKind::ALL.iter().copied().find(|kind| kind.folder() == Some(name.as_str()))
 }
 
 /// The kind of object that a path holds, if it holds any.
-pub(super) fn kind_of(path: &str) -> Option<Kind> {
+pub(super) fn kind_of(path: &str) -> Option<AppliedKind> {
     let (stem, extension) = stem_and_extension(path);
     let kind = match path.split_once('/') {
         Some((folder, _)) => kind_of_folder(folder)?,
-        None => Kind::ALL
-            .into_iter()
-            .find(|kind| kind.folder().is_none() && stem.eq_ignore_ascii_case(kind.word()))?,
+        None => AppliedKind::ALL
+            .iter()
+            .copied()
+            .find(|kind| kind.folder().is_none() && stem.eq_ignore_ascii_case(kind.key()))?,
     };
     let extensions: &[&str] = match kind {
-        Kind::Picture => &PICTURE_EXTENSIONS,
-        Kind::Template => &TEMPLATE_EXTENSIONS,
-        _ => &YAML_EXTENSIONS,
+        AppliedKind::Picture => &PICTURE_EXTENSIONS,
+        AppliedKind::Template => &TEMPLATE_EXTENSIONS,
+        AppliedKind::Workspace
+        | AppliedKind::Identity
+        | AppliedKind::Endpoint
+        | AppliedKind::Integration
+        | AppliedKind::ContactPolicy
+        | AppliedKind::Audience
+        | AppliedKind::Paths
+        | AppliedKind::Journey
+        | AppliedKind::Hook
+        | AppliedKind::EventStream
+        | AppliedKind::Titles
+        | AppliedKind::Dashboard
+        | AppliedKind::View
+        | AppliedKind::Alerts => &YAML_EXTENSIONS,
     };
     extensions.contains(&extension.as_str()).then_some(kind)
 }
@@ -107,7 +122,7 @@ fn compiled_file<'a>(
     all.iter().find(|other| {
         stem_and_extension(&other.path).0 == name
             && !is_mjml_file(other)
-            && kind_of(&other.path) == Some(Kind::Template)
+            && kind_of(&other.path) == Some(AppliedKind::Template)
     })
 }
 
@@ -175,7 +190,9 @@ impl DirectoryScan<'_> {
                 let message = format!("rename this folder to `{}s`", name.to_lowercase());
                 self.problems.push(Problem::error(&path, message));
             } else {
-                let folders = Vec::from_iter(Kind::ALL.into_iter().filter_map(Kind::folder));
+                let folders = Vec::from_iter(
+                    AppliedKind::ALL.iter().copied().filter_map(AppliedKind::folder),
+                );
                 let message = format!("skipped; the folders are {}", folders.join(", "));
                 self.problems.push(Problem::warning(&path, message));
             }
@@ -199,7 +216,7 @@ impl DirectoryScan<'_> {
         let text = std::fs::metadata(place).and_then(|meta| {
             if !meta.is_file() {
                 Err(std::io::Error::other("it is not a regular file"))
-            } else if kind_of(&path) == Some(Kind::Picture) {
+            } else if kind_of(&path) == Some(AppliedKind::Picture) {
                 crate::picture::read_picture_file(place).map(hex::encode)
             } else {
                 sojourn_formats::read_text(place)
@@ -221,10 +238,10 @@ impl DirectoryScan<'_> {
 /// A warning about a file that is not read, if its author may have expected it to be.
 fn skipped_file_warning(path: &str) -> Option<Problem> {
     let message = match path.split_once('/') {
-        Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Template) => {
+        Some((folder, _)) if kind_of_folder(folder) == Some(AppliedKind::Template) => {
             "skipped; a template's name ends with .md, .html or .mjml"
         }
-        Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Picture) => {
+        Some((folder, _)) if kind_of_folder(folder) == Some(AppliedKind::Picture) => {
             "skipped; a picture's name ends with .png, .jpg, .jpeg or .gif"
         }
         Some(_) => "skipped; a definition's name ends with .yaml, .yml or .json",

@@ -3,14 +3,16 @@
 //! A part has drifted if the workspace matches neither the directory nor what `apply` last
 //! recorded.
 
-use super::fingerprints::{self, Fingerprints, TESTS_KIND, parse_part_id};
+use super::fingerprints::{self, Fingerprints, parse_part_id};
+use super::kind::{Pruning, drift_subject, has_default_value, output_name, pruning};
 use super::local::Objects;
-use super::object::{Kind, ObjectKey, Problem, label};
+use super::object::{ObjectKey, Problem, label};
 use super::plan::Plan;
 use super::remote::RemoteWorkspace;
 use crate::exit::CliError;
 use crate::{json, prompt, show};
 use serde_json::{Value, json};
+use sojourn_proto::definition_kinds::{AppliedKind, JOURNEY_TESTS_KEY};
 use sojourn_proto::v1::AppliedDefinition;
 use sojourn_sdk::{Client, Code, Error};
 use std::collections::BTreeMap;
@@ -54,17 +56,7 @@ pub(super) struct Drift {
 
 impl Drift {
     pub fn describe(&self) -> String {
-        let kind = match self.key.0 {
-            Kind::Titles => "the title of",
-            Kind::Views => "view",
-            Kind::Workspace => "the workspace's",
-            Kind::Contact => "the contact policy",
-            Kind::Alerts => "the alert configuration",
-            Kind::Identity => "the identity configuration",
-            Kind::Paths => "path definition",
-            kind => kind.word(),
-        };
-        let what = label(kind, &self.name);
+        let what = label(drift_subject(self.key.0), &self.name);
         super::report::strip_control_characters(&match &self.edit {
             Some((editor, at)) => format!(
                 "{what} was {} outside `apply`, by {editor} at {}",
@@ -79,10 +71,7 @@ impl Drift {
 
     pub fn to_json(&self) -> Value {
         let (editor, at) = self.edit.clone().unzip();
-        let kind = match self.key.0 {
-            Kind::Views => "view",
-            kind => kind.word(),
-        };
+        let kind = output_name(self.key.0);
         json!({ "kind": kind, "name": self.name, "change": self.change, "editor": editor, "edited_at": json::time_to_json(at) })
     }
 }
@@ -140,9 +129,10 @@ pub(super) fn find_drift(
 
     let is_pruned = |id: &&String| {
         prune
-            && parse_part_id(id).is_some_and(|(key, _)| match key.0 {
-                Kind::Titles | Kind::Views => local.contains_key(&key),
-                kind => kind.is_prunable() && !local.contains_key(&key),
+            && parse_part_id(id).is_some_and(|(key, _)| match pruning(key.0) {
+                Pruning::Objects => !local.contains_key(&key),
+                Pruning::Entries => local.contains_key(&key),
+                Pruning::Nothing => false,
             })
     };
     let mut wanted: Fingerprints = live
@@ -167,17 +157,16 @@ pub(super) fn find_drift(
         // Adding tests to a version that has none undoes nothing.
         let is_safe = now == new.as_str()
             || now == recorded(id)
-            || (now.is_empty() && id.starts_with(TESTS_KIND));
+            || (now.is_empty() && id.starts_with(JOURNEY_TESTS_KEY));
         let Some((key, name)) = parse_part_id(id).filter(|_| !is_safe) else {
             continue;
         };
 
-        let is_setting = matches!(key.0, Kind::Workspace | Kind::Alerts | Kind::Identity);
         found.entry((key.0, name)).or_insert_with(|| Drift {
             name: name.to_owned(),
             path: local.get(&key).map(|own| own.path.clone()).unwrap_or_default(),
             change: match (now, recorded(id)) {
-                ("", _) if !is_setting => "deleted",
+                ("", _) if !has_default_value(key.0) => "deleted",
                 (_, "") => "saved",
                 _ => "changed",
             },
@@ -191,14 +180,12 @@ pub(super) fn find_drift(
     (found, wanted)
 }
 
-fn last_edit(records: &AppliedRecords, kind: Kind, name: &str) -> Option<(String, i64)> {
-    let kinds = match kind {
-        Kind::Integration => vec![kind, Kind::Endpoint, Kind::Hook],
-        _ => vec![kind],
-    };
-    let last = kinds
-        .into_iter()
-        .filter_map(|kind| records.get(&format!("{}/{name}", kind.word())))
+fn last_edit(records: &AppliedRecords, kind: AppliedKind, name: &str) -> Option<(String, i64)> {
+    // An integration can also be edited through its endpoint and its hook.
+    let parts = [AppliedKind::Endpoint, AppliedKind::Hook];
+    let last = std::iter::once(kind)
+        .chain(parts.into_iter().filter(|_| kind == AppliedKind::Integration))
+        .filter_map(|kind| records.get(&kind.record_id(name)))
         .max_by_key(|record| record.edited_at)?;
     (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
 }
@@ -236,7 +223,8 @@ pub(super) async fn check_emails_after_keeping_drift(
     kept: &[Drift],
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    let affects_emails = kept.iter().any(|one| matches!(one.key.0, Kind::Journey | Kind::Template));
+    let affects_emails =
+        kept.iter().any(|one| matches!(one.key.0, AppliedKind::Journey | AppliedKind::Template));
     if !affects_emails || plan.template_gaps.is_empty() {
         return Ok(());
     }

@@ -1,14 +1,12 @@
 //! Splits objects into the parts that can drift separately, and fingerprints them. Most objects are
 //! one part.
 
-use super::object::{Content, Kind, Object, ObjectKey};
+use super::object::{Content, Object, ObjectKey};
 use sha2::{Digest as _, Sha256};
+use sojourn_proto::definition_kinds::{AppliedKind, JOURNEY_TESTS_KEY};
 use sojourn_proto::v1::WorkspaceSettings;
 use sojourn_proto::workspace_settings::Setting;
 use std::collections::BTreeMap;
-
-/// The `KIND` in the `KIND/NAME` ID under which a journey's tests are fingerprinted.
-pub(super) const TESTS_KIND: &str = "tests";
 
 /// Fingerprints by `KIND/NAME`. A missing or default value has an empty fingerprint.
 pub(super) type Fingerprints = BTreeMap<String, String>;
@@ -22,7 +20,7 @@ pub(super) fn compute(object: &Object) -> Fingerprints {
 
     match &object.content {
         Content::Map(map) => {
-            map.iter().map(|(name, text)| part(kind.word(), name, text, "")).collect()
+            map.iter().map(|(name, text)| part(kind.key(), name, text, "")).collect()
         }
         Content::Workspace(settings) => {
             let mut defaults = super::settings::workspace_settings(Default::default());
@@ -33,26 +31,22 @@ pub(super) fn compute(object: &Object) -> Fingerprints {
                     setting.copy(from, &mut only);
                     Content::Workspace(only.into()).render()
                 };
-                part(kind.word(), setting.key(), &only(settings), &only(&defaults))
+                part(kind.key(), setting.key(), &only(settings), &only(&defaults))
             });
             parts.collect()
         }
         content => object
             .stored_tests()
-            .map(|tests| part(TESTS_KIND, &name, tests, ""))
+            .map(|tests| part(JOURNEY_TESTS_KEY, &name, tests, ""))
             .into_iter()
-            .chain([part(kind.word(), &name, &content.render(), "{}\n")])
+            .chain([part(kind.key(), &name, &content.render(), "{}\n")])
             .collect(),
     }
 }
 
 /// The object that a part belongs to, and the part's name. `None` for a kind from a later release.
 pub(super) fn parse_part_id(id: &str) -> Option<(ObjectKey, &str)> {
-    let (word, name) = id.split_once('/')?;
-    let kind = match word {
-        TESTS_KIND => Kind::Journey,
-        _ => Kind::ALL.into_iter().find(|kind| kind.word() == word)?,
-    };
+    let (kind, name) = AppliedKind::parse_record_id(id)?;
     Some(((kind, kind.folder().map_or("", |_| name).to_owned()), name))
 }
 

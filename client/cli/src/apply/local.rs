@@ -1,10 +1,11 @@
 //! Turns the files of a directory into objects.
 
 use super::directory::{kind_of, stem_and_extension};
-use super::object::{Content, DefinitionFile, Kind, Object, ObjectKey, Problem, label};
+use super::object::{Content, DefinitionFile, Object, ObjectKey, Problem, label};
 use super::yaml::{self, Parsed, error_at};
 use super::{connections, settings, stream};
 use sojourn_journey::language::document::{self, Node};
+use sojourn_proto::definition_kinds::AppliedKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Objects = BTreeMap<ObjectKey, Object>;
@@ -56,7 +57,7 @@ pub(super) fn parse(
 
         let object = Object { kind, name, path, content, tests, varies };
         if let Some(first) = objects.insert(object.key(), object) {
-            let what = label(kind.word(), &first.name);
+            let what = label(kind.key(), &first.name);
             let message = format!("{} also defines {what}; remove one of them", first.path);
             problems.push(Problem::error(&file.path, message));
         }
@@ -65,7 +66,7 @@ pub(super) fn parse(
 }
 
 fn parse_definition(
-    kind: Kind,
+    kind: AppliedKind,
     file: &DefinitionFile,
     root: impl FnOnce() -> Parsed<Node>,
 ) -> Parsed<(String, Content)> {
@@ -75,7 +76,7 @@ fn parse_definition(
 
     // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every
     // workspace's value.
-    if kind == Kind::Journey
+    if kind == AppliedKind::Journey
         && yaml::parse(&file.text)
             .is_ok_and(|mut node| yaml::resolve_per_workspace(&mut node, "") != Ok(false))
     {
@@ -89,33 +90,38 @@ fn parse_definition(
     let text = || Content::Text(file.text.clone());
     let single = |content| (String::new(), content);
     Ok(match kind {
-        Kind::Template => (stem_and_extension(&file.path).0.to_owned(), text()),
-        Kind::Journey | Kind::Audience | Kind::Paths | Kind::Dashboard => {
-            (declared_name(kind, &file.text)?, text())
-        }
-        Kind::Picture => {
+        AppliedKind::Template => (stem_and_extension(&file.path).0.to_owned(), text()),
+        AppliedKind::Journey
+        | AppliedKind::Audience
+        | AppliedKind::Paths
+        | AppliedKind::Dashboard => (declared_name(kind, &file.text)?, text()),
+        AppliedKind::Picture => {
             let data = hex::decode(&file.text).map_err(|why| error_at(0, 0, why.to_string()))?;
             let name = &file.path[parent_folder(&file.path).len()..];
             (name.to_owned(), Content::Picture(data.into()))
         }
-        Kind::Contact => single(text()),
-        Kind::Titles | Kind::Views => single(Content::Map(settings::read_map(root()?)?)),
-        Kind::Identity => single(Content::Identity(settings::read_identity(root()?)?)),
-        Kind::Alerts => single(Content::Alerts(settings::read_alerts(root()?)?)),
-        Kind::Workspace => single(Content::Workspace(settings::read_workspace(root()?)?.into())),
-        Kind::Endpoint => {
+        AppliedKind::ContactPolicy => single(text()),
+        AppliedKind::Titles | AppliedKind::View => {
+            single(Content::Map(settings::read_map(root()?)?))
+        }
+        AppliedKind::Identity => single(Content::Identity(settings::read_identity(root()?)?)),
+        AppliedKind::Alerts => single(Content::Alerts(settings::read_alerts(root()?)?)),
+        AppliedKind::Workspace => {
+            single(Content::Workspace(settings::read_workspace(root()?)?.into()))
+        }
+        AppliedKind::Endpoint => {
             let endpoint = connections::read_endpoint(root()?)?;
             (endpoint.name.clone(), Content::Endpoint(endpoint.into()))
         }
-        Kind::Hook => {
+        AppliedKind::Hook => {
             let hook = connections::read_hook(root()?)?;
             (hook.name.clone(), Content::Hook(hook.into()))
         }
-        Kind::Stream => {
+        AppliedKind::EventStream => {
             let settings = stream::read_stream(root()?)?;
             (settings.name.clone(), Content::Stream(settings.into()))
         }
-        Kind::Integration => {
+        AppliedKind::Integration => {
             let request = connections::read_integration(root()?)?;
             (request.name.clone(), Content::Integration(request.into()))
         }
@@ -131,12 +137,12 @@ fn mapping_value(map: Node, key: &str) -> Option<Node> {
 }
 
 /// The name in a definition, such as `welcome` in `journey: welcome`.
-fn declared_name(kind: Kind, text: &str) -> Parsed<String> {
-    let key = kind.word();
+fn declared_name(kind: AppliedKind, text: &str) -> Parsed<String> {
+    let key = kind.key();
     // Path definitions and dashboards may use more of YAML than this reader knows, such as anchors.
     let line = text.lines().find(|l| l.starts_with(&format!("{key}:")));
     let root = yaml::parse(text).or_else(|error| match (kind, line) {
-        (Kind::Paths | Kind::Dashboard, Some(line)) => yaml::parse(line),
+        (AppliedKind::Paths | AppliedKind::Dashboard, Some(line)) => yaml::parse(line),
         _ => Err(error),
     })?;
     let missing = || error_at(1, 1, format!("expected `{key}: NAME` in this folder's files"));
@@ -145,7 +151,7 @@ fn declared_name(kind: Kind, text: &str) -> Parsed<String> {
 
 fn is_test(file: &DefinitionFile) -> bool {
     let stem = stem_and_extension(&file.path).0.to_lowercase();
-    kind_of(&file.path) == Some(Kind::Journey) && stem.ends_with(".test")
+    kind_of(&file.path) == Some(AppliedKind::Journey) && stem.ends_with(".test")
 }
 
 /// The folder of a path, with its last slash.

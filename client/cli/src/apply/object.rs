@@ -2,102 +2,9 @@
 
 use super::{connections, settings, stream};
 use sha2::{Digest as _, Sha256};
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
-
-/// The kinds of object, in the order in which they are saved: each depends only on earlier ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Workspace,
-    Identity,
-    Endpoint,
-    Integration,
-    Contact,
-    Picture,
-    Template,
-    Audience,
-    Paths,
-    Journey,
-    Hook,
-    Stream,
-    Titles,
-    Dashboard,
-    Views,
-    Alerts,
-}
-
-impl Kind {
-    pub const ALL: [Kind; 16] = [
-        Kind::Workspace,
-        Kind::Identity,
-        Kind::Endpoint,
-        Kind::Integration,
-        Kind::Contact,
-        Kind::Picture,
-        Kind::Template,
-        Kind::Audience,
-        Kind::Paths,
-        Kind::Journey,
-        Kind::Hook,
-        Kind::Stream,
-        Kind::Titles,
-        Kind::Dashboard,
-        Kind::Views,
-        Kind::Alerts,
-    ];
-
-    /// The kind's name in output. It is also the key that names an object in its file, or the name
-    /// of a kind's only file.
-    pub fn word(self) -> &'static str {
-        match self {
-            Kind::Workspace => "workspace",
-            Kind::Identity => "identity",
-            Kind::Endpoint => "endpoint",
-            Kind::Integration => "integration",
-            Kind::Contact => "contact",
-            Kind::Picture => "picture",
-            Kind::Template => "template",
-            Kind::Audience => "audience",
-            Kind::Paths => "paths",
-            Kind::Journey => "journey",
-            Kind::Hook => "hook",
-            Kind::Stream => "stream",
-            Kind::Titles => "titles",
-            Kind::Dashboard => "dashboard",
-            Kind::Views => "views",
-            Kind::Alerts => "alerts",
-        }
-    }
-
-    /// Whether `--prune` deletes objects of this kind. Pictures stay, because emails that have been
-    /// sent still show them.
-    pub fn is_prunable(self) -> bool {
-        self.folder().is_some() && self != Kind::Picture
-    }
-
-    /// The folder that has a file for each object; `None` if the kind has a single file.
-    pub fn folder(self) -> Option<&'static str> {
-        match self {
-            Kind::Endpoint => Some("endpoints"),
-            Kind::Integration => Some("integrations"),
-            // A folder called `pictures` may hold files that were never meant to be published.
-            Kind::Picture => Some("uploaded-pictures"),
-            Kind::Template => Some("templates"),
-            Kind::Audience => Some("audiences"),
-            Kind::Paths => Some("paths"),
-            Kind::Journey => Some("journeys"),
-            Kind::Hook => Some("hooks"),
-            Kind::Stream => Some("streams"),
-            Kind::Dashboard => Some("dashboards"),
-            Kind::Workspace
-            | Kind::Identity
-            | Kind::Contact
-            | Kind::Titles
-            | Kind::Views
-            | Kind::Alerts => None,
-        }
-    }
-}
 
 /// An object's definition.
 #[derive(Clone, Debug)]
@@ -150,7 +57,7 @@ pub(super) struct DefinitionFile {
 /// One journey, template or other object.
 #[derive(Clone, Debug)]
 pub(super) struct Object {
-    pub kind: Kind,
+    pub kind: AppliedKind,
     /// Empty if the kind has a single file.
     pub name: String,
     /// The file that defines it or, for an object on the server, the file that `pull` would create.
@@ -163,13 +70,13 @@ pub(super) struct Object {
 }
 
 /// Identifies an object, and sorts objects by kind.
-pub(super) type ObjectKey = (Kind, String);
+pub(super) type ObjectKey = (AppliedKind, String);
 
 impl Object {
     pub fn key(&self) -> ObjectKey {
         // The server accepts a template's language in any letter case, and with either separator.
         let name = match (self.kind, self.name.split_once('.')) {
-            (Kind::Template, Some((name, tag))) => {
+            (AppliedKind::Template, Some((name, tag))) => {
                 format!("{name}.{}", tag.to_lowercase().replace('_', "-"))
             }
             _ => self.name.clone(),
@@ -179,7 +86,7 @@ impl Object {
 
     /// Whether this is a template without a subject, which other templates are wrapped in.
     pub fn is_layout(&self) -> bool {
-        let (Kind::Template, Content::Text(text)) = (self.kind, &self.content) else {
+        let (AppliedKind::Template, Content::Text(text)) = (self.kind, &self.content) else {
             return false;
         };
         let mut names = text

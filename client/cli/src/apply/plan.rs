@@ -3,11 +3,13 @@
 
 use super::drift::Drift;
 use super::fingerprints::Fingerprints;
+use super::kind::{Pruning, output_name, pruning};
 use super::local::Objects;
-use super::object::{Content, Kind, Object, ObjectKey, Problem, label};
+use super::object::{Content, Object, ObjectKey, Problem, label};
 use super::remote::{RemoteState, RemoteWorkspace};
 use super::secrets;
 use super::step::{self, Reply, Step, StepBuilder};
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::v1::DefinitionChange;
 use sojourn_sdk::{Client, DEADLINE_MAX, Error};
 use std::cmp::Reverse;
@@ -27,7 +29,6 @@ pub(super) struct Change {
     /// `None` for a validation or test, which runs only in the server's dry run.
     pub action: Option<Action>,
     pub key: ObjectKey,
-    pub kind: &'static str,
     pub name: String,
     /// The object's file; empty for a deletion.
     pub path: String,
@@ -45,7 +46,6 @@ impl Change {
         Change {
             action,
             key: object.key(),
-            kind: object.kind.word(),
             name: object.name.clone(),
             path: object.path.clone(),
             tests: String::new(),
@@ -56,8 +56,12 @@ impl Change {
         }
     }
 
+    pub fn kind(&self) -> AppliedKind {
+        self.key.0
+    }
+
     pub fn label(&self) -> String {
-        label(self.kind, &self.name)
+        label(output_name(self.kind()), &self.name)
     }
 
     /// The problems in a response, each with its file.
@@ -85,7 +89,7 @@ pub(super) struct Plan {
     pub changes: Vec<Change>,
     pub problems: Vec<Problem>,
     /// The kinds and names of the objects that only `--prune` would delete.
-    pub unlisted: Vec<(&'static str, String)>,
+    pub unlisted: Vec<(AppliedKind, String)>,
     /// The definitions that the server completes or normalises, as it would store them.
     pub stored: BTreeMap<ObjectKey, Content>,
     /// The warnings about values that templates would lack after the changes.
@@ -127,7 +131,7 @@ pub(super) fn plan_changes(
     }
     planner.prune_unlisted(local);
     // Journeys are tested last, with the templates and audiences that they will really have.
-    for journey in local.values().filter(|object| object.kind == Kind::Journey) {
+    for journey in local.values().filter(|object| object.kind == AppliedKind::Journey) {
         planner.add_journey_checks(journey);
     }
     planner.plan
@@ -143,8 +147,22 @@ impl Planner<'_> {
 
         if let (Content::Map(new), Some(Content::Map(old))) = (&object.content, content) {
             return match object.kind {
-                Kind::Views => self.plan_views(object, new, old),
-                _ => self.plan_titles(object, new, old),
+                AppliedKind::View => self.plan_views(object, new, old),
+                AppliedKind::Titles => self.plan_titles(object, new, old),
+                AppliedKind::Workspace
+                | AppliedKind::Identity
+                | AppliedKind::Endpoint
+                | AppliedKind::Integration
+                | AppliedKind::ContactPolicy
+                | AppliedKind::Picture
+                | AppliedKind::Template
+                | AppliedKind::Audience
+                | AppliedKind::Paths
+                | AppliedKind::Journey
+                | AppliedKind::Hook
+                | AppliedKind::EventStream
+                | AppliedKind::Dashboard
+                | AppliedKind::Alerts => unreachable!("{} is not read as a map", object.path),
             };
         }
         if let Some(why) = self.reason_to_refuse(object, current, &state) {
@@ -159,7 +177,7 @@ impl Planner<'_> {
             return;
         }
 
-        if object.kind == Kind::Journey {
+        if object.kind == AppliedKind::Journey {
             let check = self.steps.validate(object, true);
             self.plan.changes.push(Change::new(None, object, check));
         }
@@ -173,7 +191,7 @@ impl Planner<'_> {
             ..Change::new(Some(action), object, step)
         });
 
-        if object.kind == Kind::Paths && state.is_off {
+        if object.kind == AppliedKind::Paths && state.is_off {
             let step = (self.steps).change_paths(&object.name, DefinitionChange::Deactivate);
             let again = Change::new(Some(Action::Deactivate), object, step);
             self.plan.changes.push(again);
@@ -187,7 +205,7 @@ impl Planner<'_> {
         current: Option<&Object>,
         state: &RemoteState,
     ) -> Option<String> {
-        let kind = object.kind.word();
+        let kind = object.kind.key();
         let name = &object.name;
         if self.remote.integration_parts.contains(&object.key()) {
             return Some(format!(
@@ -246,16 +264,15 @@ impl Planner<'_> {
         old: &BTreeMap<String, String>,
     ) {
         let view = |action, name: &String, step| Change {
-            kind: "view",
             name: name.clone(),
             before: old.get(name).cloned().unwrap_or_default(),
             after: new.get(name).cloned().unwrap_or_default(),
             ..Change::new(Some(action), object, step)
         };
         for name in old.keys().filter(|name| !new.contains_key(*name)) {
-            match self.steps.delete(Kind::Views, name).filter(|_| self.prune) {
+            match self.steps.delete(AppliedKind::View, name).filter(|_| self.prune) {
                 Some(step) => self.plan.changes.push(view(Action::Delete, name, step)),
-                None => self.plan.unlisted.push(("view", name.clone())),
+                None => self.plan.unlisted.push((AppliedKind::View, name.clone())),
             }
         }
         for (name, address) in new.iter().filter(|(name, to)| old.get(*name) != Some(*to)) {
@@ -271,7 +288,7 @@ impl Planner<'_> {
             .remote
             .objects
             .iter()
-            .filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
+            .filter(|(key, _)| pruning(key.0) == Pruning::Objects && !local.contains_key(*key));
         let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
         // Delete an object before the objects that it uses, and a language variant before its
         // default template.
@@ -284,7 +301,7 @@ impl Planner<'_> {
                     before: diff_text(object, false),
                     ..Change::new(Some(Action::Delete), object, step)
                 }),
-                None => (self.plan.unlisted).push((object.kind.word(), object.name.clone())),
+                None => (self.plan.unlisted).push((object.kind, object.name.clone())),
             }
         }
     }
@@ -313,7 +330,8 @@ impl Plan {
     ) -> Result<(), Error> {
         let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
         let affects_emails = |change: &Change| {
-            change.action.is_some() && matches!(change.key.0, Kind::Template | Kind::Journey)
+            change.action.is_some()
+                && matches!(change.kind(), AppliedKind::Template | AppliedKind::Journey)
         };
         let templates = step::check_templates(client.workspace());
         steps.extend(self.changes.iter().any(affects_emails).then(|| templates.to_proto()));

@@ -1,14 +1,16 @@
 //! `pull`: writes a workspace to a directory that `apply` can read.
 
 use super::directory::{self, MJML_MARKER_PATH, is_mjml_without_headers, kind_of};
+use super::kind::has_endpoint;
 use super::local::{self, Objects};
-use super::object::{Content, DefinitionFile, Kind, Object, Problem};
+use super::object::{Content, DefinitionFile, Object, Problem};
 use super::remote::{self, RemoteState};
 use super::{report, secrets};
 use crate::exit::{CliError, Exit};
 use crate::show::count_with_noun;
 use crate::{GlobalOpts, Output};
 use serde_json::json;
+use sojourn_proto::definition_kinds::AppliedKind;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -43,7 +45,8 @@ pub(crate) async fn run(
         );
     }
     let client = global.client().await?;
-    let remote = remote::read(&client, &Kind::ALL.into()).await.map_err(CliError::from_query)?;
+    let kinds = AppliedKind::ALL.iter().copied().collect();
+    let remote = remote::read(&client, &kinds).await.map_err(CliError::from_query)?;
 
     let mut files = Vec::new();
     let mut exit = Exit::Done;
@@ -86,7 +89,7 @@ pub(crate) async fn run(
     for file in files.iter().filter(|_| !is_refused) {
         let place = root.join(&file.path);
         match kind_of(&file.path) {
-            Some(Kind::Picture) => {
+            Some(AppliedKind::Picture) => {
                 let data =
                     hex::decode(&file.text).map_err(|why| CliError::failure(why.to_string()))?;
                 write_atomically(&place, &data)?;
@@ -139,7 +142,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(DefinitionFi
 
 /// Warns of state that would make the files behave differently in another workspace.
 fn omitted_state_warning(object: &Object, state: &RemoteState) -> Option<String> {
-    let kind = object.kind.word();
+    let kind = object.kind.key();
     let name = &object.name;
     let unrecorded = "but files don't record that, so in a new workspace `apply` will";
     match (state.is_off, state.rollout) {
@@ -157,7 +160,7 @@ fn omitted_state_warning(object: &Object, state: &RemoteState) -> Option<String>
 fn secret_warnings(object: &Object) -> Vec<String> {
     let mut content = object.content.clone();
     let mut found = Vec::new();
-    let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);
+    let has_url = has_endpoint(object.kind);
     if has_url && content.render().lines().any(|line| secrets::mask_url_line(line).is_some()) {
         found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());
     }

@@ -1,7 +1,8 @@
 //! Reads a workspace's objects from the server.
 
-use super::object::{Content, DefinitionFile, Kind, Object, ObjectKey, normalize_file_text};
+use super::object::{Content, DefinitionFile, Object, ObjectKey, normalize_file_text};
 use super::{connections, secrets, settings};
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,15 +36,15 @@ pub(super) struct RemoteWorkspace {
 /// Reads the objects of these kinds. Drafts are left out.
 pub(super) async fn read(
     client: &Client,
-    kinds: &BTreeSet<Kind>,
+    kinds: &BTreeSet<AppliedKind>,
 ) -> Result<RemoteWorkspace, Error> {
     let mut remote = RemoteWorkspace::default();
-    let has_parts = [Kind::Integration, Kind::Endpoint, Kind::Hook];
+    let has_parts = [AppliedKind::Integration, AppliedKind::Endpoint, AppliedKind::Hook];
     if has_parts.iter().any(|kind| kinds.contains(kind)) {
         remote.secrets_dir = secrets::find_secrets_dir(client).await;
-        remote.read_kind(client, Kind::Integration).await?;
+        remote.read_kind(client, AppliedKind::Integration).await?;
     }
-    for kind in kinds.iter().filter(|kind| **kind != Kind::Integration) {
+    for kind in kinds.iter().filter(|kind| **kind != AppliedKind::Integration) {
         remote.read_kind(client, *kind).await?;
     }
     Ok(remote)
@@ -60,12 +61,17 @@ fn template_extension(content: &Content) -> &'static str {
 }
 
 impl RemoteWorkspace {
-    fn add(&mut self, kind: Kind, name: &str, mut content: Content) -> &mut (Object, RemoteState) {
+    fn add(
+        &mut self,
+        kind: AppliedKind,
+        name: &str,
+        mut content: Content,
+    ) -> &mut (Object, RemoteState) {
         secrets::make_relative(&mut content, self.secrets_dir.as_deref());
         let path = match kind.folder() {
-            None => format!("{}.yaml", kind.word()),
-            Some(folder) if kind == Kind::Picture => format!("{folder}/{name}"),
-            Some(folder) if kind != Kind::Template => format!("{folder}/{name}.yaml"),
+            None => format!("{}.yaml", kind.key()),
+            Some(folder) if kind == AppliedKind::Picture => format!("{folder}/{name}"),
+            Some(folder) if kind != AppliedKind::Template => format!("{folder}/{name}.yaml"),
             Some(folder) => format!("{folder}/{name}.{}", template_extension(&content)),
         };
         let object =
@@ -73,39 +79,39 @@ impl RemoteWorkspace {
         self.objects.entry(object.key()).or_insert((object, RemoteState::default()))
     }
 
-    async fn read_kind(&mut self, client: &Client, kind: Kind) -> Result<(), Error> {
+    async fn read_kind(&mut self, client: &Client, kind: AppliedKind) -> Result<(), Error> {
         match kind {
-            Kind::Workspace => {
+            AppliedKind::Workspace => {
                 let found = client.get_workspace(client.workspace()).await?;
                 let settings = settings::workspace_settings(found.workspace.unwrap_or_default());
                 self.add(kind, "", Content::Workspace(settings.into()));
             }
 
-            Kind::Identity => {
+            AppliedKind::Identity => {
                 if let Some(settings) = client.identity().await?.settings {
                     self.add(kind, "", Content::Identity(settings));
                 }
             }
 
-            Kind::Contact => {
+            AppliedKind::ContactPolicy => {
                 if let Some(policy) = client.contact_policy().await? {
                     self.add(kind, "", text_content(&policy.text));
                 }
             }
 
-            Kind::Alerts => {
+            AppliedKind::Alerts => {
                 let settings = client.alert_settings().await?.settings.unwrap_or_default();
                 let revision = settings.revision;
                 self.add(kind, "", Content::Alerts(settings)).1.revision = revision;
             }
 
-            Kind::Titles => {
+            AppliedKind::Titles => {
                 let titles =
                     client.titles().await?.into_iter().map(|one| (one.r#type, one.title)).collect();
                 self.add(kind, "", Content::Map(titles));
             }
 
-            Kind::Views => {
+            AppliedKind::View => {
                 let mut addresses = BTreeMap::new();
                 for view in client.views().await? {
                     self.views.insert(view.name.clone(), view.revision);
@@ -114,9 +120,9 @@ impl RemoteWorkspace {
                 self.add(kind, "", Content::Map(addresses));
             }
 
-            Kind::Integration => self.read_integrations(client).await?,
+            AppliedKind::Integration => self.read_integrations(client).await?,
 
-            Kind::Endpoint => {
+            AppliedKind::Endpoint => {
                 for endpoint in client.endpoints().await? {
                     let name = endpoint.name.clone();
                     let is_off = endpoint.disabled.is_some();
@@ -127,7 +133,7 @@ impl RemoteWorkspace {
                 }
             }
 
-            Kind::Hook => {
+            AppliedKind::Hook => {
                 for hook in client.hooks().await? {
                     let name = hook.name.clone();
                     if !self.integration_parts.contains(&(kind, name.clone())) {
@@ -136,14 +142,14 @@ impl RemoteWorkspace {
                 }
             }
 
-            Kind::Stream => {
+            AppliedKind::EventStream => {
                 let listed = client.event_streams().await?;
                 for settings in listed.into_iter().filter_map(|info| info.stream) {
                     self.add(kind, &settings.name.clone(), Content::Stream(settings.into()));
                 }
             }
 
-            Kind::Picture => {
+            AppliedKind::Picture => {
                 let pictures = match client.pictures().await {
                     // Releases up to 0.3.0 have no pictures.
                     Err(error) if matches!(error.code(), Code::Unsupported) => Vec::new(),
@@ -155,7 +161,7 @@ impl RemoteWorkspace {
                 }
             }
 
-            Kind::Template => {
+            AppliedKind::Template => {
                 for listed in client.templates().await? {
                     if let Some(saved) = client.template(&listed.name).await? {
                         let (object, state) =
@@ -168,7 +174,7 @@ impl RemoteWorkspace {
                 }
             }
 
-            Kind::Audience => {
+            AppliedKind::Audience => {
                 for listed in client.audiences().await?.audiences {
                     if let Some(saved) = client.audience(&listed.name).await?.audience {
                         self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
@@ -177,21 +183,21 @@ impl RemoteWorkspace {
                 }
             }
 
-            Kind::Dashboard => {
+            AppliedKind::Dashboard => {
                 for saved in client.dashboards().await? {
                     self.add(kind, &saved.name, text_content(&saved.text)).1.revision =
                         saved.revision;
                 }
             }
 
-            Kind::Paths => {
+            AppliedKind::Paths => {
                 for listed in client.path_definitions().await? {
                     let saved = client.path_definition(&listed.name).await?;
                     self.add(kind, &saved.name, text_content(&saved.text)).1.is_off = !saved.active;
                 }
             }
 
-            Kind::Journey => {
+            AppliedKind::Journey => {
                 for listed in client.journeys().await? {
                     self.add_journey(&listed.name, client.journey(&listed.name, None).await?);
                 }
@@ -208,16 +214,16 @@ impl RemoteWorkspace {
         for saved in client.integrations().await? {
             let name = saved.name.clone();
             if saved.incoming {
-                self.integration_parts.insert((Kind::Hook, name.clone()));
+                self.integration_parts.insert((AppliedKind::Hook, name.clone()));
             }
             if saved.outgoing {
-                self.integration_parts.insert((Kind::Endpoint, name.clone()));
+                self.integration_parts.insert((AppliedKind::Endpoint, name.clone()));
             }
 
             let is_off = saved.outgoing && disabled.iter().any(|endpoint| endpoint.name == name);
             let is_outdated = saved.outdated;
             let content = Content::Integration(connections::integration_request(saved).into());
-            let (_, state) = self.add(Kind::Integration, &name, content);
+            let (_, state) = self.add(AppliedKind::Integration, &name, content);
             state.is_outdated = is_outdated;
             state.is_off = is_off;
         }
@@ -226,7 +232,7 @@ impl RemoteWorkspace {
 
     fn add_journey(&mut self, name: &str, live: v1::GetJourneyResponse) {
         let info = live.journey.unwrap_or_default();
-        let (object, state) = self.add(Kind::Journey, name, text_content(&live.text));
+        let (object, state) = self.add(AppliedKind::Journey, name, text_content(&live.text));
         state.revision = live.version.into();
         state.rollout = info.rollout;
         state.is_off = info.state() != v1::JourneyState::Active;

@@ -1,5 +1,6 @@
 //! Prints what `apply` has found and done.
 
+use super::kind::{has_endpoint, output_name};
 use super::object::{Problem, label};
 use super::plan::{Action, Change, Plan};
 use super::{diff, secrets};
@@ -7,6 +8,7 @@ use crate::problems::print_problems;
 use crate::show::count_with_noun;
 use crate::{Output, json};
 use serde_json::{Value, json};
+use sojourn_proto::definition_kinds::AppliedKind;
 use std::path::Path;
 
 /// The maximum number of names to print when listing objects that exist only on the server.
@@ -53,7 +55,7 @@ pub(super) fn strip_control_characters(text: &str) -> String {
 /// The diff of a change, without the secrets that a URL may contain.
 fn masked_diff(change: &Change) -> Vec<String> {
     let lines = diff::diff(&change.before, &change.after).into_iter();
-    let has_url = matches!(change.kind, "endpoint" | "integration");
+    let has_url = has_endpoint(change.kind());
     let mask = |line: String| secrets::mask_url_line(&line).filter(|_| has_url).unwrap_or(line);
     lines.map(mask).collect()
 }
@@ -111,7 +113,7 @@ pub(super) fn print_results(changes: &[Change], statuses: &[ChangeStatus], outpu
     for (change, status) in changes.iter().zip(statuses) {
         // A hook's URL is a secret, which does not belong in the log of a deployment.
         let is_new = change.action == Some(Action::Create) && *status == ChangeStatus::Applied;
-        if is_new && change.kind == "hook" {
+        if is_new && change.kind() == AppliedKind::Hook {
             let name = &change.name;
             output.talk(format_args!("`sojourn hook show {name}` prints the URL of hook {name}"));
         }
@@ -121,8 +123,9 @@ pub(super) fn print_results(changes: &[Change], statuses: &[ChangeStatus], outpu
 pub(super) fn print_unlisted(plan: &Plan, output: &mut Output) {
     let count = plan.unlisted.len();
     let all = plan.unlisted.iter();
-    let mut names =
-        Vec::from_iter(all.take(MAX_NAMES_LISTED).map(|(kind, name)| label(kind, name)));
+    let mut names = Vec::from_iter(
+        all.take(MAX_NAMES_LISTED).map(|(kind, name)| label(output_name(*kind), name)),
+    );
     if count > MAX_NAMES_LISTED {
         names.push(format!("and {} more", count - MAX_NAMES_LISTED));
     }
@@ -140,11 +143,14 @@ pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[ChangeStatus], dry_r
         let status = statuses.get(index).copied().unwrap_or(ChangeStatus::NotApplied);
         let path = Some(&change.path).filter(|path| !path.is_empty());
         json!({
-            "action": action_verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| display_path(root, path)),
+            "action": action_verb(change), "kind": output_name(change.kind()), "name": change.name, "file": path.map(|path| display_path(root, path)),
             "status": status.word(), "diff": masked_diff(change),
         })
     });
-    let unlisted = plan.unlisted.iter().map(|(kind, name)| json!({ "kind": kind, "name": name }));
+    let unlisted = plan
+        .unlisted
+        .iter()
+        .map(|(kind, name)| json!({ "kind": output_name(*kind), "name": name }));
     json!({
         "dry_run": dry_run, "changes": changes.collect::<Value>(), "unlisted": unlisted.collect::<Value>(),
         "problems": problems_json(root, &plan.problems), "drift": plan.drift.iter().map(|drift| drift.to_json()).collect::<Value>(),

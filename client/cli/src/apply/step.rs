@@ -1,11 +1,12 @@
 //! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed
 //! and then sent.
 
-use super::object::{Content, DefinitionFile, Kind, Object};
+use super::object::{Content, DefinitionFile, Object};
 use super::remote::RemoteState;
 use super::yaml::error_at;
 use super::{connections, settings};
 use bytes::Bytes;
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1::{self, DefinitionChange};
 use sojourn_sdk::Error;
@@ -232,8 +233,8 @@ impl StepBuilder<'_> {
         let expected_revision = Some(state.revision);
 
         match object.kind {
-            Kind::Journey => self.publish(object, text, state),
-            Kind::Template => rpc_step(
+            AppliedKind::Journey => self.publish(object, text, state),
+            AppliedKind::Template => rpc_step(
                 rpc::templates::Put,
                 request!(self, PutTemplateRequest { name, text, expected_revision }),
                 move |mut put| {
@@ -250,27 +251,36 @@ impl StepBuilder<'_> {
                     Reply::saved_or_conflict(put.saved, put.warnings)
                 },
             ),
-            Kind::Audience => rpc_step(
+            AppliedKind::Audience => rpc_step(
                 rpc::audiences::Put,
                 request!(self, PutAudienceRequest { text, expected_revision }),
                 |put| Reply::from_problems(put.problems),
             ),
-            Kind::Dashboard => rpc_step(
+            AppliedKind::Dashboard => rpc_step(
                 rpc::dashboards::Put,
                 request!(self, PutDashboardRequest { text, expected_revision }),
                 |put| Reply::saved_or_conflict(put.saved, put.warnings),
             ),
-            Kind::Paths => rpc_step(
+            AppliedKind::Paths => rpc_step(
                 rpc::paths::PublishDefinition,
                 request!(self, PublishDefinitionRequest { text, note }),
                 ignore_response,
             ),
-            // The contact policy is the only other text.
-            _ => rpc_step(
+            AppliedKind::ContactPolicy => rpc_step(
                 rpc::templates::PutContactPolicy,
                 request!(self, PutContactPolicyRequest { text }),
                 |put| Reply::from_warnings(put.warnings),
             ),
+            AppliedKind::Workspace
+            | AppliedKind::Identity
+            | AppliedKind::Endpoint
+            | AppliedKind::Integration
+            | AppliedKind::Picture
+            | AppliedKind::Hook
+            | AppliedKind::EventStream
+            | AppliedKind::Titles
+            | AppliedKind::View
+            | AppliedKind::Alerts => unreachable!("{} is not read as a text", object.path),
         }
     }
 
@@ -317,7 +327,7 @@ impl StepBuilder<'_> {
     }
 
     /// Deletes an object, or one view; `None` for settings and pictures, which are never deleted.
-    pub fn delete(&self, kind: Kind, name: &str) -> Option<Step> {
+    pub fn delete(&self, kind: AppliedKind, name: &str) -> Option<Step> {
         macro_rules! delete {
             ($method:path, $request:ident, $field:ident) => {
                 rpc_step(
@@ -328,22 +338,30 @@ impl StepBuilder<'_> {
             };
         }
         Some(match kind {
-            Kind::Endpoint => delete!(rpc::journeys::DeleteEndpoint, DeleteEndpointRequest, name),
-            Kind::Integration => delete!(rpc::integrations::Delete, DeleteIntegrationRequest, name),
-            Kind::Template => delete!(rpc::templates::Delete, DeleteTemplateRequest, name),
-            Kind::Audience => delete!(rpc::audiences::Delete, DeleteAudienceRequest, name),
-            Kind::Journey => delete!(rpc::journeys::Delete, DeleteJourneyRequest, journey),
-            Kind::Hook => delete!(rpc::hooks::Delete, DeleteHookRequest, name),
-            Kind::Stream => delete!(rpc::eventstreams::Delete, ChangeEventStreamRequest, name),
-            Kind::Dashboard => delete!(rpc::dashboards::Delete, DeleteDashboardRequest, name),
-            Kind::Views => delete!(rpc::views::Delete, DeleteViewRequest, name),
-            Kind::Paths => self.change_paths(name, DefinitionChange::Delete),
-            Kind::Workspace
-            | Kind::Identity
-            | Kind::Contact
-            | Kind::Titles
-            | Kind::Alerts
-            | Kind::Picture => {
+            AppliedKind::Endpoint => {
+                delete!(rpc::journeys::DeleteEndpoint, DeleteEndpointRequest, name)
+            }
+            AppliedKind::Integration => {
+                delete!(rpc::integrations::Delete, DeleteIntegrationRequest, name)
+            }
+            AppliedKind::Template => delete!(rpc::templates::Delete, DeleteTemplateRequest, name),
+            AppliedKind::Audience => delete!(rpc::audiences::Delete, DeleteAudienceRequest, name),
+            AppliedKind::Journey => delete!(rpc::journeys::Delete, DeleteJourneyRequest, journey),
+            AppliedKind::Hook => delete!(rpc::hooks::Delete, DeleteHookRequest, name),
+            AppliedKind::EventStream => {
+                delete!(rpc::eventstreams::Delete, ChangeEventStreamRequest, name)
+            }
+            AppliedKind::Dashboard => {
+                delete!(rpc::dashboards::Delete, DeleteDashboardRequest, name)
+            }
+            AppliedKind::View => delete!(rpc::views::Delete, DeleteViewRequest, name),
+            AppliedKind::Paths => self.change_paths(name, DefinitionChange::Delete),
+            AppliedKind::Workspace
+            | AppliedKind::Identity
+            | AppliedKind::ContactPolicy
+            | AppliedKind::Titles
+            | AppliedKind::Alerts
+            | AppliedKind::Picture => {
                 return None;
             }
         })

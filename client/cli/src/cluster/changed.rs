@@ -3,6 +3,7 @@
 use crate::exit::CliError;
 use crate::{ActorArgs, Output};
 use serde_json::{Value, json};
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::v1::{ChangeSinceBackup, ChangedDefinition};
 use sojourn_sdk::Client;
 
@@ -66,9 +67,11 @@ pub(super) async fn accept_restored_definitions(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let mut definitions = Vec::new();
-    for (kind, names) in [("hook", &args.hook), ("endpoint", &args.endpoint)] {
+    for (kind, names) in
+        [(DefinitionKind::Hook, &args.hook), (DefinitionKind::Endpoint, &args.endpoint)]
+    {
         definitions.extend(names.iter().map(|name| ChangedDefinition {
-            kind: kind.to_owned(),
+            kind: kind.restore_name().to_owned(),
             workspace: client.workspace().to_owned(),
             name: name.clone(),
             ..Default::default()

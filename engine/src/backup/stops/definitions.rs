@@ -2,7 +2,8 @@
 
 use super::fingerprints::{self, FingerprintsByKind};
 use crate::catalog::CatalogState;
-use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition};
+use crate::catalog::undecided::is_same_definition;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::v1::{ChangeSinceBackup, ChangedDefinition, RestoreInfo};
 
 /// How many definitions are named, apart from those that wait. Every status response carries them.
@@ -30,11 +31,40 @@ pub(super) fn record_changed_definitions(
 
 /// Whether the backup's definition could take in or send out data that the later one would not.
 fn needs_operator_decision(entry: &ChangedDefinition) -> bool {
-    match entry.change() {
-        ChangeSinceBackup::Changed => [HOOK_KIND, ENDPOINT_KIND].contains(&entry.kind.as_str()),
+    let Some(kind) = DefinitionKind::from_restore_name(&entry.kind) else {
+        return false;
+    };
+    match kind {
+        DefinitionKind::Endpoint => {
+            matches!(entry.change(), ChangeSinceBackup::Changed | ChangeSinceBackup::Deleted)
+        }
         // A deleted hook comes back with a URL that nobody has.
-        ChangeSinceBackup::Deleted => entry.kind == ENDPOINT_KIND,
-        ChangeSinceBackup::Added | ChangeSinceBackup::Unspecified => false,
+        DefinitionKind::Hook => entry.change() == ChangeSinceBackup::Changed,
+        DefinitionKind::Workspace
+        | DefinitionKind::Identity
+        | DefinitionKind::Integration
+        | DefinitionKind::ContactPolicy
+        | DefinitionKind::Picture
+        | DefinitionKind::Template
+        | DefinitionKind::Audience
+        | DefinitionKind::Paths
+        | DefinitionKind::Journey
+        | DefinitionKind::EventStream
+        | DefinitionKind::Titles
+        | DefinitionKind::Dashboard
+        | DefinitionKind::View
+        | DefinitionKind::Alerts
+        | DefinitionKind::JourneyDraft
+        | DefinitionKind::PathsDraft
+        | DefinitionKind::BroadcastDraft
+        | DefinitionKind::DashboardSchedule
+        | DefinitionKind::PrivacySetting
+        | DefinitionKind::Secret
+        | DefinitionKind::EmailSettings
+        | DefinitionKind::NamedRelay
+        | DefinitionKind::LoginPolicy
+        | DefinitionKind::LoginProvider
+        | DefinitionKind::Profile => false,
     }
 }
 

@@ -4,13 +4,13 @@
 //! The original cluster and the restore may run different releases. They compare only the kinds
 //! that both know, so give a kind a new name if you change how it is hashed.
 
-use crate::access::{ALL_WORKSPACES, AccessState};
+use crate::access::ALL_WORKSPACES;
 use crate::catalog::retention::LATEST_RUN_SETTING;
-use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND};
-use crate::catalog::{CatalogState, TextKind};
+use crate::catalog::{CatalogState, SavedTexts, Titles};
 use crate::secrets::stored::StoredSecrets;
 use crate::secrets::stored_secret_name;
 use prost::Message;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::{self, CatalogDraft, Fingerprint, Fingerprints};
 use sojourn_proto::v1::{self, ChangeSinceBackup, ChangedDefinition};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +21,13 @@ pub(super) type FingerprintsByKind = BTreeMap<String, Fingerprints>;
 
 /// Fingerprints a catalog. The state that changes by itself, such as progress, is left out.
 pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
+    let each = DefinitionKind::ALL.iter().map(|kind| {
+        (kind.restore_name().to_owned(), Fingerprints { all: fingerprint_kind(state, *kind) })
+    });
+    each.collect()
+}
+
+fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerprint> {
     // This pattern lists every field, so that a new one cannot be forgotten.
     let CatalogState {
         journeys,
@@ -37,18 +44,17 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         email_settings,
         named_relays,
         access,
-        // These are texts, all kinds of which are covered below.
-        drafts: _,
-        paths_drafts: _,
-        broadcast_drafts: _,
-        dashboards: _,
-        dashboard_schedules: _,
-        templates: _,
-        pictures: _,
-        contact_policies: _,
-        integrations: _,
-        audiences: _,
-        privacy_settings: _,
+        drafts,
+        paths_drafts,
+        broadcast_drafts,
+        dashboards,
+        dashboard_schedules,
+        templates,
+        pictures,
+        contact_policies,
+        integrations,
+        audiences,
+        privacy_settings,
         // A restore carries these forward.
         suppressions: _,
         erasures: _,
@@ -70,61 +76,65 @@ pub(super) fn from_catalog(state: &CatalogState) -> FingerprintsByKind {
         restored_consent: _,
     } = state;
 
-    let mut all = FingerprintsByKind::new();
-    add_fingerprints(&mut all, "journey", journeys.values().filter_map(fingerprint_journey));
-    add_fingerprints(
-        &mut all,
-        ENDPOINT_KIND,
-        endpoints.values().map(|one| fingerprint_endpoint(one, secrets)),
-    );
-    add_fingerprints(
-        &mut all,
-        HOOK_KIND,
-        hooks.to_stored().iter().map(|one| fingerprint_hook(one, secrets)),
-    );
-    add_fingerprints(&mut all, "secret", secrets.all().map(fingerprint_secret));
-    add_fingerprints(&mut all, "workspace settings", workspaces.all().map(fingerprint_workspace));
-    add_fingerprints(
-        &mut all,
-        "identity settings",
-        identities.values().map(fingerprint_identity_settings),
-    );
-    add_fingerprints(
-        &mut all,
-        "event stream",
-        event_streams.all().map(|one| fingerprint_event_stream(one)),
-    );
-    add_fingerprints(
-        &mut all,
-        "path definition",
-        paths.all().map(|one| fingerprint_path_definition(one)),
-    );
-    add_fingerprints(&mut all, "view", views.all().map(|one| fingerprint_view(one)));
-    add_fingerprints(
-        &mut all,
-        "alert settings",
-        alerts.all().filter_map(fingerprint_alert_settings),
-    );
-
-    let email = email_settings
-        .iter()
-        .map(Message::encode_to_vec)
-        .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
-    add_fingerprints(&mut all, "email settings", email);
-    add_fingerprints(&mut all, "email relay", named_relays.all().map(fingerprint_named_relay));
-
-    let titles = state.workspace_names().into_iter().flat_map(|workspace| {
-        let each = titles.in_workspace(workspace);
-        each.map(move |(signal, title)| fingerprint(workspace, signal, &[title.as_bytes()]))
-    });
-    add_fingerprints(&mut all, "signal title", titles);
-
-    for kind in TextKind::ALL {
-        let texts = state.texts(*kind).all().filter_map(|one| fingerprint_saved_text(*kind, one));
-        add_fingerprints(&mut all, text_kind_name(*kind), texts);
+    match kind {
+        DefinitionKind::Workspace => workspaces.all().map(fingerprint_workspace).collect(),
+        DefinitionKind::Identity => {
+            identities.values().map(fingerprint_identity_settings).collect()
+        }
+        DefinitionKind::Endpoint => {
+            endpoints.values().map(|one| fingerprint_endpoint(one, secrets)).collect()
+        }
+        DefinitionKind::Integration => fingerprint_texts(integrations),
+        DefinitionKind::ContactPolicy => fingerprint_texts(contact_policies),
+        DefinitionKind::Picture => pictures.all().map(|one| fingerprint_picture(one)).collect(),
+        DefinitionKind::Template => fingerprint_texts(templates),
+        DefinitionKind::Audience => fingerprint_texts(audiences),
+        DefinitionKind::Paths => paths.all().map(|one| fingerprint_path_definition(one)).collect(),
+        DefinitionKind::Journey => journeys.values().filter_map(fingerprint_journey).collect(),
+        DefinitionKind::Hook => {
+            hooks.to_stored().iter().map(|one| fingerprint_hook(one, secrets)).collect()
+        }
+        DefinitionKind::EventStream => {
+            event_streams.all().map(|one| fingerprint_event_stream(one)).collect()
+        }
+        DefinitionKind::Titles => fingerprint_titles(titles, state.workspace_names()),
+        DefinitionKind::Dashboard => fingerprint_texts(dashboards),
+        DefinitionKind::View => views.all().map(|one| fingerprint_view(one)).collect(),
+        DefinitionKind::Alerts => alerts.all().filter_map(fingerprint_alert_settings).collect(),
+        DefinitionKind::JourneyDraft => fingerprint_texts(drafts),
+        DefinitionKind::PathsDraft => fingerprint_texts(paths_drafts),
+        DefinitionKind::BroadcastDraft => {
+            broadcast_drafts.all().map(|one| fingerprint_broadcast_draft(one)).collect()
+        }
+        DefinitionKind::DashboardSchedule => {
+            dashboard_schedules.all().map(|one| fingerprint_dashboard_schedule(one)).collect()
+        }
+        DefinitionKind::PrivacySetting => {
+            let settings = privacy_settings.all().filter(|one| one.journey != LATEST_RUN_SETTING);
+            settings.map(|one| fingerprint_text(one)).collect()
+        }
+        DefinitionKind::Secret => secrets.all().map(fingerprint_secret).collect(),
+        DefinitionKind::EmailSettings => {
+            email_settings.iter().map(fingerprint_cluster_setting).collect()
+        }
+        DefinitionKind::NamedRelay => named_relays.all().map(fingerprint_named_relay).collect(),
+        // People and tokens are not definitions. They are counted in `super::access`.
+        DefinitionKind::LoginPolicy => {
+            access.logins.policy.iter().map(fingerprint_cluster_setting).collect()
+        }
+        DefinitionKind::LoginProvider => {
+            let providers = access.logins.providers.iter();
+            providers
+                .map(|one| fingerprint(ALL_WORKSPACES, &one.name, &[&one.encode_to_vec()]))
+                .collect()
+        }
+        DefinitionKind::Profile => {
+            let profiles = access.custom_profiles();
+            profiles
+                .map(|one| fingerprint(&one.workspace, &one.name, &[&one.encode_to_vec()]))
+                .collect()
+        }
     }
-    add_access_control_fingerprints(&mut all, access);
-    all
 }
 
 /// The definitions that differ between a backup and the original cluster's last state.
@@ -161,15 +171,6 @@ pub(super) fn changed_definitions(
 
 fn hashes_by_name(kind: &Fingerprints) -> BTreeMap<(&str, &str), u64> {
     kind.all.iter().map(|one| ((one.workspace.as_str(), one.name.as_str()), one.hash)).collect()
-}
-
-fn add_fingerprints(
-    all: &mut FingerprintsByKind,
-    kind: &str,
-    each: impl IntoIterator<Item = Fingerprint>,
-) {
-    let each = each.into_iter().collect();
-    all.insert(kind.to_owned(), Fingerprints { all: each });
 }
 
 fn fingerprint(workspace: &str, name: &str, parts: &[&[u8]]) -> Fingerprint {
@@ -263,32 +264,38 @@ fn fingerprint_alert_settings(alerts: &stored::WorkspaceAlerts) -> Option<Finger
     Some(fingerprint(&alerts.workspace, "", &[&settings.encode_to_vec()]))
 }
 
-fn text_kind_name(kind: TextKind) -> &'static str {
-    match kind {
-        TextKind::JourneyDraft => "journey draft",
-        TextKind::PathsDraft => "path draft",
-        TextKind::BroadcastDraft => "broadcast draft",
-        TextKind::Dashboard => "dashboard",
-        TextKind::DashboardSchedule => "dashboard schedule",
-        TextKind::Template => "template",
-        TextKind::Picture => "picture",
-        TextKind::ContactPolicy => "contact policy",
-        TextKind::Integration => "integration",
-        TextKind::Audience => "audience",
-        TextKind::PrivacySetting => "privacy setting",
-    }
+fn fingerprint_cluster_setting(setting: &impl Message) -> Fingerprint {
+    fingerprint(ALL_WORKSPACES, "", &[&setting.encode_to_vec()])
 }
 
-fn fingerprint_saved_text(kind: TextKind, saved: &CatalogDraft) -> Option<Fingerprint> {
-    let of = |parts: &[&[u8]]| fingerprint(&saved.workspace, &saved.journey, parts);
-    Some(match kind {
-        TextKind::PrivacySetting if saved.journey == LATEST_RUN_SETTING => return None,
-        TextKind::BroadcastDraft => of(&[saved.text.as_bytes(), &saved.data[..]]),
-        // Pictures are too large to hash whenever the catalog changes.
-        TextKind::Picture => of(&[&saved.revision.to_le_bytes()]),
-        TextKind::DashboardSchedule => of(&[schedule_without_progress(&saved.text).as_bytes()]),
-        _ => of(&[saved.text.as_bytes(), saved.tests.as_bytes()]),
-    })
+fn fingerprint_titles(titles: &Titles, workspaces: BTreeSet<&str>) -> Vec<Fingerprint> {
+    let all = workspaces.into_iter().flat_map(|workspace| {
+        let each = titles.in_workspace(workspace);
+        each.map(move |(signal, title)| fingerprint(workspace, signal, &[title.as_bytes()]))
+    });
+    all.collect()
+}
+
+fn fingerprint_texts(texts: &SavedTexts) -> Vec<Fingerprint> {
+    texts.all().map(|one| fingerprint_text(one)).collect()
+}
+
+fn fingerprint_text(saved: &CatalogDraft) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.journey, &[saved.text.as_bytes(), saved.tests.as_bytes()])
+}
+
+fn fingerprint_broadcast_draft(saved: &CatalogDraft) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.journey, &[saved.text.as_bytes(), &saved.data[..]])
+}
+
+/// Uses the revision, because pictures are too large to hash whenever the catalog changes.
+fn fingerprint_picture(saved: &CatalogDraft) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.journey, &[&saved.revision.to_le_bytes()])
+}
+
+fn fingerprint_dashboard_schedule(saved: &CatalogDraft) -> Fingerprint {
+    let schedule = schedule_without_progress(&saved.text);
+    fingerprint(&saved.workspace, &saved.journey, &[schedule.as_bytes()])
 }
 
 fn schedule_without_progress(text: &str) -> String {
@@ -297,27 +304,4 @@ fn schedule_without_progress(text: &str) -> String {
     fields.remove("next_at");
     fields.remove("latest");
     serde_json::to_string(&fields).unwrap_or_default()
-}
-
-/// Adds the definitions of access control. People and tokens are counted in `super::access`.
-fn add_access_control_fingerprints(all: &mut FingerprintsByKind, access: &AccessState) {
-    let policy = access
-        .logins
-        .policy
-        .iter()
-        .map(Message::encode_to_vec)
-        .map(|bytes| fingerprint(ALL_WORKSPACES, "", &[&bytes]));
-    add_fingerprints(all, "login policy", policy);
-
-    let providers = access
-        .logins
-        .providers
-        .iter()
-        .map(|one| fingerprint(ALL_WORKSPACES, &one.name, &[&one.encode_to_vec()]));
-    add_fingerprints(all, "login provider", providers);
-
-    let profiles = access
-        .custom_profiles()
-        .map(|one| fingerprint(&one.workspace, &one.name, &[&one.encode_to_vec()]));
-    add_fingerprints(all, "profile", profiles);
 }

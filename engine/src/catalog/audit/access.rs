@@ -4,6 +4,7 @@ use super::Row;
 use crate::access::token::TokenKind;
 use crate::access::{ALL_WORKSPACES, AccessState, credential_expires_at};
 use crate::audit::USER_OBJECT_TYPE;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1::{AuditRow, Profile};
 use std::collections::BTreeSet;
@@ -56,12 +57,14 @@ pub(super) fn rows_for_access_change(
     for new in &change.put_profiles {
         let is_same = |p: &&Profile| p.workspace == new.workspace && p.name == new.name;
         let old = state.custom_profiles().map(|found| &**found).find(is_same);
-        let row =
-            rows.add(&new.workspace, "profile", &new.name).describe_difference(old, Some(new));
+        let row = rows
+            .add(&new.workspace, DefinitionKind::Profile.audit_name(), &new.name)
+            .describe_difference(old, Some(new));
         row.0.detail += &format!(": {}", new.permissions.join(", "));
     }
     for old in &change.delete_profiles {
-        rows.add(&old.workspace, "profile", &old.name).set_detail("deleted");
+        rows.add(&old.workspace, DefinitionKind::Profile.audit_name(), &old.name)
+            .set_detail("deleted");
     }
 
     if let Some(logins) = &change.logins {
@@ -74,7 +77,7 @@ pub(super) fn rows_for_access_change(
                 new.session_seconds,
                 new.idle_seconds
             );
-            rows.add("", "login policy", "")
+            rows.add("", DefinitionKind::LoginPolicy.audit_name(), "")
                 .describe_difference(Some(&state.login_policy()), Some(&new))
                 .set_detail(detail);
         }
@@ -85,7 +88,8 @@ pub(super) fn rows_for_access_change(
         for name in names {
             let [old, new] = [old, new].map(|all| all.iter().find(|p| p.name == name));
             if old != new {
-                rows.add("", "login provider", name).describe_difference(old, new);
+                rows.add("", DefinitionKind::LoginProvider.audit_name(), name)
+                    .describe_difference(old, new);
             }
         }
     }

@@ -1,13 +1,13 @@
 //! Remembers what `sojourn apply` last saved and who last changed each definition, so that it can
 //! report drift.
 //!
-//! A record is named `KIND/NAME`, as in `client/cli/src/apply/fingerprints.rs`. Its text is the
-//! fingerprint, which only that command interprets. Only records with a fingerprint outlive their
-//! definition.
+//! A record is named by [`AppliedKind::record_id`]. Its text is the fingerprint, which only that
+//! command interprets. Only records with a fingerprint outlive their definition.
 
 use super::CatalogState;
 use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::feature::Feature;
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
 use sojourn_proto::workspace_settings::{Setting, SettingManagementScope};
@@ -56,40 +56,44 @@ impl CatalogState {
             return Vec::new();
         };
 
-        let edit = |workspace: &str, kind: &str, name: &str, exists: bool| {
-            let mut record = self.applied_record(workspace, format!("{kind}/{name}"));
+        let edit = |workspace: &str, kind: AppliedKind, name: &str, exists: bool| {
+            let mut record = self.applied_record(workspace, kind.record_id(name));
             record.actor = entry.actor.clone();
             record.at = entry.at;
             DefinitionEdit { record, exists }
         };
-        let text = |kind: &str, name: &str, c: &stored::DraftChange| {
+        let text = |kind: AppliedKind, name: &str, c: &stored::DraftChange| {
             edit(&c.workspace, kind, name, c.save.is_some())
         };
 
         vec![match change {
-            Change::Template(c) => text("template", &c.journey.to_lowercase(), c),
-            Change::Picture(c) => text("picture", &c.journey, c),
-            Change::Audience(c) => text("audience", &c.journey, c),
-            Change::Dashboard(c) => text("dashboard", &c.journey, c),
-            Change::Integration(c) => text("integration", &c.journey, c),
-            Change::ContactPolicy(c) => text("contact", "", c),
-            Change::Publish(c) => edit(&c.workspace, "journey", &c.journey, true),
+            Change::Template(c) => text(AppliedKind::Template, &c.journey.to_lowercase(), c),
+            Change::Picture(c) => text(AppliedKind::Picture, &c.journey, c),
+            Change::Audience(c) => text(AppliedKind::Audience, &c.journey, c),
+            Change::Dashboard(c) => text(AppliedKind::Dashboard, &c.journey, c),
+            Change::Integration(c) => text(AppliedKind::Integration, &c.journey, c),
+            Change::ContactPolicy(c) => text(AppliedKind::ContactPolicy, "", c),
+            Change::Publish(c) => edit(&c.workspace, AppliedKind::Journey, &c.journey, true),
             Change::State(c) if c.deleted && c.version == 0 => {
-                edit(&c.workspace, "journey", &c.journey, false)
+                edit(&c.workspace, AppliedKind::Journey, &c.journey, false)
             }
-            Change::PutEndpoint(c) => edit(&c.workspace, "endpoint", &c.name, true),
-            Change::DeleteEndpoint(c) => edit(&c.workspace, "endpoint", &c.name, false),
-            Change::Hook(c) => edit(&c.workspace, "hook", &c.name, c.save.is_some()),
-            Change::EventStream(c) => edit(&c.workspace, "stream", &c.name, c.save.is_some()),
-            Change::View(c) => edit(&c.workspace, "views", &c.name, c.save.is_some()),
-            Change::Identity(c) => edit(&c.workspace, "identity", "", true),
-            Change::Alerts(c) if c.settings.is_some() => edit(&c.workspace, "alerts", "", true),
+            Change::PutEndpoint(c) => edit(&c.workspace, AppliedKind::Endpoint, &c.name, true),
+            Change::DeleteEndpoint(c) => edit(&c.workspace, AppliedKind::Endpoint, &c.name, false),
+            Change::Hook(c) => edit(&c.workspace, AppliedKind::Hook, &c.name, c.save.is_some()),
+            Change::EventStream(c) => {
+                edit(&c.workspace, AppliedKind::EventStream, &c.name, c.save.is_some())
+            }
+            Change::View(c) => edit(&c.workspace, AppliedKind::View, &c.name, c.save.is_some()),
+            Change::Identity(c) => edit(&c.workspace, AppliedKind::Identity, "", true),
+            Change::Alerts(c) if c.settings.is_some() => {
+                edit(&c.workspace, AppliedKind::Alerts, "", true)
+            }
             Change::Paths(c) => match c.change {
                 Some(paths_change::Change::Publish(_)) => {
-                    edit(&c.workspace, "paths", &c.name, true)
+                    edit(&c.workspace, AppliedKind::Paths, &c.name, true)
                 }
                 Some(paths_change::Change::Delete(_)) => {
-                    edit(&c.workspace, "paths", &c.name, false)
+                    edit(&c.workspace, AppliedKind::Paths, &c.name, false)
                 }
                 Some(paths_change::Change::Active(_)) | None => return Vec::new(),
             },
@@ -97,7 +101,9 @@ impl CatalogState {
                 return c
                     .titles
                     .iter()
-                    .map(|t| edit(&t.workspace, "titles", &t.r#type, !t.title.is_empty()))
+                    .map(|t| {
+                        edit(&t.workspace, AppliedKind::Titles, &t.r#type, !t.title.is_empty())
+                    })
                     .collect();
             }
             Change::Workspace(c) if c.kind() != workspace_change::Kind::Erased => {
@@ -110,10 +116,50 @@ impl CatalogState {
                 return Setting::all_in_workspace_file()
                     .filter(|setting| setting.scope() == SettingManagementScope::FileWithEditor)
                     .filter(|setting| setting.differs(&old, &new))
-                    .map(|setting| edit(&new.name, "workspace", setting.key(), true))
+                    .map(|setting| edit(&new.name, AppliedKind::Workspace, setting.key(), true))
                     .collect();
             }
-            _ => return Vec::new(),
+            // The other changes to these kinds leave what `apply` saves as it is.
+            Change::State(_)
+            | Change::Alerts(_)
+            | Change::Workspace(_)
+            | Change::DashboardTypes(_)
+            | Change::HookData(_)
+            | Change::EventStreamAdvance(_) => return Vec::new(),
+            // `apply` does not manage these definitions.
+            Change::Draft(_)
+            | Change::PathsDraft(_)
+            | Change::BroadcastDraft(_)
+            | Change::DashboardSchedule(_)
+            | Change::PrivacySetting(_)
+            | Change::Secret(_)
+            | Change::EmailSettings(_)
+            | Change::NamedRelay(_)
+            | Change::Access(_) => return Vec::new(),
+            // These are not definitions.
+            Change::Bootstrap(_)
+            | Change::AddNode(_)
+            | Change::UpdateNode(_)
+            | Change::BeginChange(_)
+            | Change::ChangeProgress(_)
+            | Change::Level(_)
+            | Change::Key(_)
+            | Change::AuditOnly(_)
+            | Change::Backup(_)
+            | Change::BeginRestored(_)
+            | Change::AcceptRestored(_)
+            | Change::Applied(_)
+            | Change::Suppressions(_)
+            | Change::Erasure(_)
+            | Change::QuotaUsage(_)
+            | Change::ReserveEntry(_)
+            | Change::ReserveEntries(_)
+            | Change::Sending(_)
+            | Change::Batch(_)
+            | Change::Broadcast(_) => return Vec::new(),
         }]
     }
 }
+
+#[cfg(test)]
+mod tests;

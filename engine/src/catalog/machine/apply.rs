@@ -5,9 +5,10 @@ use self::CatalogPositionChange::{Advance, Keep};
 use super::CatalogState;
 use crate::catalog::consent::resent_signals::expire_original_signal_times;
 use crate::catalog::revised::{ConditionalSave, SavedTexts};
-use crate::catalog::undecided::{ENDPOINT_KIND, HOOK_KIND, is_same_definition, matches_definition};
+use crate::catalog::undecided::{is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use std::sync::Arc;
 
@@ -384,7 +385,7 @@ impl CatalogState {
         let both = old.zip(hook.save.as_ref());
         if both.is_none_or(|(old, new)| old.generation == new.generation) {
             self.cluster.mark_restored_definitions_decided(index, |entry| {
-                matches_definition(entry, HOOK_KIND, &hook.workspace, &hook.name)
+                matches_definition(entry, DefinitionKind::Hook, &hook.workspace, &hook.name)
             });
         }
 
@@ -518,7 +519,7 @@ impl CatalogState {
 
     fn put_endpoint(&mut self, index: u64, e: stored::PutEndpoint) -> CatalogPositionChange {
         self.cluster.mark_restored_definitions_decided(index, |entry| {
-            matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
+            matches_definition(entry, DefinitionKind::Endpoint, &e.workspace, &e.name)
         });
         self.endpoints.insert((e.workspace.clone(), e.name.clone()), e);
         Advance
@@ -526,7 +527,7 @@ impl CatalogState {
 
     fn delete_endpoint(&mut self, index: u64, e: stored::DeleteEndpoint) -> CatalogPositionChange {
         self.cluster.mark_restored_definitions_decided(index, |entry| {
-            matches_definition(entry, ENDPOINT_KIND, &e.workspace, &e.name)
+            matches_definition(entry, DefinitionKind::Endpoint, &e.workspace, &e.name)
         });
         self.endpoints.remove(&(e.workspace, e.name));
         Advance

@@ -34,9 +34,9 @@ fn undecided_names_after(changes: Vec<Change>) -> Vec<String> {
     apply(&mut state, save_hook(0));
     state.cluster.restored = Some(RestoreInfo {
         changed: vec![
-            entry(HOOK_KIND, "pay", ChangeSinceBackup::Changed),
-            entry(ENDPOINT_KIND, "crm", ChangeSinceBackup::Changed),
-            entry(ENDPOINT_KIND, "vendor", ChangeSinceBackup::Deleted),
+            entry("hook", "pay", ChangeSinceBackup::Changed),
+            entry("endpoint", "crm", ChangeSinceBackup::Changed),
+            entry("endpoint", "vendor", ChangeSinceBackup::Deleted),
         ],
         ..Default::default()
     });

@@ -3,18 +3,21 @@
 use super::View;
 use super::journeys::JourneyView;
 use crate::catalog::CatalogState;
-use crate::catalog::undecided::HOOK_KIND;
 use sojourn_journey::customers::form::{form_of_journey, submission_source};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use std::sync::Arc;
 
 /// Notes the forms that remove unconfirmed sign-ups. A setting that a restore has brought back
 /// removes nobody until an operator has accepted it.
 pub(super) fn add_sign_up_confirmation_periods(view: &mut View, state: &CatalogState) {
     for (hook, form) in state.hooks.public_forms() {
-        let awaits_restore_decision =
-            state.cluster.awaits_restore_decision(HOOK_KIND, &hook.workspace, &hook.name);
+        let awaits_restore_decision = state.cluster.awaits_restore_decision(
+            DefinitionKind::Hook,
+            &hook.workspace,
+            &hook.name,
+        );
         if form.remove_after_days > 0 && !awaits_restore_decision {
             let to = view.workspaces.entry(hook.workspace.clone()).or_default();
             to.days_to_confirm.insert(submission_source(&hook.name), form.remove_after_days);

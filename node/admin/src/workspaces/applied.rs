@@ -5,6 +5,7 @@ use sojourn_engine::access::{AccessState, Permission};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::stored::AppliedChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1;
@@ -18,16 +19,10 @@ const MAX_RECORD_BYTES: usize = 512;
 /// A record needs the same permission as its definition, because a false one would let an edit be
 /// overwritten.
 fn may_change(call: &CallContext, access: &AccessState, space: &str, id: &str) -> bool {
-    let permission = match id.split_once('/').unwrap_or_default().0 {
-        "journey" | "tests" | "template" | "picture" | "audience" | "alerts" => {
-            Permission::JourneysPublish
-        }
-        "workspace" | "identity" | "contact" => Permission::WorkspaceWrite,
-        "endpoint" | "integration" | "stream" => Permission::EndpointsWrite,
-        "hook" | "titles" => Permission::SignalsDefine,
-        "dashboard" | "views" => Permission::ReportsWrite,
-        "paths" => Permission::PathsPublish,
-        _ => return false,
+    let kind = AppliedKind::parse_record_id(id).map(|(kind, _)| kind);
+    let Some(permission) = kind.and_then(|kind| kind.permission().parse::<Permission>().ok())
+    else {
+        return false;
     };
     call.caller.require(access, permission, space).is_ok()
 }

@@ -1,6 +1,6 @@
 //! Registers the RPCs for workspaces, and the job that erases deleted ones.
 
-use super::rehearse::{MAX_CONCURRENT_REHEARSALS, REHEARSABLE_METHODS, RehearsalService};
+use super::rehearse::{MAX_CONCURRENT_REHEARSALS, RehearsalService, rehearsable_methods};
 use super::{WorkspacesService, upkeep};
 use crate::privacy::service::PrivacyService;
 use sojourn_node_runtime::jobs::Job;
@@ -24,7 +24,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     });
     // This feature is registered last, so the others have added their RPCs.
     let api = registry.api.clone();
-    let rehearser = registry.dry_run_dispatcher(REHEARSABLE_METHODS);
+    let rehearser = registry.dry_run_dispatcher(&rehearsable_methods());
     let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(MAX_CONCURRENT_REHEARSALS));
     rpcs!(registry, RehearsalService { api, rehearser, turns } => workspaces {
         Rehearse => RehearsalService::rehearse, CatalogOwner, JourneysRead;

@@ -4,6 +4,7 @@ use sojourn_node_runtime::dispatch::DryRunDispatcher;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
+use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -19,40 +20,49 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only
 /// from their own task.
-pub(super) const REHEARSABLE_METHODS: &[&str] = &[
-    rpc::alerts::PutSettings::PATH,
-    rpc::audiences::Delete::PATH,
-    rpc::audiences::Put::PATH,
-    rpc::dashboards::Delete::PATH,
-    rpc::dashboards::Put::PATH,
-    rpc::eventstreams::Delete::PATH,
-    rpc::eventstreams::Put::PATH,
-    rpc::hooks::Delete::PATH,
-    rpc::hooks::Put::PATH,
-    rpc::integrations::Delete::PATH,
-    rpc::integrations::Put::PATH,
-    rpc::journeys::Delete::PATH,
-    rpc::journeys::DeleteEndpoint::PATH,
-    rpc::journeys::Publish::PATH,
-    rpc::journeys::PutEndpoint::PATH,
-    rpc::journeys::Try::PATH,
-    rpc::journeys::Validate::PATH,
-    rpc::linking::PutSettings::PATH,
-    rpc::paths::ChangeDefinition::PATH,
-    rpc::paths::PublishDefinition::PATH,
-    rpc::pictures::Put::PATH,
-    rpc::signals::PutTitles::PATH,
-    rpc::templates::Delete::PATH,
-    rpc::templates::List::PATH,
-    rpc::templates::Put::PATH,
-    rpc::templates::PutContactPolicy::PATH,
-    rpc::views::Delete::PATH,
-    rpc::views::Put::PATH,
-    rpc::workspaces::Update::PATH,
-];
+pub(super) fn rehearsable_methods() -> Vec<&'static str> {
+    AppliedKind::ALL.iter().copied().flat_map(methods_of_kind).copied().collect()
+}
+
+/// The RPCs with which `apply` saves, deletes and checks the definitions of a kind.
+fn methods_of_kind(kind: AppliedKind) -> &'static [&'static str] {
+    match kind {
+        AppliedKind::Workspace => &[rpc::workspaces::Update::PATH],
+        AppliedKind::Identity => &[rpc::linking::PutSettings::PATH],
+        AppliedKind::Endpoint => {
+            &[rpc::journeys::PutEndpoint::PATH, rpc::journeys::DeleteEndpoint::PATH]
+        }
+        AppliedKind::Integration => {
+            &[rpc::integrations::Put::PATH, rpc::integrations::Delete::PATH]
+        }
+        AppliedKind::ContactPolicy => &[rpc::templates::PutContactPolicy::PATH],
+        AppliedKind::Picture => &[rpc::pictures::Put::PATH],
+        AppliedKind::Template => {
+            &[rpc::templates::Put::PATH, rpc::templates::Delete::PATH, rpc::templates::List::PATH]
+        }
+        AppliedKind::Audience => &[rpc::audiences::Put::PATH, rpc::audiences::Delete::PATH],
+        AppliedKind::Paths => {
+            &[rpc::paths::PublishDefinition::PATH, rpc::paths::ChangeDefinition::PATH]
+        }
+        AppliedKind::Journey => &[
+            rpc::journeys::Publish::PATH,
+            rpc::journeys::Delete::PATH,
+            rpc::journeys::Validate::PATH,
+            rpc::journeys::Try::PATH,
+        ],
+        AppliedKind::Hook => &[rpc::hooks::Put::PATH, rpc::hooks::Delete::PATH],
+        AppliedKind::EventStream => {
+            &[rpc::eventstreams::Put::PATH, rpc::eventstreams::Delete::PATH]
+        }
+        AppliedKind::Titles => &[rpc::signals::PutTitles::PATH],
+        AppliedKind::Dashboard => &[rpc::dashboards::Put::PATH, rpc::dashboards::Delete::PATH],
+        AppliedKind::View => &[rpc::views::Put::PATH, rpc::views::Delete::PATH],
+        AppliedKind::Alerts => &[rpc::alerts::PutSettings::PATH],
+    }
+}
 
 service!(RehearsalService {
-    /// Runs the handlers of [`REHEARSABLE_METHODS`].
+    /// Runs the handlers of [`rehearsable_methods`].
     rehearser: DryRunDispatcher,
     /// Limits the rehearsals that run at once.
     turns: Arc<Semaphore>,

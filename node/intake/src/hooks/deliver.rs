@@ -14,13 +14,13 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use prost::Message;
 use serde_json::json;
-use sojourn_engine::catalog::undecided::HOOK_KIND;
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Items, SkipReason, UnreadableRequest};
 use sojourn_journey::data::trace_parent::TraceParent;
 use sojourn_node_runtime::forward::context::{CallContext, parse_traceparent};
 use sojourn_node_runtime::health::readiness;
 use sojourn_node_runtime::signals::send_batch;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -186,7 +186,11 @@ impl HookIntake {
     /// Asks the sender to retry while the hook waits for a decision after a restore.
     pub fn require_restore_decision(&self) -> Result<(), Refusal> {
         let cluster = &self.api.catalog.state().cluster;
-        if cluster.awaits_restore_decision(HOOK_KIND, &self.hook.workspace, &self.hook.name) {
+        if cluster.awaits_restore_decision(
+            DefinitionKind::Hook,
+            &self.hook.workspace,
+            &self.hook.name,
+        ) {
             return Err(Refusal::unavailable(
                 "the hook was changed after the restored backup; see `sojourn cluster restored`",
             ));

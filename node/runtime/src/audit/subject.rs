@@ -6,6 +6,7 @@ use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, ReflectMes
 use sojourn_engine::audit::{Operation, pseudonym_text};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
+use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::v1::{self, AuditRow};
 use std::sync::LazyLock;
 
@@ -47,7 +48,7 @@ pub(super) fn row_for_call(
 
     match row.operation.as_str() {
         "Audiences.Enrol" => {
-            row.object_type = "journey".to_owned();
+            row.object_type = DefinitionKind::Journey.audit_name().to_owned();
             row.object = field("journey")?.as_str()?.to_owned();
             row.detail = format!("audience of {}", field("members")?.as_list()?.len());
         }
@@ -65,7 +66,7 @@ pub(super) fn row_for_call(
             row.detail = format!("list of {}", field("customers")?.as_list()?.len());
         }
         "Audiences.ListMembers" => {
-            row.object_type = "audience".to_owned();
+            row.object_type = DefinitionKind::Audience.audit_name().to_owned();
             row.object = field("name")?.as_str()?.to_owned();
         }
         "Cluster.Transfer" => {
@@ -73,7 +74,7 @@ pub(super) fn row_for_call(
             row.object = field("shard")?.as_u32()?.to_string();
         }
         "Endpoints.Try" => {
-            row.object_type = "endpoint".to_owned();
+            row.object_type = DefinitionKind::Endpoint.audit_name().to_owned();
             row.object = field("endpoint")?.as_str()?.to_owned();
             row.detail = field("operation")?.as_str()?.to_owned();
         }
