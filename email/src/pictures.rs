@@ -7,7 +7,7 @@ use sha2::{Digest as _, Sha256};
 use sojourn_journey::language::template::escape_html;
 use sojourn_journey::language::template::html::{self, Tag, Token};
 use sojourn_journey::problem::shorten;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 
 /// Precedes a picture's name where a URL is expected.
 pub const SCHEME: &str = "picture:";
@@ -22,10 +22,10 @@ pub fn content_token(data: &[u8]) -> String {
 
 /// The path at which every node serves a picture. The revision keeps caches from showing a picture
 /// that has been replaced.
-pub fn path(picture: &CatalogDraft) -> String {
+pub fn path(picture: &SavedText) -> String {
     let workspace = &picture.workspace;
     let token = &picture.text;
-    let name = &picture.journey;
+    let name = &picture.name;
     format!("/mail/i/{workspace}/{token}/{name}?v={}", picture.revision)
 }
 

@@ -10,6 +10,7 @@ pub mod legacy;
 pub mod list_limits;
 pub mod node_names;
 pub mod rpc;
+pub mod saved_text;
 pub mod scope;
 pub mod token;
 pub mod workspace_settings;

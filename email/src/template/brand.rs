@@ -14,7 +14,7 @@ pub use validate::{InvalidBrand, validate};
 use super::colour::Colour;
 use crate::store::TextStore;
 use parking_lot::Mutex;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -101,12 +101,12 @@ impl BrandSettings {
 #[derive(Default)]
 pub(super) struct BuiltInBrandTemplates {
     pub settings: BrandSettings,
-    pub illustrations: Vec<Arc<CatalogDraft>>,
+    pub illustrations: Vec<Arc<SavedText>>,
     /// `None` if emails cannot show a logo. They then show the name, so that they are still sent.
     logo_width: Option<usize>,
     /// Whether the company's name would be the sender's, but has characters that rule this out.
     lacks_sender_name: bool,
-    by_name: BTreeMap<String, Arc<CatalogDraft>>,
+    by_name: BTreeMap<String, Arc<SavedText>>,
 }
 
 impl BuiltInBrandTemplates {
@@ -122,13 +122,13 @@ impl BuiltInBrandTemplates {
             (CONFIRMATION_TEMPLATE.to_owned(), markup::confirmation(&settings, logo_width));
 
         let texts = layouts.into_iter().chain([confirmation]).map(|(name, text)| {
-            let built_in = CatalogDraft {
+            let built_in = SavedText {
                 workspace: workspace.to_owned(),
-                journey: name.clone(),
+                name: name.clone(),
                 text,
                 liquid: true,
                 mjml: true,
-                ..CatalogDraft::default()
+                ..SavedText::default()
             };
             (name, Arc::new(built_in))
         });
@@ -144,7 +144,7 @@ impl BuiltInBrandTemplates {
         }
     }
 
-    pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
+    pub fn get(&self, name: &str) -> Option<&Arc<SavedText>> {
         self.by_name.get(name)
     }
 

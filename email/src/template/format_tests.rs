@@ -5,7 +5,7 @@ use super::tests::fill_as;
 use super::*;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 
 #[test]
 fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
@@ -15,7 +15,7 @@ fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
     ] {
         let text = format!("Subject: Hi\n\n{body}");
         for (liquid, expected) in [(false, earlier), (true, current)] {
-            let saved = CatalogDraft { text: text.clone(), liquid, ..Default::default() };
+            let saved = SavedText { text: text.clone(), liquid, ..Default::default() };
             let content = fill_as(source::syntax_of(&saved), &text, "", "").expect(body);
             assert_eq!(content.text.as_deref(), Some(expected));
             assert_eq!(outdated_syntax_warning(&saved).is_some(), !liquid);
@@ -37,8 +37,8 @@ fn a_legacy_layout_treats_a_language_header_as_body_text() {
 fn each_template_revision_is_parsed_only_once() {
     use std::sync::Arc;
     let library = Library::default();
-    let save = |text: &str| Arc::new(CatalogDraft { text: text.to_owned(), ..Default::default() });
-    let parsed = |saved: &Arc<CatalogDraft>| match library.parsed_source(saved) {
+    let save = |text: &str| Arc::new(SavedText { text: text.to_owned(), ..Default::default() });
+    let parsed = |saved: &Arc<SavedText>| match library.parsed_source(saved) {
         Ok(Source::Template(template)) => template,
         other => panic!("{other:?}"),
     };

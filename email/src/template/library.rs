@@ -19,7 +19,8 @@ use sojourn_journey::customers::contact::message::has_unsubscribe_link;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, Syntax};
-use sojourn_proto::stored::{CatalogBroadcast, CatalogDraft};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
@@ -34,7 +35,7 @@ pub struct TemplateCache {
 struct CachedTemplate {
     /// The revision that was parsed. Once the catalog drops that revision, this entry can be
     /// evicted.
-    saved: Weak<CatalogDraft>,
+    saved: Weak<SavedText>,
     parsed: Arc<OnceLock<Result<Source, String>>>,
 }
 
@@ -47,7 +48,7 @@ pub struct Library {
     built_in: Arc<BuiltInBrandTemplates>,
     broadcast_emails: Arc<dyn TextStore>,
     /// The templates of a draft journey that have not been saved yet.
-    unsaved: Vec<Arc<CatalogDraft>>,
+    unsaved: Vec<Arc<SavedText>>,
     cache: TemplateCache,
 }
 
@@ -141,53 +142,53 @@ impl Library {
     #[must_use]
     pub fn with_unsaved_templates(self, texts: &BTreeMap<String, String>) -> Library {
         let unsaved = Vec::from_iter(texts.iter().map(|(name, text)| {
-            Arc::new(CatalogDraft {
+            Arc::new(SavedText {
                 workspace: self.workspace.clone(),
-                journey: name.clone(),
+                name: name.clone(),
                 text: text.clone(),
                 liquid: true,
                 mjml: is_mjml(text),
-                ..CatalogDraft::default()
+                ..SavedText::default()
             })
         }));
         Library { unsaved, ..self }
     }
 
     /// The uploaded picture with this name, or else the illustration.
-    pub fn picture(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        let illustration = || self.illustrations().iter().find(|picture| picture.journey == name);
+    pub fn picture(&self, name: &str) -> Option<&Arc<SavedText>> {
+        let illustration = || self.illustrations().iter().find(|picture| picture.name == name);
         self.pictures.get(&self.workspace, name).or_else(illustration)
     }
 
     /// Whether a text names an illustration that no uploaded picture replaces.
     pub fn needs_illustration(&self, text: &str) -> bool {
-        self.illustrations().iter().map(|picture| &picture.journey).any(|name| {
+        self.illustrations().iter().map(|picture| &picture.name).any(|name| {
             text.contains(&format!("{}{name}", pictures::SCHEME))
                 && self.pictures.get(&self.workspace, name).is_none()
         })
     }
 
     /// The built-in pictures, in the brand's colour.
-    pub fn illustrations(&self) -> &[Arc<CatalogDraft>] {
+    pub fn illustrations(&self) -> &[Arc<SavedText>] {
         &self.built_in.illustrations
     }
 
     /// All saved templates and layouts, sorted by name.
-    pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogDraft>> {
+    pub fn all(&self) -> impl Iterator<Item = &Arc<SavedText>> {
         self.texts.in_workspace(&self.workspace)
     }
 
     /// Finds a template or layout by name.
-    pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
-        let unsaved = || self.unsaved.iter().find(|template| template.journey == name);
+    pub fn get(&self, name: &str) -> Option<&Arc<SavedText>> {
+        let unsaved = || self.unsaved.iter().find(|template| template.name == name);
         self.saved_or_built_in(&normalise_template_name(name)).or_else(unsaved)
     }
 
-    fn saved_or_built_in(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
+    fn saved_or_built_in(&self, name: &str) -> Option<&Arc<SavedText>> {
         self.texts.get(&self.workspace, name).or_else(|| self.built_in_or_broadcast_email(name))
     }
 
-    fn built_in_or_broadcast_email(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
+    fn built_in_or_broadcast_email(&self, name: &str) -> Option<&Arc<SavedText>> {
         self.built_in.get(name).or_else(|| self.broadcast_emails.get(&self.workspace, name))
     }
 
@@ -197,7 +198,7 @@ impl Library {
         &self,
         name: &str,
         language: Option<&str>,
-    ) -> Option<&Arc<CatalogDraft>> {
+    ) -> Option<&Arc<SavedText>> {
         let variant = language
             .into_iter()
             .flat_map(fallback_tags)
@@ -206,11 +207,7 @@ impl Library {
     }
 
     /// The variant that a reader gets.
-    pub fn variant_for_recipient(
-        &self,
-        name: &str,
-        to: &Recipient<'_>,
-    ) -> Option<&Arc<CatalogDraft>> {
+    pub fn variant_for_recipient(&self, name: &str, to: &Recipient<'_>) -> Option<&Arc<SavedText>> {
         self.closest_variant(name, to.language.as_deref(), to)
     }
 
@@ -221,17 +218,17 @@ impl Library {
         name: &str,
         language: Option<&str>,
         to: &Recipient<'_>,
-    ) -> Option<&Arc<CatalogDraft>> {
+    ) -> Option<&Arc<SavedText>> {
         let chosen = self.variant_for_language(name, language)?;
-        let Some(wanted) = language.filter(|_| split_name(&chosen.journey).1.is_none()) else {
+        let Some(wanted) = language.filter(|_| split_name(&chosen.name).1.is_none()) else {
             return Some(chosen);
         };
         let siblings = self.all().filter(|saved| {
-            matches!(split_name(&saved.journey), (default, Some(tag)) if default == name && are_variants_of_same_language(tag, wanted))
+            matches!(split_name(&saved.name), (default, Some(tag)) if default == name && are_variants_of_same_language(tag, wanted))
         });
         // Prefer the region whose code matches the language, such as `fr-FR` over `fr-BE`.
         let home = format!("-{}", primary_subtag(wanted).to_ascii_uppercase());
-        let sibling = siblings.min_by_key(|saved| !saved.journey.ends_with(&home));
+        let sibling = siblings.min_by_key(|saved| !saved.name.ends_with(&home));
         let is_foreign = || {
             let declared = match self.parsed_source(chosen) {
                 Ok(Source::Template(template)) => template.language.clone(),
@@ -247,12 +244,9 @@ impl Library {
     }
 
     /// The template or layout with this name, and its language variants.
-    pub fn with_variants<'a>(
-        &'a self,
-        name: &'a str,
-    ) -> impl Iterator<Item = &'a Arc<CatalogDraft>> {
+    pub fn with_variants<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Arc<SavedText>> {
         self.all()
-            .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
+            .filter(move |saved| saved.name == name || split_name(&saved.name).0 == name)
             .chain(self.built_in_or_broadcast_email(name))
     }
 
@@ -272,8 +266,8 @@ impl Library {
     ///
     /// # Errors
     /// As [`Source::read`].
-    pub fn parsed_source(&self, saved: &Arc<CatalogDraft>) -> Result<Source, String> {
-        let key = (saved.workspace.clone(), saved.journey.clone());
+    pub fn parsed_source(&self, saved: &Arc<SavedText>) -> Result<Source, String> {
+        let key = (saved.workspace.clone(), saved.name.clone());
         let mut entries = self.cache.parsed.lock();
         let parsed = entries
             .get(&key)
@@ -330,7 +324,7 @@ impl Library {
             // Consider layouts for other regions only if the template is a language variant. A
             // default template is assumed to be in the same language as the default layout.
             let closest = split_name(name).1.and_then(|_| self.closest_variant(layout, wanted, to));
-            self.layout(closest.map_or(layout, |saved| &saved.journey), wanted)
+            self.layout(closest.map_or(layout, |saved| &saved.name), wanted)
         });
         let mut content = template.fill(layout.transpose()?.as_deref(), &language, to, budget)?;
         if template.layout.as_deref() == Some(BRAND_LAYOUT) {
@@ -351,7 +345,7 @@ impl Library {
     /// separate variant for it.
     fn assumed_language(&self, name: &str, to: &Recipient<'_>) -> Option<String> {
         let is_default = |tag: &String| {
-            self.variant_for_language(name, Some(tag)).is_none_or(|saved| saved.journey == name)
+            self.variant_for_language(name, Some(tag)).is_none_or(|saved| saved.name == name)
         };
         to.sender_language().filter(is_default)
     }
@@ -359,14 +353,14 @@ impl Library {
     /// Whether any language variant of a template would be sent without an unsubscribe link in
     /// either its body or its layout.
     pub fn lacks_unsubscribe_link(&self, name: &str) -> bool {
-        let lacks = |saved: &Arc<CatalogDraft>| {
+        let lacks = |saved: &Arc<SavedText>| {
             self.parsed_source(saved)
                 .is_ok_and(|source| !has_unsubscribe_link(&source.unfilled_html()))
         };
         self.with_variants(name).any(|saved| {
             !is_layout(saved)
                 && lacks(saved)
-                && match (layout_name(saved), split_name(&saved.journey).1) {
+                && match (layout_name(saved), split_name(&saved.name).1) {
                     (None, _) => true,
                     (Some(layout), None) => self.with_variants(layout).any(lacks),
                     (Some(layout), language) => {
@@ -428,7 +422,7 @@ impl Library {
 
     fn sole_layout_name(&self) -> Option<&str> {
         let mut names =
-            self.all().filter(|saved| is_layout(saved)).map(|saved| split_name(&saved.journey).0);
+            self.all().filter(|saved| is_layout(saved)).map(|saved| split_name(&saved.name).0);
         let first = names.next()?;
         names.all(|name| name == first).then_some(first)
     }
@@ -447,16 +441,16 @@ fn first_image(library: &Library, html: &str) -> Option<String> {
 }
 
 /// A broadcast's own email, in the form of a saved template.
-pub fn own_email_as_template(broadcast: &CatalogBroadcast) -> Option<CatalogDraft> {
+pub fn own_email_as_template(broadcast: &CatalogBroadcast) -> Option<SavedText> {
     let text = &broadcast.content.as_ref()?.email;
-    (!text.is_empty()).then(|| CatalogDraft {
+    (!text.is_empty()).then(|| SavedText {
         workspace: broadcast.workspace.clone(),
-        journey: own_email_name(&broadcast.name),
+        name: own_email_name(&broadcast.name),
         text: text.clone(),
         at: broadcast.created_at,
         actor: broadcast.actor.clone(),
         liquid: true,
         mjml: is_mjml(text),
-        ..CatalogDraft::default()
+        ..SavedText::default()
     })
 }

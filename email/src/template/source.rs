@@ -12,7 +12,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::seen::SeenNames;
 use sojourn_journey::language::template::{self, Syntax, has_tags};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::sync::Arc;
 
 /// The maximum number of `{{ }}` outputs. A text with more could not be rendered, and would take
@@ -29,7 +29,7 @@ pub struct Dialect {
 
 impl Dialect {
     /// The dialect that a text was saved with.
-    pub fn from_saved_text(saved: &CatalogDraft) -> Dialect {
+    pub fn from_saved_text(saved: &SavedText) -> Dialect {
         Dialect { syntax: syntax_of(saved), allows_mjml: saved.mjml }
     }
 }
@@ -262,32 +262,32 @@ fn unavailable_value_warnings(part: &template::Template) -> Vec<String> {
     warnings
 }
 
-pub(super) fn syntax_of(saved: &CatalogDraft) -> Syntax {
+pub(super) fn syntax_of(saved: &SavedText) -> Syntax {
     if saved.liquid { Syntax::Liquid } else { Syntax::Placeholders }
 }
 
-fn header(saved: &CatalogDraft, key: HeaderName) -> Option<&str> {
+fn header(saved: &SavedText, key: HeaderName) -> Option<&str> {
     Sections::split(&saved.text, syntax_of(saved)).ok()?.get(key)
 }
 
 /// The subject of a saved template, as it is written.
-pub fn subject(saved: &CatalogDraft) -> Option<&str> {
+pub fn subject(saved: &SavedText) -> Option<&str> {
     header(saved, HeaderName::Subject)
 }
 
 /// Whether a saved text is a layout.
-pub fn is_layout(saved: &CatalogDraft) -> bool {
+pub fn is_layout(saved: &SavedText) -> bool {
     subject(saved).is_none()
 }
 
 /// The layout that a saved template uses.
-pub fn layout_name(saved: &CatalogDraft) -> Option<&str> {
+pub fn layout_name(saved: &SavedText) -> Option<&str> {
     header(saved, HeaderName::Layout)
 }
 
 /// Warns if a template contains MJML, Liquid tags or a whole HTML document, but was saved with a
 /// dialect that does not support them.
-pub fn outdated_syntax_warning(saved: &CatalogDraft) -> Option<&'static str> {
+pub fn outdated_syntax_warning(saved: &SavedText) -> Option<&'static str> {
     if !saved.mjml && is_mjml(&saved.text) {
         return Some(
             "the MJML is sent without being compiled, because an earlier version of Sojourn saved this template: edit and save it to make it work",

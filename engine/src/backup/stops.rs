@@ -99,7 +99,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     );
     for later in stops.broadcasts {
         let drafts = &mut catalog.broadcast_drafts;
-        drafts.retain(|draft| draft.workspace != later.workspace || draft.journey != later.name);
+        drafts.retain(|draft| draft.workspace != later.workspace || draft.name() != later.name);
         info.carried.extend(upsert_broadcast(&mut catalog.broadcasts, later));
     }
     for hook in &mut catalog.hooks {

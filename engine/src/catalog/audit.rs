@@ -123,7 +123,7 @@ impl Row {
         kind: DefinitionKind,
         change: &stored::DraftChange,
     ) -> &mut Row {
-        let row = self.set_definition(&change.workspace, kind, &change.journey);
+        let row = self.set_definition(&change.workspace, kind, change.name());
         row.mark_saved_or_deleted(change.save.is_some())
     }
 }
@@ -195,7 +195,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         }
         Change::Dashboard(text) => row.describe_text_change(DefinitionKind::Dashboard, text),
         Change::DashboardTypes(new) => {
-            row.set_definition(&new.workspace, DefinitionKind::Dashboard, &new.journey)
+            row.set_definition(&new.workspace, DefinitionKind::Dashboard, new.name())
         }
         Change::DashboardSchedule(text) => {
             row.describe_text_change(DefinitionKind::DashboardSchedule, text)
@@ -216,7 +216,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         }
         Change::Integration(text) => row.describe_text_change(DefinitionKind::Integration, text),
         Change::PrivacySetting(text) => row
-            .set_definition(&text.workspace, DefinitionKind::PrivacySetting, &text.journey)
+            .set_definition(&text.workspace, DefinitionKind::PrivacySetting, text.name())
             .set_detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
         Change::Audience(text) => row.describe_text_change(DefinitionKind::Audience, text),
         Change::EventStream(change) => {

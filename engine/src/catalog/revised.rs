@@ -1,15 +1,16 @@
 //! Catalog items with revisions, such as drafts, templates, audiences and saved views. Each save
 //! names the revision that it was based on, which prevents lost updates.
 
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{CatalogDraft, CatalogView, DraftChange};
+use sojourn_proto::stored::{CatalogView, DraftChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 type WorkspaceAndName = (String, String);
 
 /// Saved texts, by workspace and name.
-pub type SavedTexts = RevisedItems<CatalogDraft>;
+pub type SavedTexts = RevisedItems<SavedText>;
 /// The console's saved views.
 pub type SavedViews = RevisedItems<CatalogView>;
 
@@ -85,9 +86,9 @@ pub trait RevisedItem: Clone {
     ) -> Self;
 }
 
-impl RevisedItem for CatalogDraft {
+impl RevisedItem for SavedText {
     fn key(&self) -> WorkspaceAndName {
-        (self.workspace.clone(), self.journey.clone())
+        (self.workspace.clone(), self.name.clone())
     }
 
     fn revision(&self) -> u64 {
@@ -96,12 +97,12 @@ impl RevisedItem for CatalogDraft {
 
     fn with_save_metadata(
         self,
-        (workspace, journey): WorkspaceAndName,
+        (workspace, name): WorkspaceAndName,
         revision: u64,
         at: i64,
         actor: String,
     ) -> Self {
-        CatalogDraft { workspace, journey, revision, at, actor, ..self }
+        SavedText { workspace, name, revision, at, actor, ..self }
     }
 }
 
@@ -143,12 +144,12 @@ pub(super) struct ConditionalSave<T> {
     pub save: Option<T>,
 }
 
-impl From<DraftChange> for ConditionalSave<CatalogDraft> {
+impl From<DraftChange> for ConditionalSave<SavedText> {
     fn from(draft: DraftChange) -> Self {
         ConditionalSave {
             key: (draft.workspace, draft.journey),
             expected: draft.expected,
-            save: draft.save,
+            save: draft.save.map(SavedText::from),
         }
     }
 }
@@ -214,12 +215,12 @@ impl<T: RevisedItem> RevisedItems<T> {
         Arc::make_mut(&mut self.0).retain(|key, _| key.0 != workspace);
     }
 
-    pub(super) fn to_stored(&self) -> Vec<T> {
-        self.0.values().map(|one| (**one).clone()).collect()
+    pub(super) fn to_stored<Stored: From<T>>(&self) -> Vec<Stored> {
+        self.0.values().map(|one| T::clone(one).into()).collect()
     }
 
-    pub(super) fn from_stored(all: Vec<T>) -> Self {
-        let keyed = all.into_iter().map(|one| (one.key(), Arc::new(one)));
+    pub(super) fn from_stored<Stored: Into<T>>(all: Vec<Stored>) -> Self {
+        let keyed = all.into_iter().map(Stored::into).map(|one| (one.key(), Arc::new(one)));
         RevisedItems(Arc::new(keyed.collect()))
     }
 }
@@ -227,17 +228,18 @@ impl<T: RevisedItem> RevisedItems<T> {
 impl SavedTexts {
     /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken
     /// from the current state, so the log entry need not contain them.
-    pub(super) fn with_history(&self, mut change: DraftChange) -> ConditionalSave<CatalogDraft> {
-        let replaced = self.get(&change.workspace, &change.journey);
+    pub(super) fn with_history(&self, change: DraftChange) -> ConditionalSave<SavedText> {
+        let replaced = self.get(&change.workspace, change.name());
+        let mut change = ConditionalSave::<SavedText>::from(change);
         if let Some(new) = &mut change.save
             && let Some(replaced) = replaced
         {
-            let mut replaced = CatalogDraft::clone(replaced);
+            let mut replaced = SavedText::clone(replaced);
             new.earlier = std::mem::take(&mut replaced.earlier);
             new.earlier.insert(0, replaced);
             new.earlier.truncate(new.keep_earlier as usize);
         }
-        change.into()
+        change
     }
 
     /// Bytes of all texts and tests, in all workspaces.

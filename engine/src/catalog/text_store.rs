@@ -2,11 +2,11 @@
 
 use super::SavedTexts;
 use sojourn_email::store::{TextStore, Texts};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::sync::Arc;
 
 impl TextStore for SavedTexts {
-    fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogDraft>> {
+    fn get(&self, workspace: &str, name: &str) -> Option<&Arc<SavedText>> {
         SavedTexts::get(self, workspace, name)
     }
 

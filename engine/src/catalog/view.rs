@@ -115,7 +115,7 @@ impl View {
             to.charted.extend(dashboard.signal_types.iter().cloned());
         }
 
-        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY_SETTING) {
+        for setting in state.privacy_settings.all().filter(|s| s.name == HISTORY_SETTING) {
             let to = view.workspaces.entry(setting.workspace.clone()).or_default();
             to.history_days = RetentionPeriod::in_force(state, &setting.workspace, HISTORY_SETTING)
                 .map(|period| period.days);

@@ -259,12 +259,7 @@ mod tests {
     #[test]
     fn a_workspace_is_listed_once_it_has_a_template_or_other_saved_text() {
         for kind in TextKind::ALL {
-            let text = DraftChange {
-                workspace: "shop".into(),
-                journey: "one".into(),
-                expected: 0,
-                save: Some(Default::default()),
-            };
+            let text = DraftChange::new("shop", "one", 0, Some(Default::default()));
             let change = CatalogChange { change: Some(kind.change(text)), ..Default::default() };
             let mut state = CatalogState::default();
             assert_eq!(state.change(1, change), None, "{kind:?}");

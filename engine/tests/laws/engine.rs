@@ -30,6 +30,7 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::event::{Attribution, Event};
 use sojourn_journey::executions::owed::{needs_queue_release, next_due};
 use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -167,9 +168,9 @@ impl Engine {
                 });
             }),
             Step::SaveAudience(name, text) => self.change_catalog(|catalog| {
-                catalog.audiences.put(stored::CatalogDraft {
+                catalog.audiences.put(SavedText {
                     workspace: WORKSPACE.to_owned(),
-                    journey: (*name).to_owned(),
+                    name: (*name).to_owned(),
                     text: text.clone(),
                     revision: catalog.position,
                     at,

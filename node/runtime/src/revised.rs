@@ -7,7 +7,8 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::DraftChange;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -25,7 +26,7 @@ pub enum TextEdit {
     Unchanged,
     /// The text has changed since the revision that the request is based on.
     Conflict,
-    Save(Box<CatalogDraft>),
+    Save(Box<SavedText>),
     Delete,
 }
 
@@ -34,7 +35,7 @@ pub struct TextEditOutcome {
     pub conflict: bool,
     pub deleted: bool,
     /// The text as it is stored afterwards.
-    pub current: Option<Arc<CatalogDraft>>,
+    pub current: Option<Arc<SavedText>>,
 }
 
 /// Commits the edit that `decide` returns. It is given all texts of the kind, and this text's
@@ -62,12 +63,7 @@ pub async fn commit_text_edit(
             TextEdit::Save(text) => Some(*text),
             TextEdit::Delete => None,
         };
-        Ok(Some(DraftChange {
-            workspace: id.workspace.to_owned(),
-            journey: id.name.to_owned(),
-            expected: revision,
-            save,
-        }))
+        Ok(Some(DraftChange::new(id.workspace, id.name, revision, save)))
     };
 
     let all = api

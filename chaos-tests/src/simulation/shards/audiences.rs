@@ -22,6 +22,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::Settings;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
@@ -115,9 +116,9 @@ fn text(definition: &Definition, condition: Condition) -> String {
 /// Saves a revision of an audience. Call this within a catalog change, whose position becomes the
 /// revision number.
 fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, at: i64) {
-    state.audiences.put(stored::CatalogDraft {
+    state.audiences.put(SavedText {
         workspace: WORKSPACE.to_owned(),
-        journey: definition.name.to_owned(),
+        name: definition.name.to_owned(),
         text: text(definition, condition),
         revision: state.position + 1,
         at,

@@ -3,7 +3,7 @@
 
 use super::Colour;
 use bytes::Bytes;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -22,15 +22,15 @@ const GREY_LEVEL_OF_BRAND_COLOUR: u16 = 96;
 const COLOUR_TOKEN_PREFIX: &str = "00000000000000000000000000";
 
 /// The illustrations, as if a workspace with this colour had uploaded them.
-pub(super) fn as_uploaded_pictures(workspace: &str, colour: Colour) -> Vec<Arc<CatalogDraft>> {
+pub(super) fn as_uploaded_pictures(workspace: &str, colour: Colour) -> Vec<Arc<SavedText>> {
     let token = colour.to_string().replace('#', COLOUR_TOKEN_PREFIX);
     Vec::from(GREY_PICTURES.map(|(name, data)| {
-        Arc::new(CatalogDraft {
+        Arc::new(SavedText {
             workspace: workspace.to_owned(),
-            journey: name.to_owned(),
+            name: name.to_owned(),
             text: token.clone(),
             data: Bytes::from_static(data),
-            ..CatalogDraft::default()
+            ..SavedText::default()
         })
     }))
 }
@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn illustrations_are_tinted_from_black_through_the_brand_colour_to_white() {
         for picture in as_uploaded_pictures("shop", Colour::parse("#f00").expect("red")) {
-            let gif = tinted_illustration(&picture.text, &picture.journey).expect("a picture");
+            let gif = tinted_illustration(&picture.text, &picture.name).expect("a picture");
             let palette = &gif[GIF_PALETTE_RANGE];
             assert!(palette.starts_with(&[0; 3]) && palette.ends_with(&[255; 3]));
             assert!(palette.chunks(3).any(|colour| matches!(colour, [255, 0..=4, 0..=4])));

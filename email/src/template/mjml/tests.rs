@@ -4,7 +4,7 @@ use crate::template::tests::fill_as;
 use crate::template::{Layout, Library, Source, Template};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::sync::Arc;
 
 const LAYOUT: &str = r##"<mjml>
@@ -195,8 +195,7 @@ fn a_template_is_compiled_once_for_each_revision_of_its_layout() {
 #[test]
 fn mjml_that_an_earlier_release_saved_is_not_compiled() {
     for mjml in [false, true] {
-        let saved =
-            CatalogDraft { text: template("", ""), liquid: true, mjml, ..Default::default() };
+        let saved = SavedText { text: template("", ""), liquid: true, mjml, ..Default::default() };
         let source = Library::default().parsed_source(&Arc::new(saved)).expect("a template");
         assert_eq!(source.unfilled_html().contains("<mj-body>"), !mjml);
         assert_eq!(source.required_feature(), mjml.then_some(Feature::Mjml));

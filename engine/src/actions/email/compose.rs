@@ -22,7 +22,7 @@ use sojourn_journey::executions::execution::ROUND_VARIABLE;
 use sojourn_journey::language::compiled::Body;
 use sojourn_journey::language::outline::MOVE_KEY;
 use sojourn_journey::language::template::Budget;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -135,7 +135,7 @@ impl EmailAction {
             ));
         };
 
-        let name = &saved.journey;
+        let name = &saved.name;
         let fill = || {
             let to = to.ok_or("the customer or their journey no longer exists")?;
             let content = self.render_saved_template(templates, saved, to, budget)?;
@@ -153,7 +153,7 @@ impl EmailAction {
     fn render_saved_template(
         &self,
         templates: &Library,
-        saved: &Arc<CatalogDraft>,
+        saved: &Arc<SavedText>,
         mut to: Recipient<'_>,
         budget: &Budget,
     ) -> Result<RenderedContent, String> {
@@ -163,7 +163,7 @@ impl EmailAction {
         let Source::Template(template) = templates.parsed_source(saved)? else {
             return Err("this is a layout, which cannot be sent by itself".to_owned());
         };
-        templates.render(&saved.journey, &template, &to, budget)
+        templates.render(&saved.name, &template, &to, budget)
     }
 
     /// The first value that the template prints and the recipient lacks.

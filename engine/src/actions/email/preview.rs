@@ -61,7 +61,7 @@ pub fn render(
 
     let saved = templates.variant_for_recipient(name, &to).filter(|_| text.is_none());
     let (name, source) = match saved {
-        Some(saved) => (saved.journey.as_str(), templates.parsed_source(saved)),
+        Some(saved) => (saved.name.as_str(), templates.parsed_source(saved)),
         None => {
             let text = text.unwrap_or_default();
             match Source::parse(text, templates.dialect_for(name, text)) {
@@ -114,7 +114,7 @@ pub fn render(
         email: Some(email),
         warnings,
         content_warnings: distinct(unfinished.into_iter()),
-        template: saved.map(|saved| saved.journey.clone()).unwrap_or_default(),
+        template: saved.map(|saved| saved.name.clone()).unwrap_or_default(),
         ..Default::default()
     }
 }

@@ -5,7 +5,7 @@ use crate::actions::attempt::ActionContext;
 use crate::actions::email::{Relay, sender_address};
 use lettre::Address;
 use sojourn_email::template::{Library, is_layout, layout_name};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1::Workspace;
 use std::sync::Arc;
 
@@ -97,7 +97,7 @@ impl AllowedSenders {
     pub fn template_problem(
         &self,
         library: &Library,
-        saved: &Arc<CatalogDraft>,
+        saved: &Arc<SavedText>,
         relay: Option<&Relay>,
     ) -> Option<String> {
         self.0.as_ref()?;

@@ -11,7 +11,8 @@ use crate::secrets::stored::StoredSecrets;
 use crate::secrets::stored_secret_name;
 use prost::Message;
 use sojourn_proto::definition_kinds::DefinitionKind;
-use sojourn_proto::stored::{self, CatalogDraft, Fingerprint, Fingerprints};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::{self, Fingerprint, Fingerprints};
 use sojourn_proto::v1::{self, ChangeSinceBackup, ChangedDefinition};
 use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::Xxh3;
@@ -110,7 +111,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
             dashboard_schedules.all().map(|one| fingerprint_dashboard_schedule(one)).collect()
         }
         DefinitionKind::PrivacySetting => {
-            let settings = privacy_settings.all().filter(|one| one.journey != LATEST_RUN_SETTING);
+            let settings = privacy_settings.all().filter(|one| one.name != LATEST_RUN_SETTING);
             settings.map(|one| fingerprint_text(one)).collect()
         }
         DefinitionKind::Secret => secrets.all().map(fingerprint_secret).collect(),
@@ -280,22 +281,22 @@ fn fingerprint_texts(texts: &SavedTexts) -> Vec<Fingerprint> {
     texts.all().map(|one| fingerprint_text(one)).collect()
 }
 
-fn fingerprint_text(saved: &CatalogDraft) -> Fingerprint {
-    fingerprint(&saved.workspace, &saved.journey, &[saved.text.as_bytes(), saved.tests.as_bytes()])
+fn fingerprint_text(saved: &SavedText) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.name, &[saved.text.as_bytes(), saved.tests.as_bytes()])
 }
 
-fn fingerprint_broadcast_draft(saved: &CatalogDraft) -> Fingerprint {
-    fingerprint(&saved.workspace, &saved.journey, &[saved.text.as_bytes(), &saved.data[..]])
+fn fingerprint_broadcast_draft(saved: &SavedText) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.name, &[saved.text.as_bytes(), &saved.data[..]])
 }
 
 /// Uses the revision, because pictures are too large to hash whenever the catalog changes.
-fn fingerprint_picture(saved: &CatalogDraft) -> Fingerprint {
-    fingerprint(&saved.workspace, &saved.journey, &[&saved.revision.to_le_bytes()])
+fn fingerprint_picture(saved: &SavedText) -> Fingerprint {
+    fingerprint(&saved.workspace, &saved.name, &[&saved.revision.to_le_bytes()])
 }
 
-fn fingerprint_dashboard_schedule(saved: &CatalogDraft) -> Fingerprint {
+fn fingerprint_dashboard_schedule(saved: &SavedText) -> Fingerprint {
     let schedule = schedule_without_progress(&saved.text);
-    fingerprint(&saved.workspace, &saved.journey, &[schedule.as_bytes()])
+    fingerprint(&saved.workspace, &saved.name, &[schedule.as_bytes()])
 }
 
 fn schedule_without_progress(text: &str) -> String {

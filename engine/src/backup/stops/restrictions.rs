@@ -3,6 +3,7 @@
 use crate::actions::restrictions::{DOWNLOADS_SETTING, destination_covers, sender_covers};
 use crate::catalog::CatalogState;
 use crate::catalog::workspaces::with_defaults;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::{Catalog, CatalogDraft, Stops};
 use sojourn_proto::v1::{AllowList, Workspace};
 use std::collections::BTreeSet;
@@ -24,9 +25,9 @@ pub(super) fn record_in_stops(state: &CatalogState, stops: &mut Stops) {
 
     let settings = state.privacy_settings.all();
     let downloads = settings
-        .filter(|setting| setting.journey == DOWNLOADS_SETTING)
-        .map(|setting| CatalogDraft { actor: String::new(), ..CatalogDraft::clone(setting) });
-    stops.restricted_downloads = downloads.collect();
+        .filter(|setting| setting.name == DOWNLOADS_SETTING)
+        .map(|setting| SavedText { actor: String::new(), ..SavedText::clone(setting) });
+    stops.restricted_downloads = downloads.map(CatalogDraft::from).collect();
 }
 
 /// Applies the later restrictions to the workspaces that the backup has, and describes them.
@@ -58,7 +59,7 @@ pub(super) fn apply_to_restored_catalog(
 
     for later in &stops.restricted_downloads {
         let is_same = |own: &CatalogDraft| {
-            own.workspace == later.workspace && own.journey == DOWNLOADS_SETTING
+            own.workspace == later.workspace && own.name() == DOWNLOADS_SETTING
         };
         let settings = &mut catalog.privacy_settings;
         if existing.contains(later.workspace.as_str()) && !settings.iter().any(is_same) {

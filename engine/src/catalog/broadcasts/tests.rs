@@ -98,7 +98,7 @@ fn only_the_oldest_finished_broadcast_loses_its_email_when_the_emails_exceed_the
         state.change_broadcast(BroadcastChange { broadcast: Some(broadcast), batch: None });
     }
 
-    let kept = Vec::from_iter(state.broadcasts.own_emails().all().map(|own| own.journey.as_str()));
+    let kept = Vec::from_iter(state.broadcasts.own_emails().all().map(|own| own.name.as_str()));
     assert_eq!(kept, ["broadcast:due", "broadcast:feb", "broadcast:mar"]);
     assert!(state.broadcasts.get("shop", "jan").unwrap().email_discarded);
     assert!(Broadcasts::from_stored(state.broadcasts.to_stored()) == state.broadcasts);

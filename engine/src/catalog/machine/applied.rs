@@ -8,30 +8,29 @@ use super::CatalogState;
 use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::definition_kinds::AppliedKind;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
+use sojourn_proto::stored::{self, paths_change, workspace_change};
 use sojourn_proto::workspace_settings::{Setting, SettingManagementScope};
 
 /// A definition's updated drift record, and whether the definition still exists after the change.
 pub(super) struct DefinitionEdit {
-    record: CatalogDraft,
+    record: SavedText,
     exists: bool,
 }
 
 impl CatalogState {
-    fn applied_record(&self, workspace: &str, id: String) -> CatalogDraft {
+    fn applied_record(&self, workspace: &str, id: String) -> SavedText {
         match self.applied.get(workspace, &id) {
-            Some(record) => CatalogDraft::clone(record),
-            None => {
-                CatalogDraft { workspace: workspace.to_owned(), journey: id, ..Default::default() }
-            }
+            Some(record) => SavedText::clone(record),
+            None => SavedText { workspace: workspace.to_owned(), name: id, ..Default::default() },
         }
     }
 
     pub(super) fn record_applied(&mut self, change: stored::AppliedChange) {
         for (id, text) in change.fingerprints {
             let exists = !text.is_empty();
-            let record = CatalogDraft { text, ..self.applied_record(&change.workspace, id) };
+            let record = SavedText { text, ..self.applied_record(&change.workspace, id) };
             self.record_definition_edits([DefinitionEdit { record, exists }]);
         }
     }
@@ -44,7 +43,7 @@ impl CatalogState {
             if exists || !record.text.is_empty() {
                 self.applied.put(record)
             } else {
-                self.applied.remove(&(record.workspace, record.journey))
+                self.applied.remove(&(record.workspace, record.name))
             }
         }
     }
@@ -67,11 +66,11 @@ impl CatalogState {
         };
 
         vec![match change {
-            Change::Template(c) => text(AppliedKind::Template, &c.journey.to_lowercase(), c),
-            Change::Picture(c) => text(AppliedKind::Picture, &c.journey, c),
-            Change::Audience(c) => text(AppliedKind::Audience, &c.journey, c),
-            Change::Dashboard(c) => text(AppliedKind::Dashboard, &c.journey, c),
-            Change::Integration(c) => text(AppliedKind::Integration, &c.journey, c),
+            Change::Template(c) => text(AppliedKind::Template, &c.name().to_lowercase(), c),
+            Change::Picture(c) => text(AppliedKind::Picture, c.name(), c),
+            Change::Audience(c) => text(AppliedKind::Audience, c.name(), c),
+            Change::Dashboard(c) => text(AppliedKind::Dashboard, c.name(), c),
+            Change::Integration(c) => text(AppliedKind::Integration, c.name(), c),
             Change::ContactPolicy(c) => text(AppliedKind::ContactPolicy, "", c),
             Change::Publish(c) => edit(&c.workspace, AppliedKind::Journey, &c.journey, true),
             Change::State(c) if c.deleted && c.version == 0 => {

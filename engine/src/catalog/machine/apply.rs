@@ -9,6 +9,7 @@ use crate::catalog::undecided::{is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::definition_kinds::DefinitionKind;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use std::sync::Arc;
 
@@ -101,7 +102,7 @@ impl CatalogState {
                 self.audiences.apply_change(index, at, actor, c.into()).map(|_| Advance)?
             }
             Change::Dashboard(c) => self.change_dashboard(index, at, actor, c)?,
-            Change::DashboardTypes(c) => self.set_dashboard_types(c),
+            Change::DashboardTypes(c) => self.set_dashboard_types(c.into()),
             Change::Template(c) => self.change_template(index, at, actor, c)?,
             Change::Applied(c) => {
                 self.record_applied(c);
@@ -279,7 +280,7 @@ impl CatalogState {
         actor: String,
         text: stored::DraftChange,
     ) -> Result<CatalogPositionChange, String> {
-        let key = (text.workspace.clone(), text.journey.clone());
+        let key = (text.workspace.clone(), text.name().to_owned());
         let is_deletion = text.save.is_none();
         let types = |all: &SavedTexts| {
             all.get(&key.0, &key.1).map(|saved| saved.signal_types.clone()).unwrap_or_default()
@@ -296,8 +297,8 @@ impl CatalogState {
 
     /// Sets the signal types that a dashboard needs recorded, unless the dashboard has been saved
     /// again or deleted since they were computed.
-    fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> CatalogPositionChange {
-        let old = self.dashboards.get(&new.workspace, &new.journey);
+    fn set_dashboard_types(&mut self, new: SavedText) -> CatalogPositionChange {
+        let old = self.dashboards.get(&new.workspace, &new.name);
         let Some(old) = old.filter(|old| old.revision == new.revision) else {
             return Keep;
         };
@@ -368,7 +369,7 @@ impl CatalogState {
         actor: String,
         text: stored::DraftChange,
     ) -> Result<CatalogPositionChange, String> {
-        let affects_decisions = text.journey == crate::catalog::retention::HISTORY_SETTING;
+        let affects_decisions = text.name() == crate::catalog::retention::HISTORY_SETTING;
         self.privacy_settings.apply_change(index, at, actor, text.into())?;
         Ok(if affects_decisions { Advance } else { Keep })
     }

@@ -9,7 +9,7 @@ use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::expr::allowance;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
                 audience: parse(text, state.parsing_rules(), old)?,
                 revision: text.revision,
                 at: Time(text.at),
-                has_listeners: heard.contains(text.journey.as_str()),
+                has_listeners: heard.contains(text.name.as_str()),
             })
         });
         let dates = date_entries(name, workspace, state);
@@ -44,9 +44,9 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
     }
 }
 
-fn parse(text: &CatalogDraft, rules: ParsingRules, old: &View) -> Option<Arc<Audience>> {
+fn parse(text: &SavedText, rules: ParsingRules, old: &View) -> Option<Arc<Audience>> {
     let workspace = &text.workspace;
-    let name = &text.journey;
+    let name = &text.name;
     let before = old.workspace(workspace).and_then(|w| w.audiences.get(name));
     if let Some(before) =
         before.filter(|before| before.revision == text.revision && old.rules == rules)

@@ -1,8 +1,9 @@
 //! Stores a workspace's privacy settings, each as a short text in the catalog.
 
 use sojourn_engine::catalog::CatalogState;
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::DraftChange;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
 
 /// The change that gives a setting this text, or removes it; `None` if it is that way already.
 pub(super) fn change_if_different(
@@ -24,10 +25,10 @@ pub(super) fn unconditional_change(
     text: Option<String>,
 ) -> Change {
     let old = state.privacy_settings.get(workspace, name);
-    Change::PrivacySetting(DraftChange {
-        workspace: workspace.to_owned(),
-        journey: name.to_owned(),
-        expected: old.map_or(0, |old| old.revision),
-        save: text.map(|text| CatalogDraft { text, ..CatalogDraft::default() }),
-    })
+    Change::PrivacySetting(DraftChange::new(
+        workspace,
+        name,
+        old.map_or(0, |old| old.revision),
+        text.map(|text| SavedText { text, ..SavedText::default() }),
+    ))
 }

@@ -37,13 +37,13 @@ impl WorkspacesService {
         let state = self.api.catalog.state();
         let mut response = v1::ListAppliedResponse::default();
         for record in state.applied.in_workspace(space) {
-            if may_change(call, &state.access, space, &record.journey) {
+            if may_change(call, &state.access, space, &record.name) {
                 let definition = v1::AppliedDefinition {
                     fingerprint: record.text.clone(),
                     editor: record.actor.clone(),
                     edited_at: record.at,
                 };
-                response.definitions.insert(record.journey.clone(), definition);
+                response.definitions.insert(record.name.clone(), definition);
             }
         }
         Ok(response)
@@ -66,7 +66,7 @@ impl WorkspacesService {
                 let old = state.applied.get(space, id).map_or("", |old| old.text.as_str());
                 old != new.as_str() && may_change(call, &state.access, space, id)
             });
-            let kept = state.applied.in_workspace(space).filter(|old| !old.text.is_empty() && !fingerprints.contains_key(&old.journey));
+            let kept = state.applied.in_workspace(space).filter(|old| !old.text.is_empty() && !fingerprints.contains_key(&old.name));
             if kept.count() + fingerprints.values().filter(|new| !new.is_empty()).count() > MAX_FINGERPRINTS {
                 return Err(format!("workspace {space} has reached the limit of {MAX_FINGERPRINTS} applied definitions; `apply --prune` forgets deleted ones"));
             }

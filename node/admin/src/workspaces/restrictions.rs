@@ -130,7 +130,7 @@ fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
     });
     let templates = library.all().filter_map(|saved| {
         let why = senders.template_problem(&library, saved, relay)?;
-        Some(format!("template {}: {why}", saved.journey))
+        Some(format!("template {}: {why}", saved.name))
     });
     default.into_iter().chain(templates).collect()
 }

@@ -81,7 +81,7 @@ fn due_jobs(api: &PathsService) -> Vec<DeliveryJob> {
     due.map(|stored| DeliveryJob {
         api: api.clone(),
         workspace: stored.workspace.clone(),
-        name: stored.journey.clone(),
+        name: stored.name.clone(),
     })
     .collect()
 }

@@ -93,14 +93,12 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
     let found = state.dashboard_schedules.all().filter_map(|stored| {
         let schedule = Schedule::read(stored).filter(|schedule| schedule.sends_to(address))?;
         let change = match schedule.without_recipient(address) {
-            Some(rest) => {
-                rest.to_catalog_change(&stored.workspace, &stored.journey, stored.revision)
-            }
+            Some(rest) => rest.to_catalog_change(&stored.workspace, &stored.name, stored.revision),
             None => deletion_change(stored),
         };
         Some(Subscription {
             workspace: stored.workspace.clone(),
-            subject: Subject::Report(stored.journey.clone()),
+            subject: Subject::Report(stored.name.clone()),
             cancel: Some(Change::DashboardSchedule(change)),
         })
     });
@@ -112,7 +110,7 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
         });
         (!guests.is_empty()).then(|| Subscription {
             workspace: stored.workspace.clone(),
-            subject: Subject::ExternalReport(stored.journey.clone(), guests),
+            subject: Subject::ExternalReport(stored.name.clone(), guests),
             cancel: None,
         })
     });

@@ -10,7 +10,8 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_paths::definition::matches_pattern;
 use sojourn_paths::{Definition, Filter};
-use sojourn_proto::stored::{CatalogDraft, catalog_change::Change};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::catalog_change::Change;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -68,12 +69,12 @@ pub(super) async fn backfill_signal_types(service: paths::PathsService) {
         pending.sort_by_key(|saved| saved.revision);
         for saved in pending {
             let types = Dashboard::read(&saved.text).map(|read| signal_types(&read));
-            let new = CatalogDraft {
+            let new = SavedText {
                 signal_types: types.unwrap_or_default(),
                 text: String::new(),
                 ..(*saved).clone()
             };
-            let change = (!new.signal_types.is_empty()).then_some(Change::DashboardTypes(new));
+            let change = (!new.signal_types.is_empty()).then(|| Change::DashboardTypes(new.into()));
             if api
                 .catalog
                 .change("sojourn", sojourn_engine::limits::DEFAULT_REQUEST_DEADLINE, |_| Ok(change))

@@ -6,7 +6,8 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use serde::{Deserialize, Serialize};
 use sojourn_node_runtime::errors;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::DraftChange;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -178,21 +179,18 @@ impl Schedule {
     }
 
     /// Decodes a stored schedule.
-    pub fn read(stored: &CatalogDraft) -> Option<Schedule> {
+    pub fn read(stored: &SavedText) -> Option<Schedule> {
         serde_json::from_str(&stored.text).ok()
     }
 
     /// The change that stores this schedule in place of the one with the revision `expected`.
     pub fn to_catalog_change(&self, workspace: &str, name: &str, expected: u64) -> DraftChange {
-        DraftChange {
-            workspace: workspace.to_owned(),
-            journey: name.to_owned(),
+        DraftChange::new(
+            workspace,
+            name,
             expected,
-            save: Some(CatalogDraft {
-                text: serde_json::json!(self).to_string(),
-                ..Default::default()
-            }),
-        }
+            Some(SavedText { text: serde_json::json!(self).to_string(), ..Default::default() }),
+        )
     }
 
     /// Whether a new report, or another attempt at the latest one, is due.

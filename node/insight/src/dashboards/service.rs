@@ -22,8 +22,9 @@ use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc::{self, Rpc as _};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::DraftChange;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,13 +41,13 @@ service!(DashboardsService {
 });
 
 /// A stored dashboard with its position.
-fn to_proto(state: &CatalogState, stored: &CatalogDraft) -> (i32, v1::Dashboard) {
+fn to_proto(state: &CatalogState, stored: &SavedText) -> (i32, v1::Dashboard) {
     let parsed = Dashboard::read(&stored.text);
     let read = parsed.as_ref().ok();
-    let schedule = stored_schedule(state, &stored.workspace, &stored.journey);
+    let schedule = stored_schedule(state, &stored.workspace, &stored.name);
     let dashboard = v1::Dashboard {
-        name: stored.journey.clone(),
-        title: read.map_or(&*stored.journey, Dashboard::title).to_owned(),
+        name: stored.name.clone(),
+        title: read.map_or(&*stored.name, Dashboard::title).to_owned(),
         text: stored.text.clone(),
         definition: read.map(Dashboard::to_json).unwrap_or_default().to_string(),
         revision: stored.revision,
@@ -61,13 +62,8 @@ fn stored_schedule(state: &CatalogState, workspace: &str, name: &str) -> Option<
     Schedule::read(state.dashboard_schedules.get(workspace, name)?)
 }
 
-pub(super) fn deletion_change(stored: &CatalogDraft) -> DraftChange {
-    DraftChange {
-        workspace: stored.workspace.clone(),
-        journey: stored.journey.clone(),
-        expected: stored.revision,
-        save: None,
-    }
+pub(super) fn deletion_change(stored: &SavedText) -> DraftChange {
+    DraftChange::new(&stored.workspace, &stored.name, stored.revision, None)
 }
 
 impl DashboardsService {
@@ -89,9 +85,9 @@ impl DashboardsService {
         }
 
         let name = dashboard.dashboard.clone();
-        let draft = CatalogDraft {
+        let draft = SavedText {
             workspace: space.to_owned(),
-            journey: name.clone(),
+            name: name.clone(),
             text: request.text.clone(),
             signal_types: if self.api.catalog.level().has(Feature::Recording) {
                 recording::signal_types(&dashboard)

@@ -19,7 +19,7 @@ pub(super) async fn warm_saved_dashboards(api: DashboardsService) {
     let saved: Vec<(String, String)> = {
         let state = api.catalog.state();
         let all = state.dashboards.all();
-        all.map(|one| (one.workspace.clone(), one.journey.clone())).collect()
+        all.map(|one| (one.workspace.clone(), one.name.clone())).collect()
     };
     for (workspace, dashboard) in &saved {
         for attempt in 1..=MAX_ATTEMPTS {

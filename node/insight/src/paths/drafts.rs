@@ -6,7 +6,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -21,9 +21,9 @@ pub(crate) async fn put(
 ) -> Result<v1::PutDefinitionDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
-    let draft = CatalogDraft {
+    let draft = SavedText {
         workspace: space.to_owned(),
-        journey: request.name.clone(),
+        name: request.name.clone(),
         text: request.text.clone(),
         actor: by.to_owned(),
         ..Default::default()
@@ -62,9 +62,9 @@ pub(crate) fn list(
     Ok(v1::ListDefinitionDraftsResponse { drafts })
 }
 
-fn to_proto(draft: &CatalogDraft) -> v1::DefinitionDraft {
+fn to_proto(draft: &SavedText) -> v1::DefinitionDraft {
     v1::DefinitionDraft {
-        name: draft.journey.clone(),
+        name: draft.name.clone(),
         text: draft.text.clone(),
         revision: draft.revision,
         actor: draft.actor.clone(),

@@ -23,7 +23,7 @@ use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ struct IntegrationRecord {
 }
 
 impl IntegrationRecord {
-    fn from_saved(saved: &CatalogDraft) -> IntegrationRecord {
+    fn from_saved(saved: &SavedText) -> IntegrationRecord {
         serde_json::from_str(&saved.text).unwrap_or_default()
     }
 }
@@ -69,7 +69,7 @@ async fn run_blocking<T: Send + 'static>(
 }
 
 impl IntegrationsService {
-    fn find_saved(&self, space: &str, name: &str) -> Option<Arc<CatalogDraft>> {
+    fn find_saved(&self, space: &str, name: &str) -> Option<Arc<SavedText>> {
         self.api.catalog.texts(TextKind::Integration).get(space, name).cloned()
     }
 
@@ -121,7 +121,7 @@ impl IntegrationsService {
                 return Ok(TextEdit::Delete);
             };
             let text = serde_json::to_string(record).map_err(|error| error.to_string())?;
-            Ok(TextEdit::Save(Box::new(CatalogDraft { text, ..Default::default() })))
+            Ok(TextEdit::Save(Box::new(SavedText { text, ..Default::default() })))
         };
         commit_text_edit(&self.api, call, by, id, decide).await.map(drop)
     }
@@ -159,9 +159,9 @@ impl IntegrationsService {
         Ok(())
     }
 
-    async fn describe(&self, saved: &CatalogDraft) -> Result<v1::Integration, Status> {
+    async fn describe(&self, saved: &SavedText) -> Result<v1::Integration, Status> {
         let space = &saved.workspace;
-        let name = &saved.journey;
+        let name = &saved.name;
         let record = IntegrationRecord::from_saved(saved);
         let endpoint = self.endpoint(space, name).filter(|_| record.outgoing);
         let hook = self.hook(space, name).filter(|_| record.incoming);

@@ -17,8 +17,9 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::wait_before_retry;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_node_runtime::signal_types;
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::stored::DraftChange;
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::time::Duration;
@@ -271,12 +272,12 @@ pub(super) async fn put(
         audience_index(view, space)
             .check_capacity(&audience)
             .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
-        Ok(CommitStep::Change(Box::new(DraftChange {
-            workspace: space.to_owned(),
-            journey: name.to_owned(),
-            expected: revision,
-            save: Some(CatalogDraft { text: request.text.clone(), ..Default::default() }),
-        })))
+        Ok(CommitStep::Change(Box::new(DraftChange::new(
+            space,
+            name,
+            revision,
+            Some(SavedText { text: request.text.clone(), ..Default::default() }),
+        ))))
     };
 
     let changed = commit(api, call, by, decide).await?;
@@ -331,12 +332,7 @@ pub(super) async fn delete(
             return Err(with_reason(Code::Unavailable, "lagging", text));
         }
 
-        Ok(CommitStep::Change(Box::new(DraftChange {
-            workspace: space.to_owned(),
-            journey: name.to_owned(),
-            expected: saved.revision,
-            save: None,
-        })))
+        Ok(CommitStep::Change(Box::new(DraftChange::new(space, name, saved.revision, None))))
     };
 
     let deleted = commit(api, call, by, decide).await?;

@@ -11,7 +11,7 @@ use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit, delete_text};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::cmp::Reverse;
 use tonic::Status;
@@ -35,13 +35,13 @@ pub(super) async fn put(
         return Err(invalid_field("content", why));
     }
 
-    let draft = CatalogDraft {
+    let draft = SavedText {
         workspace: space.to_owned(),
-        journey: name.to_owned(),
+        name: name.to_owned(),
         text,
         data: content.encode_to_vec().into(),
         actor: by.to_owned(),
-        ..CatalogDraft::default()
+        ..SavedText::default()
     };
     let save = |all: &SavedTexts, revision: u64| {
         if api.catalog.state().broadcasts.get(space, name).is_some() {
@@ -89,10 +89,10 @@ pub(super) async fn delete(
     Ok(v1::DeleteBroadcastDraftResponse { deleted: outcome.deleted })
 }
 
-fn to_proto(saved: &CatalogDraft, email: &str) -> v1::BroadcastDraft {
+fn to_proto(saved: &SavedText, email: &str) -> v1::BroadcastDraft {
     let settings = v1::BroadcastContent::decode(&saved.data[..]).unwrap_or_default();
     v1::BroadcastDraft {
-        name: saved.journey.clone(),
+        name: saved.name.clone(),
         content: Some(v1::BroadcastContent { email: email.to_owned(), ..settings }),
         revision: saved.revision,
         actor: saved.actor.clone(),

@@ -161,10 +161,10 @@ pub(super) async fn with_new_email_copy_if_changed(
         let since = clock::wall().0;
         let is_own = record.content.iter().any(|content| !content.email.is_empty());
         for variant in library.with_variants(&template) {
-            let sample = render_variant_sample(&api, &library, &record, &variant.journey);
+            let sample = render_variant_sample(&api, &library, &record, &variant.name);
             let copy = BroadcastEmailCopy {
                 since,
-                language: split_name(&variant.journey).1.unwrap_or_default().to_owned(),
+                language: split_name(&variant.name).1.unwrap_or_default().to_owned(),
                 error: if sample.email.is_none() { sample.error } else { String::new() },
                 email: sample.email,
                 text: if is_own { String::new() } else { variant.text.clone() },

@@ -18,7 +18,8 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit};
 use sojourn_node_runtime::workspaces;
 use sojourn_proto::rpc::{self, Rpc};
-use sojourn_proto::{stored, v1};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::{Code, Status};
 
@@ -39,9 +40,9 @@ impl JourneysService {
         let (text, tests) = self.source_texts(from, request)?;
         let name = &request.journey;
         let target = find_published(&self.api, space, name).ok();
-        let draft = stored::CatalogDraft {
+        let draft = SavedText {
             workspace: space.to_owned(),
-            journey: name.clone(),
+            name: name.clone(),
             text: text.clone(),
             tests,
             base_version: target.map_or(0, |target| target.live),

@@ -12,7 +12,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, commit_text_edit};
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::Status;
@@ -42,7 +42,7 @@ pub(super) async fn copy(
         kept.extend(copy_pictures(api, call, request, text).await?);
     }
     for original in needed_templates(journey, &source) {
-        let name = &original.journey;
+        let name = &original.name;
         let existing = before.get(name);
         let is_current = existing.is_some_and(|old| has_same_content(old, original));
         let is_taken = existing.is_some() || before.get(split_name(name).0).is_some();
@@ -56,9 +56,9 @@ pub(super) async fn copy(
             continue;
         }
 
-        let new = CatalogDraft {
+        let new = SavedText {
             workspace: space.to_owned(),
-            journey: name.clone(),
+            name: name.clone(),
             text: original.text.clone(),
             liquid: original.liquid,
             mjml: original.mjml,
@@ -97,13 +97,13 @@ async fn copy_pictures(
     let before = api.catalog.texts(TextKind::Picture);
     let used: Vec<_> = before
         .in_workspace(validate_workspace(&request.from_workspace)?)
-        .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.journey)))
+        .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.name)))
         .collect();
 
     let mut kept = Vec::new();
     for picture in used {
         let put = v1::PutPictureRequest {
-            name: picture.journey.clone(),
+            name: picture.name.clone(),
             data: picture.data.clone(),
             replace: request.replace_templates,
             ..Default::default()
@@ -122,25 +122,25 @@ async fn copy_pictures(
     Ok(kept)
 }
 
-fn has_same_content(one: &CatalogDraft, other: &CatalogDraft) -> bool {
+fn has_same_content(one: &SavedText, other: &SavedText) -> bool {
     one.text == other.text && one.liquid == other.liquid && one.mjml == other.mjml
 }
 
 /// Layouts come first. A default follows its variants, so that repeating an interrupted copy
 /// completes it.
-fn needed_templates<'a>(journey: &CompiledJourney, source: &'a Library) -> Vec<&'a CatalogDraft> {
-    let with_variants = |names: Vec<&str>| -> Vec<&'a CatalogDraft> {
+fn needed_templates<'a>(journey: &CompiledJourney, source: &'a Library) -> Vec<&'a SavedText> {
+    let with_variants = |names: Vec<&str>| -> Vec<&'a SavedText> {
         let defaults: BTreeSet<&str> = names.into_iter().map(|name| split_name(name).0).collect();
         source
             .all()
             .map(|saved| &**saved)
-            .filter(|saved| defaults.contains(split_name(&saved.journey).0))
+            .filter(|saved| defaults.contains(split_name(&saved.name).0))
             .collect()
     };
     let used = templates::used_by_journey(journey, source);
     let mut texts = with_variants(used.iter().map(String::as_str).collect());
     let layouts = with_variants(texts.iter().copied().filter_map(layout_name).collect());
     texts.extend(layouts);
-    texts.sort_by_key(|text| (!is_layout(text), split_name(&text.journey).1.is_none()));
+    texts.sort_by_key(|text| (!is_layout(text), split_name(&text.name).1.is_none()));
     texts
 }

@@ -9,7 +9,8 @@ use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
-use sojourn_proto::{stored, v1};
+use sojourn_proto::saved_text::SavedText;
+use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// Checks that every node supports drafts, version notes and tests. An older node would stop on
@@ -65,9 +66,9 @@ pub(crate) async fn put(
     let space = validate_workspace(&request.workspace)?;
     let journey = &request.journey;
     let by = validate_actor(&request.actor)?;
-    let draft = stored::CatalogDraft {
+    let draft = SavedText {
         workspace: space.to_owned(),
-        journey: journey.clone(),
+        name: journey.clone(),
         text: request.text.clone(),
         tests: request.tests.clone(),
         base_version: request.base_version,
@@ -99,11 +100,11 @@ pub(crate) async fn put(
 /// There is no room.
 pub fn prepare_save(
     drafts: &SavedTexts,
-    draft: stored::CatalogDraft,
+    draft: SavedText,
     expected: u64,
 ) -> Result<TextEdit, String> {
-    let bytes = |draft: &stored::CatalogDraft| draft.text.len() + draft.tests.len();
-    let now = drafts.get(&draft.workspace, &draft.journey);
+    let bytes = |draft: &SavedText| draft.text.len() + draft.tests.len();
+    let now = drafts.get(&draft.workspace, &draft.name);
     if now.is_some_and(|now| has_same_content(now, &draft)) {
         return Ok(TextEdit::Unchanged);
     }
@@ -149,7 +150,7 @@ pub(crate) async fn delete(
     Ok(v1::DeleteDraftResponse { deleted: outcome.deleted, draft: remaining.map(draft_to_proto) })
 }
 
-fn has_same_content(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {
+fn has_same_content(now: &SavedText, new: &SavedText) -> bool {
     now.text == new.text
         && now.tests == new.tests
         && now.data == new.data
@@ -163,8 +164,8 @@ fn has_same_content(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> b
 ///
 /// # Errors
 /// What is wrong. `field` holds the name.
-pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(), Status> {
-    let name = &draft.journey;
+pub fn validate(draft: &SavedText, field: &'static str) -> Result<(), Status> {
+    let name = &draft.name;
     let slug = name.len() <= 32
         && name.starts_with(|c: char| c.is_ascii_lowercase())
         && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
@@ -181,14 +182,14 @@ pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(),
     Ok(())
 }
 
-pub(crate) fn draft_to_proto(draft: &stored::CatalogDraft) -> v1::Draft {
+pub(crate) fn draft_to_proto(draft: &SavedText) -> v1::Draft {
     v1::Draft { text: draft.text.clone(), tests: draft.tests.clone(), ..summary_to_proto(draft) }
 }
 
 /// Like [`draft_to_proto`], without the texts.
-pub(crate) fn summary_to_proto(draft: &stored::CatalogDraft) -> v1::Draft {
+pub(crate) fn summary_to_proto(draft: &SavedText) -> v1::Draft {
     v1::Draft {
-        journey: draft.journey.clone(),
+        journey: draft.name.clone(),
         text: String::new(),
         tests: String::new(),
         base_version: draft.base_version,

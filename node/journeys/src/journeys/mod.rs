@@ -69,7 +69,7 @@ impl JourneysService {
         let templates = texts
             .in_workspace(space)
             .filter(|saved| !is_layout(saved))
-            .map(|template| template.journey.clone());
+            .map(|template| template.name.clone());
 
         let relay = self.api.actions.relay_for(space);
         let contact = self.api.actions.contacts.policy(&self.api.actions, space);
@@ -141,9 +141,9 @@ impl JourneysService {
         let compile = move || -> Result<CheckedJourney, Vec<Problem>> {
             let lacking = templates
                 .all()
-                .filter(|t| text.contains(&t.journey))
-                .filter(|t| templates.lacks_unsubscribe_link(&t.journey));
-            known.without_unsubscribe = lacking.map(|t| t.journey.clone()).collect();
+                .filter(|t| text.contains(&t.name))
+                .filter(|t| templates.lacks_unsubscribe_link(&t.name));
+            known.without_unsubscribe = lacking.map(|t| t.name.clone()).collect();
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);

@@ -6,7 +6,7 @@ use crate::limits::{
 use sojourn_email::pictures;
 use sojourn_engine::catalog::SavedTexts;
 use sojourn_node_runtime::revised::TextEdit;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 
 /// The change that saves a valid picture in a workspace, unless it is already there.
@@ -31,7 +31,7 @@ pub fn prepare_save(
     }
 
     check_picture_limits(all, space, name, data.len())?;
-    Ok(TextEdit::Save(Box::new(CatalogDraft {
+    Ok(TextEdit::Save(Box::new(SavedText {
         // The URLs in sent emails keep working.
         text: old.map_or_else(|| pictures::content_token(data), |old| old.text.clone()),
         data: data.clone(),

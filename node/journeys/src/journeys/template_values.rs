@@ -89,8 +89,8 @@ fn missing_values(journey: &CompiledJourney, library: &Library) -> BTreeSet<Miss
                     .into_iter()
                     .flat_map(|part| part.missing_required_values(&lacking));
                 found.extend(values.map(|value| MissingValue {
-                    template: sent.journey.clone(),
-                    layout: (text.journey != sent.journey).then(|| text.journey.clone()),
+                    template: sent.name.clone(),
+                    layout: (text.name != sent.name).then(|| text.name.clone()),
                     value,
                 }));
             }

@@ -15,7 +15,7 @@ use sojourn_journey::language::compiled::{Body, CompiledJourney};
 use sojourn_journey::language::template::{MARKER_CLOSE, MARKER_OPEN, Template, has_tags};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::revised::TextEdit;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The templates that a journey names, and the saved ones that its computed names can produce.
@@ -39,8 +39,8 @@ pub(super) fn sent_by_action(email: &BTreeMap<String, Body>, saved: &Library) ->
         Some(Body::Plain(name)) => vec![normalise_template_name(&name.to_text())],
         Some(Body::Text(computed)) => saved
             .all()
-            .filter(|t| !is_layout(t) && computed_name_can_match(computed, &t.journey))
-            .map(|t| t.journey.clone())
+            .filter(|t| !is_layout(t) && computed_name_can_match(computed, &t.name))
+            .map(|t| t.name.clone())
             .collect(),
         _ => Vec::new(),
     }
@@ -97,26 +97,26 @@ fn computed_name_can_match(computed: &Template, name: &str) -> bool {
 /// Its layout does not exist, a template would become a layout or the reverse, or there is no room.
 pub fn prepare_save(
     all: &SavedTexts,
-    mut new: CatalogDraft,
+    mut new: SavedText,
     expected: u64,
     with_history: bool,
 ) -> Result<TextEdit, String> {
     check_kinds(all, &new)?;
-    if with_history && let Some(replaced) = all.get(&new.workspace, &new.journey) {
+    if with_history && let Some(replaced) = all.get(&new.workspace, &new.name) {
         new.keep_earlier = revisions_to_keep(all, replaced);
     }
     drafts::prepare_save(all, new, expected)
 }
 
-pub(crate) fn check_kinds(all: &SavedTexts, new: &CatalogDraft) -> Result<(), String> {
-    let kind = |text: &CatalogDraft| {
+pub(crate) fn check_kinds(all: &SavedTexts, new: &SavedText) -> Result<(), String> {
+    let kind = |text: &SavedText| {
         if is_layout(text) { "layout" } else { "template" }
     };
-    let default = split_name(&new.journey).0;
+    let default = split_name(&new.name).0;
     let relative =
-        all.in_workspace(&new.workspace).find(|saved| split_name(&saved.journey).0 == default);
+        all.in_workspace(&new.workspace).find(|saved| split_name(&saved.name).0 == default);
     if let Some(saved) = relative.filter(|saved| kind(saved) != kind(new)) {
-        let name = &saved.journey;
+        let name = &saved.name;
         let old = kind(saved);
         let new = kind(new);
         return Err(format!(
@@ -140,11 +140,11 @@ pub fn history_bytes(all: &SavedTexts) -> usize {
     all.all().map(|saved| earlier_revision_bytes(saved)).sum()
 }
 
-fn earlier_revision_bytes(saved: &CatalogDraft) -> usize {
+fn earlier_revision_bytes(saved: &SavedText) -> usize {
     saved.earlier.iter().map(|earlier| earlier.text.len()).sum()
 }
 
-fn revisions_to_keep(all: &SavedTexts, replaced: &CatalogDraft) -> u32 {
+fn revisions_to_keep(all: &SavedTexts, replaced: &SavedText) -> u32 {
     let others = history_bytes(all) - earlier_revision_bytes(replaced);
     let room = limits::MAX_TOTAL_TEMPLATE_HISTORY_BYTES
         .saturating_sub(others)

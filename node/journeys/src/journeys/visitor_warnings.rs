@@ -164,7 +164,7 @@ fn printed_visitor_fields(
             let Ok(source) = library.parsed_source(text) else { continue };
             let mut parts = source.parts().into_iter();
             if let Some(path) = parts.find_map(|part| email.template_paths.path_printed_by(part)) {
-                found.push((Some([sent.journey.clone(), text.journey.clone()]), path.to_string()));
+                found.push((Some([sent.name.clone(), text.name.clone()]), path.to_string()));
             }
         }
     }

@@ -22,7 +22,7 @@ use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -66,9 +66,9 @@ fn validate(name: &str, data: &[u8]) -> Result<(), Status> {
     Ok(())
 }
 
-fn to_proto(saved: &Arc<CatalogDraft>) -> v1::Picture {
+fn to_proto(saved: &Arc<SavedText>) -> v1::Picture {
     v1::Picture {
-        name: saved.journey.clone(),
+        name: saved.name.clone(),
         path: pictures::path(saved),
         size: saved.data.len() as u32,
         saved_at: saved.at,
@@ -156,7 +156,7 @@ fn check_unused(state: &CatalogState, space: &str, name: &str) -> Result<(), Str
         ("the email", &state.broadcasts.unfinished_broadcast_emails(space)),
     ] {
         if let Some(user) = texts.in_workspace(space).find(|one| one.text.contains(&reference)) {
-            let user = &user.journey;
+            let user = &user.name;
             return Err(format!("{kind} `{user}` uses {name}; remove the picture from it first"));
         }
     }

@@ -21,7 +21,7 @@ use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::Status;
@@ -31,7 +31,7 @@ service!(TemplatesService {
     sending: crate::sending::SendingService,
 });
 
-fn policy_to_proto(policy: &CatalogDraft) -> v1::ContactPolicy {
+fn policy_to_proto(policy: &SavedText) -> v1::ContactPolicy {
     v1::ContactPolicy {
         text: policy.text.clone(),
         revision: policy.revision,
@@ -102,8 +102,7 @@ impl TemplatesService {
         let outcome = if request.text.trim().is_empty() {
             delete_text(&self.api, call, by, id, None).await?
         } else {
-            let policy =
-                Box::new(CatalogDraft { text: request.text.clone(), ..Default::default() });
+            let policy = Box::new(SavedText { text: request.text.clone(), ..Default::default() });
             commit_text_edit(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
         };
         Ok(v1::PutContactPolicyResponse {

@@ -21,7 +21,7 @@ use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::signal_types;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -73,10 +73,9 @@ impl TemplatesService {
         Ok(Dialect { allows_mjml: source.is_mjml(), ..dialect })
     }
 
-    fn missing_confirmation_link_warning(&self, saved: &CatalogDraft) -> Option<String> {
+    fn missing_confirmation_link_warning(&self, saved: &SavedText) -> Option<String> {
         let state = self.api.catalog.state();
-        let form =
-            state.hooks.form_using_template(&saved.workspace, split_name(&saved.journey).0)?;
+        let form = state.hooks.form_using_template(&saved.workspace, split_name(&saved.name).0)?;
         subscribe_links(&saved.text).is_empty().then(|| {
             format!("nobody can confirm form {form} with this template; add [Confirm](subscribe:)")
         })
@@ -102,15 +101,15 @@ impl TemplatesService {
         let space = validate_workspace(&request.workspace)?;
         let by = validate_actor(&request.actor)?;
         let name = normalise_template_name(&request.name);
-        let mut new = CatalogDraft {
+        let mut new = SavedText {
             workspace: space.to_owned(),
-            journey: split_name(&name).0.to_owned(),
+            name: split_name(&name).0.to_owned(),
             text: request.text.clone(),
             actor: by.to_owned(),
             ..Default::default()
         };
         drafts::validate(&new, "name")?;
-        new.journey = name.clone();
+        new.name = name.clone();
         let dialect = self.validate(request)?;
         new.liquid = dialect.syntax == Syntax::Liquid;
         new.mjml = dialect.allows_mjml;
@@ -282,7 +281,7 @@ pub(super) fn not_found(name: &str) -> Status {
     with_reason(Code::NotFound, "not_found", format!("there is no template {name:?}"))
 }
 
-fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v1::Template {
+fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<SavedText>) -> v1::Template {
     let (html, mistakes) = library
         .parsed_source(saved)
         .map(|source| (source.unfilled_html(), source.warnings()))
@@ -299,7 +298,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
     let warnings = outdated.map(str::to_owned).into_iter().chain(refused).chain(mistakes);
 
     v1::Template {
-        name: saved.journey.clone(),
+        name: saved.name.clone(),
         text: saved.text.clone(),
         subject: template::subject(saved).unwrap_or_default().to_owned(),
         has_unsubscribe_link: has_unsubscribe_link(&html),
@@ -313,14 +312,14 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         saved_at: saved.at,
         used_by: Vec::new(),
         journey_warnings: Vec::new(),
-        language: split_name(&saved.journey).1.unwrap_or_default().to_owned(),
+        language: split_name(&saved.name).1.unwrap_or_default().to_owned(),
         warnings: warnings.chain(variant_warning(library, saved)).collect(),
         outdated: outdated.is_some(),
     }
 }
 
-fn variant_warning(library: &Library, saved: &CatalogDraft) -> Option<String> {
-    let name = split_name(&saved.journey).0;
+fn variant_warning(library: &Library, saved: &SavedText) -> Option<String> {
+    let name = split_name(&saved.name).0;
     let Some(default) = library.get(name) else {
         return Some(format!(
             "there is no default for readers of other languages: save one as `{name}`"

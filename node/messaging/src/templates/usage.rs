@@ -6,7 +6,7 @@ use sojourn_engine::catalog::SavedTexts;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::templates;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_proto::stored::CatalogDraft;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1::TemplateUse;
 use std::collections::BTreeMap;
 
@@ -50,12 +50,12 @@ pub(super) fn by_template(
 /// Fails if journeys, waiting emails, templates or language variants depend on a text.
 pub(super) fn check_delete(
     all: &SavedTexts,
-    text: &CatalogDraft,
+    text: &SavedText,
     uses: &[TemplateUse],
     waiting: WaitingEmails,
 ) -> Result<(), String> {
-    let name = text.journey.as_str();
-    let others = || all.in_workspace(&text.workspace).filter(|t| t.journey != name);
+    let name = text.name.as_str();
+    let others = || all.in_workspace(&text.workspace).filter(|t| t.name != name);
     if let Some(journeys) = join_names(uses.iter().map(|one| &one.journey)) {
         let plural = if uses.len() == 1 { "" } else { "s" };
         return Err(format!(
@@ -73,14 +73,14 @@ pub(super) fn check_delete(
     }
 
     let users = others().filter(|t| layout_name(t) == Some(name));
-    if let Some(users) = join_names(users.map(|t| &t.journey)) {
+    if let Some(users) = join_names(users.map(|t| &t.name)) {
         return Err(format!(
             "layout `{name}` is used by {users}: change or delete those templates first"
         ));
     }
 
-    let variants = others().filter(|t| split_name(&t.journey).0 == name);
-    match join_names(variants.map(|t| &t.journey)) {
+    let variants = others().filter(|t| split_name(&t.name).0 == name);
+    match join_names(variants.map(|t| &t.name)) {
         Some(variants) => Err(format!(
             "`{name}` is the default for {variants}: delete its language variants first"
         )),

@@ -7,11 +7,7 @@ use sojourn_proto::v1;
 /// A change that saves a definition called `one`, and the ID of its drift record.
 fn sample_save(kind: AppliedKind) -> (Change, &'static str) {
     let name = "one".to_owned();
-    let text = stored::DraftChange {
-        journey: name.clone(),
-        save: Some(Default::default()),
-        ..Default::default()
-    };
+    let text = stored::DraftChange::new("", &name, 0, Some(SavedText::default()));
 
     match kind {
         AppliedKind::Workspace => {

@@ -108,7 +108,7 @@ fn due_runs(api: &PrivacyService) -> Vec<(String, RetentionPeriod, Run)> {
     let state = api.catalog.state();
     let now = clock::wall().0;
     let each =
-        state.privacy_settings.all().filter(|saved| saved.journey == CUSTOMERS_SETTING).filter_map(
+        state.privacy_settings.all().filter(|saved| saved.name == CUSTOMERS_SETTING).filter_map(
             |saved| {
                 let name = saved.workspace.as_str();
                 require_open(api, name).ok()?;

@@ -202,7 +202,7 @@ pub fn check_against_workspace(
     } else if let Some(saved) =
         library.with_variants(name).find(|one| !has_subscribe_link(&one.text))
     {
-        format!("template {} has no link to confirm; add [Confirm](subscribe:)", saved.journey)
+        format!("template {} has no link to confirm; add [Confirm](subscribe:)", saved.name)
     } else {
         return Ok(());
     };
