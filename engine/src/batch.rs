@@ -34,7 +34,7 @@ pub fn summarise<'a>(
     reasons: impl IntoIterator<Item = &'a BatchReason>,
 ) -> (BatchCounts, Vec<BatchReason>) {
     let mut counts = BatchCounts::default();
-    let mut totals: BTreeMap<(i32, &str), u64> = BTreeMap::new();
+    let mut totals: BTreeMap<(i32, &str), BatchReason> = BTreeMap::new();
     for one in reasons {
         match one.outcome() {
             BatchOutcome::Done => counts.done += one.count,
@@ -45,13 +45,14 @@ pub fn summarise<'a>(
         }
         if !one.reason.is_empty() {
             let key = (one.outcome, one.reason.as_str());
-            *totals.entry(key).or_default() += one.count;
+            let total =
+                totals.entry(key).or_insert_with(|| BatchReason { count: 0, ..one.clone() });
+            total.count += one.count;
+            // Lists that were begun below level 12 have the same reason without its code.
+            total.skip_code = total.skip_code.max(one.skip_code);
         }
     }
-    let mut frequent: Vec<BatchReason> = totals
-        .into_iter()
-        .map(|((outcome, reason), count)| BatchReason { outcome, reason: reason.to_owned(), count })
-        .collect();
+    let mut frequent = Vec::from_iter(totals.into_values());
     frequent.sort_by_key(|one| Reverse(one.count));
     frequent.truncate(limits::BATCH_REASONS_SHOWN);
     (counts, frequent)

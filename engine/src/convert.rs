@@ -13,6 +13,7 @@ mod inherited;
 pub mod linking;
 mod memberships;
 pub mod migration;
+pub mod reason;
 pub mod replaced;
 pub mod signal;
 pub mod split;

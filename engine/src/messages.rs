@@ -347,7 +347,8 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
     }
 }
 
-/// Precedes the new address in the result of an email whose recipient changed while it waited.
+/// Precedes the new address in the result of an email whose recipient changed while it waited. A
+/// result without a delivery record has the address nowhere else, so this must not change.
 pub(crate) const CHANGED_RECIPIENT_NOTE_PREFIX: &str = "; sent to ";
 
 /// An action's idempotency key, which is the same for every automatic attempt. It consists of the

@@ -186,7 +186,7 @@ fn values_beyond_the_depth_limit_are_refused_everywhere() {
         assert_eq!(made.change.left_out, ["x"]);
         let limit = format!("levels: expected at most {MAX_VALUE_DEPTH}");
         let incident = |e: &Event| match &e.what {
-            EventKind::Incident { place, message, .. } if message.ends_with(&limit) => {
+            EventKind::Incident { place, message, .. } if message.text().ends_with(&limit) => {
                 Some(place.clone())
             }
             _ => None,

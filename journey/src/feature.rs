@@ -313,6 +313,9 @@ pub enum Feature {
     ReportOptions,
     /// The built-in profile `assistant` and its permissions, which level 10 would read as no access.
     AssistantProfile,
+    /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
+    /// incidents and the notes in receipts.
+    ReasonCodes,
 }
 
 impl Feature {
@@ -490,6 +493,7 @@ impl Feature {
             Feature::ReportOptions => {
                 (11, "first times, lifetime value, or this funnel or attribution option")
             }
+            Feature::ReasonCodes => (12, "reason codes"),
         }
     }
 }

@@ -15,7 +15,7 @@ pub use conflict::{exceeds_limits, unlink_conflict};
 pub use settings::{Route, Settings};
 
 use crate::customers::customer::{Customer, CustomerChange};
-use crate::data::reason::{NOT_LINKED, redirects_opt_outs};
+use crate::data::reason::{ConflictReason, Note};
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use crate::executions::event::Attribution;
@@ -80,7 +80,7 @@ pub struct Conflict {
     /// The key of the customer who keeps the identifier.
     pub owner: Identifier,
     /// Why the customers were not merged.
-    pub reason: String,
+    pub reason: ConflictReason,
     /// When the conflict first occurred.
     pub at: Time,
 }
@@ -99,10 +99,8 @@ pub struct LatestIdentifier {
 impl Conflict {
     /// The message that tells the sender, in the signal's receipt, why the identifier was not
     /// linked.
-    pub fn note(&self) -> String {
-        let identifier = &self.identifier;
-        let reason = &self.reason;
-        format!("{identifier}{NOT_LINKED}{reason}")
+    pub fn note(&self) -> Note {
+        Note::not_linked(&self.identifier, &self.reason)
     }
 }
 
@@ -117,7 +115,7 @@ impl Links {
             self.conflicts.iter().any(|known| {
                 known.identifier == new.identifier
                     && known.owner == new.owner
-                    && !redirects_opt_outs(&new.reason, &known.reason)
+                    && !new.reason.redirects_opt_outs(&known.reason)
             })
         };
         found.iter().filter(|c| !is_known(c)).cloned().collect()

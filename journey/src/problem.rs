@@ -13,7 +13,7 @@ pub enum Severity {
 
 /// Identifies the problems that callers handle specially, so that they need not match on the
 /// message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Code {
     /// An email names a template that does not exist.
     MissingTemplate,
@@ -25,6 +25,8 @@ pub enum Code {
     NeedsSignal,
     /// A map needs one of these keys, which are separated by spaces.
     MissingKey(&'static str),
+    /// The workspace has never received a signal of this type.
+    UnseenSignalType(String),
 }
 
 /// An error or warning in a journey's source.

@@ -106,6 +106,8 @@ pub struct Draft {
     pub replay: ReplayResult,
     /// Where the journey may not behave as the paths suggest.
     pub warnings: Vec<String>,
+    /// The warnings about the query, with their kinds. `warnings` includes their messages.
+    pub query_warnings: Vec<Warning>,
 }
 
 impl Draft {
@@ -138,6 +140,7 @@ impl Draft {
             all_customers: paths.selected_count,
             replay,
             warnings: paths.warnings(&routes.steps),
+            query_warnings: paths.query_warnings.clone(),
         })
     }
 }

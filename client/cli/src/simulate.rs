@@ -100,7 +100,7 @@ pub(super) fn run(
         tally.borrow_mut().count("", happened.before, event);
         if let EventKind::Incident { place, message, .. } = &happened.event.what {
             let journey = &happened.key.journey;
-            incidents.borrow_mut().add(journey, place, message);
+            incidents.borrow_mut().add(journey, place, message.text());
         }
     });
 

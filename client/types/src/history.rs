@@ -2,7 +2,7 @@
 
 use crate::receipt::Receipt;
 use crate::signal::{Identifier, Signal};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::awaiting_execution;
 use sojourn_proto::v1;
 
 /// Whether a signal is the last in its customer's imported history. See [`Signal::history`].
@@ -60,9 +60,6 @@ impl Receipt {
     /// For imported history, the IDs of the customer's live executions that have yet to react to
     /// it.
     pub fn awaiting_wake(&self) -> impl Iterator<Item = &str> {
-        self.notes.iter().filter_map(|note| match Reason::of(note) {
-            Reason::AwaitsWake(execution) => Some(execution),
-            _ => None,
-        })
+        self.notes.iter().map(String::as_str).filter_map(awaiting_execution)
     }
 }

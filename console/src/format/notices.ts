@@ -7,10 +7,6 @@ export const ENROLLED_SIGNAL = "audience.enrolled";
 /** The start of the signal types with which Path Finder adds customers to a nudge. */
 export const NUDGE_SIGNAL_PREFIX = "path_finder.nudge.";
 
-/** Whether a warning says that such a signal has never arrived, which is expected until the nudge is published. */
-export const isUnsentNudgeWarning = ({ warning, message }: { warning: boolean; message: string }) =>
-  warning && message.includes(`\`${NUDGE_SIGNAL_PREFIX}`);
-
 /** Undefined for any other type of signal. */
 export function describeNoticeSignal(
   type: string,

@@ -192,7 +192,7 @@ impl ContactLimiter {
                 reserved.insert(ours, (name.to_owned(), now));
                 Ok(())
             }
-            ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
+            ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why.into() }),
             ContactVerdict::Postpone { until, why } => {
                 Err(AttemptResult::Postponed { reason: why, next: until })
             }

@@ -46,6 +46,7 @@ use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -133,8 +134,7 @@ pub(super) async fn run(
                 .unwrap_or_default(),
         )
     };
-    let skipped =
-        || AttemptResult::Skipped { reason: sojourn_journey::reports::tally::NO_RELAY.into() };
+    let skipped = || AttemptResult::Skipped { reason: SkipReason::no_relay() };
     if current_relay().is_none() {
         return skipped();
     }

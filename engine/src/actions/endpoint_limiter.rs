@@ -244,6 +244,7 @@ impl EndpointLimiter {
             failed: inner.failed,
             failing_since: disabled.map(|d| d.at).or(since),
             disabled: disabled.is_some() || inner.breaker.state() == BreakerState::Disabled,
+            disabled_by_restore: disabled.is_some_and(|disabled| disabled.by_restore),
         }
     }
 }

@@ -129,10 +129,7 @@ pub fn screen_pending_action(
         broadcast::broadcast_of_journey(&execution.journey).and_then(|b| catalog.broadcasts.get(b));
     if let Some(why) = broadcast.and_then(|b| withdrawal_reason(b, customer, execution, screen.now))
     {
-        return ScreeningResult::new(
-            RecipientKind::Customer,
-            SendStatus::Withdrawn(why.to_owned()),
-        );
+        return ScreeningResult::new(RecipientKind::Customer, SendStatus::Withdrawn(why));
     }
     screen.check_action(owed)
 }
@@ -285,7 +282,7 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
     {
         Ok(true) => Ok(()),
         Ok(false) => Err(AttemptResult::Skipped {
-            reason: "withdrawn: the original was opened, bounced or expired".to_owned(),
+            reason: "withdrawn: the original was opened, bounced or expired".into(),
         }),
         Err(error) => Err(postpone(&error.to_string())),
     }
@@ -372,8 +369,7 @@ fn screen_snapshot(
     };
     let who = (&*known.customer, &*known.execution);
     let Some(owed) = known.execution.owed.iter().find(|owed| owed.number == attempt.number) else {
-        let settled =
-            SendStatus::Withdrawn("withdrawn: the action is no longer pending".to_owned());
+        let settled = SendStatus::Withdrawn("withdrawn: the action is no longer pending".into());
         return Some(ScreeningResult::new(RecipientKind::Customer, settled));
     };
     let mut screened = screen_pending_action(context, &view, workspace, who, owed, None, &is_swept);
@@ -434,7 +430,7 @@ fn refusal_result(objection: &ConsentObjection, audience: RecipientKind) -> Atte
         // Fail rather than skip a message to staff, so that an incident shows that they were never
         // notified.
         RecipientKind::Staff => AttemptResult::Failed { error: reason },
-        _ => AttemptResult::Skipped { reason },
+        _ => AttemptResult::Skipped { reason: reason.into() },
     }
 }
 

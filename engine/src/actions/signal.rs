@@ -86,7 +86,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
 
     match reply {
         _ if is_customer_erased(&reply) => {
-            AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
+            AttemptResult::Skipped { reason: "the recipient has been erased".into() }
         }
         Reply::Receipt(_) if attempt.action.kind.changes_tags() => {
             AttemptResult::Done { detail: shorten(&attempt.action.tags().join(", ")) }

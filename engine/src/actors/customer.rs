@@ -38,7 +38,7 @@ use crate::messages::delivery::build_missing_sent_signal;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, CustomerKey, ExecutionKey, Reply, Request};
 use ractor::ActorRef;
-use sojourn_journey::data::signal::SAME_TIME_NOTE;
+use sojourn_journey::data::reason::Note;
 use sojourn_proto::v1;
 use std::sync::Arc;
 
@@ -169,7 +169,7 @@ impl AwakeCustomer {
         if let Ok(Response::Decision(draft)) = &mut response
             && repeated_rows::may_be_edited_row(&self.state, sent)
         {
-            draft.changes.notes.push(SAME_TIME_NOTE.to_owned());
+            draft.changes.notes.push(Note::same_time());
         }
         self.propose_or_reply(request, response)
     }

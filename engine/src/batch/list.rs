@@ -185,7 +185,7 @@ impl List {
         let rest = self.total().saturating_sub(results.len());
         if new.cancel_rest && rest > 0 {
             let cancelled =
-                BatchVerdict { outcome: BatchOutcome::Cancelled.into(), reason: String::new() };
+                BatchVerdict { outcome: BatchOutcome::Cancelled.into(), ..Default::default() };
             let number = self.add_to_verdict_count(cancelled, rest as u64);
             results.resize(self.total(), number);
         }
@@ -199,13 +199,14 @@ impl List {
             reasons.iter().position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
         };
         if self.reasons.len() >= MAX_DISTINCT_REASONS && find(&self.reasons, &verdict).is_none() {
-            verdict.reason.clear();
+            verdict = BatchVerdict { outcome: verdict.outcome, ..Default::default() };
         }
         let index = find(&self.reasons, &verdict).unwrap_or(self.reasons.len());
         if index == self.reasons.len() {
             self.reasons.push(BatchReason {
                 outcome: verdict.outcome,
                 reason: verdict.reason,
+                skip_code: verdict.skip_code,
                 count: 0,
             });
         }
@@ -343,7 +344,7 @@ mod tests {
         }
         let verdict = |n: usize| BatchVerdict {
             outcome: [BatchOutcome::Done, BatchOutcome::Done, BatchOutcome::Skipped][n % 3].into(),
-            reason: String::new(),
+            ..Default::default()
         };
         let results = stored::BatchResults {
             attempt: 1,
@@ -390,6 +391,7 @@ mod tests {
         let refused = |n| BatchVerdict {
             outcome: BatchOutcome::Refused.into(),
             reason: format!("reason {n}"),
+            ..Default::default()
         };
         let results = |from, verdicts, cancel_rest| {
             Step::Results(stored::BatchResults { attempt: 1, from, verdicts, cancel_rest })

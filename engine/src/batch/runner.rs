@@ -4,6 +4,7 @@
 use super::commit;
 use super::list::{Entry, List};
 use crate::catalog::View;
+use crate::convert::reason::skip_code_to_proto;
 use crate::limits;
 use crate::linking::JitteredBackoff;
 use crate::owner::Shard;
@@ -220,7 +221,7 @@ fn verdict_with_truncated_reason(
         reason.pop();
     }
     let outcome = outcome.into();
-    Some(BatchVerdict { outcome, reason })
+    Some(BatchVerdict { outcome, reason, ..Default::default() })
 }
 
 /// Sends one command until it has a result, following its execution through merges. `None` if the
@@ -250,8 +251,12 @@ async fn send_command_with_retries(
             Reply::Receipt(_) | Reply::Link(Answer::Done) => {
                 return verdict_with_truncated_reason(BatchOutcome::Done, String::new());
             }
-            Reply::Link(Answer::Skipped(why)) => {
-                return verdict_with_truncated_reason(BatchOutcome::Skipped, why);
+            Reply::Link(Answer::Skipped(mut why)) => {
+                why.limit_to_level(shard.context.level());
+                let verdict =
+                    verdict_with_truncated_reason(BatchOutcome::Skipped, why.to_string())?;
+                let skip_code = skip_code_to_proto(why.stored_code());
+                return Some(BatchVerdict { skip_code, ..verdict });
             }
             Reply::Link(Answer::Refused(why)) => {
                 return verdict_with_truncated_reason(BatchOutcome::Refused, why);
@@ -298,7 +303,7 @@ async fn send_to_listed_record(
         }
     };
     let Some(known) = bucket.iter().find(|known| known.workspace == workspace) else {
-        return Reply::Link(Answer::Skipped("its customer was erased".to_owned()));
+        return Reply::Link(Answer::Skipped("its customer was erased".into()));
     };
 
     let record = CustomerKey::new(workspace, known.customer.key.clone());

@@ -15,9 +15,10 @@ use crate::batch::once;
 use crate::batch::recipients::Recipients;
 use sojourn_email::template::{layout_name, own_email_as_template};
 use sojourn_journey::customers::broadcast::{
-    MAX_SEND_DELAY, Schedule, TOO_LATE, journey_name, own_email_name,
+    MAX_SEND_DELAY, Schedule, journey_name, own_email_name,
 };
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{BroadcastChange, CatalogBatch, CatalogBatches, CatalogBroadcast};
@@ -202,28 +203,30 @@ pub(crate) fn withdrawal_reason(
     customer: &Customer,
     execution: &Execution,
     now: Time,
-) -> Option<&'static str> {
+) -> Option<SkipReason> {
     let latest =
         customer.runs.iter().filter(|r| r.journey == execution.journey).map(|r| r.run).max();
     let archived = customer.archived_execution(broadcast.batch, &execution.journey);
     match broadcast.state() {
-        BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled"),
-        BroadcastState::Dropped => Some(TOO_LATE),
-        _ if broadcast.closed => Some("withdrawn: the broadcast had ended before the restore"),
+        BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled".into()),
+        BroadcastState::Dropped => Some(SkipReason::too_late()),
+        _ if broadcast.closed => {
+            Some("withdrawn: the broadcast had ended before the restore".into())
+        }
         _ if archived.is_some() || latest.is_some_and(|latest| latest != execution.run) => {
-            Some("withdrawn: the customer was merged with another recipient")
+            Some("withdrawn: the customer was merged with another recipient".into())
         }
         _ if once::has_unassigned_address(broadcast, customer, execution) => {
-            Some("withdrawn: the address changed after the recipients were selected")
+            Some("withdrawn: the address changed after the recipients were selected".into())
         }
         BroadcastState::Paused => None,
         _ if Recipients::for_broadcast(broadcast).lacks_tag(customer) => {
-            Some("withdrawn: the tag was removed")
+            Some("withdrawn: the tag was removed".into())
         }
         _ if Recipients::for_broadcast(broadcast).excludes(customer, now) => {
-            Some("withdrawn: the customer is in an excluded audience")
+            Some("withdrawn: the customer is in an excluded audience".into())
         }
-        _ => is_late(broadcast, schedule(broadcast).due(customer), now).then_some(TOO_LATE),
+        _ => is_late(broadcast, schedule(broadcast).due(customer), now).then(SkipReason::too_late),
     }
 }
 

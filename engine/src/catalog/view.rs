@@ -254,12 +254,12 @@ impl View {
 }
 
 /// Why an endpoint that waits for a decision sends nothing.
-/// The console recognises this reason by the command in it; see console/src/api/core/legacy.ts.
 fn disabled_by_restore(state: &CatalogState) -> v1::EndpointDisabled {
     v1::EndpointDisabled {
         at: state.restored_consent.as_ref().map_or(0, |kept| kept.at),
         why: "it was changed or deleted after the restored backup; see `sojourn cluster restored`"
             .to_owned(),
+        by_restore: true,
     }
 }
 

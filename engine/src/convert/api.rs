@@ -49,7 +49,7 @@ pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState)
         incident: e.incident.as_ref().map(|i| v1::IncidentInfo {
             number: i.number,
             place: i.place.clone(),
-            message: i.message.clone(),
+            message: i.message.to_string(),
             action: i.action,
         }),
         goal_at: e.goal.map(|t| t.0),
@@ -111,10 +111,15 @@ pub fn problem_to_proto(p: &Problem) -> v1::Problem {
             Some(Code::DeadEnd) => v1::problem::Code::DeadEnd,
             Some(Code::NeedsSignal) => v1::problem::Code::NeedsSignal,
             Some(Code::MissingKey(_)) => v1::problem::Code::MissingKey,
+            Some(Code::UnseenSignalType(_)) => v1::problem::Code::UnseenSignalType,
         } as i32,
         missing_keys: match p.code {
             Some(Code::MissingKey(keys)) => keys.split(' ').map(str::to_owned).collect(),
             _ => Vec::new(),
+        },
+        signal_type: match &p.code {
+            Some(Code::UnseenSignalType(kind)) => kind.clone(),
+            _ => String::new(),
         },
     }
 }

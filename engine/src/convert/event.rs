@@ -5,6 +5,10 @@ use super::inherited::{inherited_from_proto, inherited_to_proto};
 use super::migration::{
     migrated_from_proto, migrated_to_proto, pattern_from_proto, pattern_to_proto,
 };
+use super::reason::{
+    incident_expression, incident_message_from_proto, refusal_reason_from_proto, set_staleness,
+    skip_code_to_proto, skip_reason_from_proto,
+};
 use super::signal::{format_traceparent, signal_from_stored, signal_to_proto};
 use super::split::{assigned_from_proto, assigned_to_proto};
 use super::unrendered::{context_from_proto, context_to_proto};
@@ -12,7 +16,7 @@ use super::value::{identifier_from_proto, identifier_to_proto, value_from_proto,
 use super::{Unreadable, require_field};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
-use sojourn_journey::executions::catch_up::{EarlySignal, Staleness};
+use sojourn_journey::executions::catch_up::EarlySignal;
 use sojourn_journey::executions::event::{
     Action, ActionOutcome, Attribution, Cause, Event, EventKind,
 };
@@ -24,12 +28,19 @@ use v1::event as wire;
 /// Converts an event for the API, including its number and times.
 pub fn event_to_proto(event: &Event) -> v1::Event {
     let mut what = event_kind_to_proto(&event.what);
-    if let wire::What::Refused(refused) = &mut what {
-        let staleness = Staleness::from_reason(&refused.reason);
-        refused.stale = staleness.is_some();
-        if let Some(Staleness::BeforeMoveTo(stage)) = staleness {
-            stage.clone_into(&mut refused.later_stage);
+    // The API also gives the codes that were recovered from older sentences.
+    match (&event.what, &mut what) {
+        (EventKind::Refused { reason, .. }, wire::What::Refused(refused)) => {
+            set_staleness(refused, reason.code());
         }
+        (EventKind::Incident { message, .. }, wire::What::Incident(incident)) => {
+            incident.expression = incident_expression(message.code());
+        }
+        (
+            EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. },
+            wire::What::Settled(wire::Settled { outcome: Some(outcome), .. }),
+        ) => outcome.skip_code = skip_code_to_proto(reason.code()),
+        _ => {}
     }
 
     v1::Event { number: event.number, at: event.at.0, occurred: event.occurred.0, what: Some(what) }
@@ -148,7 +159,8 @@ fn event_kind_to_proto(what: &EventKind) -> wire::What {
         EventKind::Stalled => wire::What::Stalled(wire::Stalled {}),
         EventKind::Incident { place, message, action } => wire::What::Incident(wire::Incident {
             place: place.clone(),
-            message: message.clone(),
+            message: message.to_string(),
+            expression: incident_expression(message.stored_code()),
             action: *action,
         }),
         EventKind::IncidentCleared { incident, by } => {
@@ -193,11 +205,15 @@ fn event_kind_to_proto(what: &EventKind) -> wire::What {
             by: by.as_ref().map(author_to_proto),
             stage: stage.clone(),
         }),
-        EventKind::Refused { kind, reason } => wire::What::Refused(wire::Refused {
-            r#type: kind.clone(),
-            reason: reason.clone(),
-            ..Default::default()
-        }),
+        EventKind::Refused { kind, reason } => {
+            let mut refused = wire::Refused {
+                r#type: kind.clone(),
+                reason: reason.to_string(),
+                ..Default::default()
+            };
+            set_staleness(&mut refused, reason.stored_code());
+            wire::What::Refused(refused)
+        }
     }
 }
 
@@ -279,7 +295,8 @@ fn event_kind_from_proto(what: wire::What) -> Result<EventKind, Unreadable> {
         wire::What::Overdue(o) => EventKind::Overdue { place: o.place },
         wire::What::Stalled(_) => EventKind::Stalled,
         wire::What::Incident(i) => {
-            EventKind::Incident { place: i.place, message: i.message, action: i.action }
+            let message = incident_message_from_proto(i.expression, i.message);
+            EventKind::Incident { place: i.place, message, action: i.action }
         }
         wire::What::IncidentCleared(c) => {
             EventKind::IncidentCleared { incident: c.incident, by: c.by.map(author_from_proto) }
@@ -317,7 +334,9 @@ fn event_kind_from_proto(what: wire::What) -> Result<EventKind, Unreadable> {
             lapsed: e.lapsed,
             by: e.by.map(author_from_proto),
         },
-        wire::What::Refused(r) => EventKind::Refused { kind: r.r#type, reason: r.reason },
+        wire::What::Refused(r) => {
+            EventKind::Refused { reason: refusal_reason_from_proto(&r), kind: r.r#type }
+        }
     })
 }
 
@@ -468,19 +487,24 @@ pub fn action_from_proto(action: v1::Action) -> Result<Action, Unreadable> {
 
 fn outcome_to_proto(outcome: &ActionOutcome) -> wire::ActionOutcome {
     use wire::action_outcome::Outcome;
-    let outcome = match outcome {
-        ActionOutcome::Done { detail } => Outcome::Done(detail.clone()),
-        ActionOutcome::Failed { error } => Outcome::Failed(error.clone()),
-        ActionOutcome::Skipped { reason } => Outcome::Skipped(reason.clone()),
+    let (outcome, skip_code) = match outcome {
+        ActionOutcome::Done { detail } => (Outcome::Done(detail.clone()), None),
+        ActionOutcome::Failed { error } => (Outcome::Failed(error.clone()), None),
+        ActionOutcome::Skipped { reason } => {
+            (Outcome::Skipped(reason.to_string()), reason.stored_code())
+        }
     };
-    wire::ActionOutcome { outcome: Some(outcome) }
+    wire::ActionOutcome { outcome: Some(outcome), skip_code: skip_code_to_proto(skip_code) }
 }
 
 fn outcome_from_proto(outcome: wire::ActionOutcome) -> Result<ActionOutcome, Unreadable> {
     use wire::action_outcome::Outcome;
+    let skip_code = outcome.skip_code();
     Ok(match require_field(outcome.outcome, "the outcome of an action")? {
         Outcome::Done(detail) => ActionOutcome::Done { detail },
         Outcome::Failed(error) => ActionOutcome::Failed { error },
-        Outcome::Skipped(reason) => ActionOutcome::Skipped { reason },
+        Outcome::Skipped(text) => {
+            ActionOutcome::Skipped { reason: skip_reason_from_proto(skip_code, text) }
+        }
     })
 }

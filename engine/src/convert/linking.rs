@@ -1,6 +1,9 @@
 //! Converts identifier links, conflicts and forwarded results to and from protobuf.
 
 use super::event::{author_from_proto, author_to_proto};
+use super::reason::{
+    conflict_reason_from_stored, set_conflict_reason, skip_code_to_proto, skip_reason_from_proto,
+};
 use super::value::{identifier_from_proto, identifier_to_proto};
 use super::{Unreadable, require_field};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
@@ -96,20 +99,23 @@ pub fn link_from_proto(link: stored::Link) -> Result<Link, Unreadable> {
 }
 
 pub fn conflict_to_proto(conflict: &Conflict) -> stored::LinkConflict {
-    stored::LinkConflict {
+    let mut stored = stored::LinkConflict {
         identifier: Some(identifier_to_proto(&conflict.identifier)),
         owner: Some(identifier_to_proto(&conflict.owner)),
-        reason: conflict.reason.clone(),
         at: conflict.at.0,
-    }
+        ..Default::default()
+    };
+    set_conflict_reason(&mut stored, &conflict.reason);
+    stored
 }
 
 pub fn conflicts_from_proto(list: Vec<stored::LinkConflict>) -> Result<Vec<Conflict>, Unreadable> {
     convert_all(list, |conflict| {
+        let reason = conflict_reason_from_stored(&conflict);
         Ok(Conflict {
             identifier: require_identifier(conflict.identifier)?,
             owner: require_identifier(conflict.owner)?,
-            reason: conflict.reason,
+            reason,
             at: Time(conflict.at),
         })
     })
@@ -172,13 +178,17 @@ pub fn result_to_proto(
     use stored::forwarded_result::Kind;
     let (kind, text, next) = match result {
         AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. } => {
-            (Kind::Done, detail, 0)
+            (Kind::Done, detail.as_str(), 0)
         }
-        AttemptResult::Retry { error, next } => (Kind::Retry, error, next.0),
-        AttemptResult::Deferred { error, next } => (Kind::Deferred, error, next.0),
-        AttemptResult::Postponed { reason, next } => (Kind::Postponed, reason, next.0),
-        AttemptResult::Failed { error } => (Kind::Failed, error, 0),
-        AttemptResult::Skipped { reason } => (Kind::Skipped, reason, 0),
+        AttemptResult::Retry { error, next } => (Kind::Retry, error.as_str(), next.0),
+        AttemptResult::Deferred { error, next } => (Kind::Deferred, error.as_str(), next.0),
+        AttemptResult::Postponed { reason, next } => (Kind::Postponed, reason.as_str(), next.0),
+        AttemptResult::Failed { error } => (Kind::Failed, error.as_str(), 0),
+        AttemptResult::Skipped { reason } => (Kind::Skipped, reason.text(), 0),
+    };
+    let skip_code = match result {
+        AttemptResult::Skipped { reason } => reason.stored_code(),
+        _ => None,
     };
 
     stored::ForwardedResult {
@@ -186,8 +196,9 @@ pub fn result_to_proto(
         action,
         attempt,
         kind: kind.into(),
-        text: text.clone(),
+        text: text.to_owned(),
         next,
+        skip_code: skip_code_to_proto(skip_code),
         result: match result {
             AttemptResult::Completed { result, .. } => result.to_json().into(),
             _ => Default::default(),
@@ -209,6 +220,8 @@ pub fn result_from_proto(result: &stored::ForwardedResult) -> AttemptResult {
         Kind::Deferred => AttemptResult::Deferred { error: text, next },
         Kind::Postponed => AttemptResult::Postponed { reason: text, next },
         Kind::Failed => AttemptResult::Failed { error: text },
-        Kind::Skipped => AttemptResult::Skipped { reason: text },
+        Kind::Skipped => {
+            AttemptResult::Skipped { reason: skip_reason_from_proto(result.skip_code(), text) }
+        }
     }
 }

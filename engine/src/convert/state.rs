@@ -20,6 +20,7 @@ use super::linking::{
 };
 use super::memberships::{memberships_from_proto, memberships_to_proto};
 use super::migration::{action_origin_from_proto, action_origin_to_proto};
+use super::reason::{incident_expression, incident_message_from_proto};
 use super::signal::{signal_from_stored, signal_to_proto};
 use super::split::{
     assigned_from_proto, assigned_to_proto, assignments_from_proto, assignments_to_proto,
@@ -109,7 +110,8 @@ pub fn execution_to_proto(e: &Execution) -> stored::Execution {
         incident: e.incident.as_ref().map(|i| stored::Incident {
             number: i.number,
             place: i.place.clone(),
-            message: i.message.clone(),
+            message: i.message.to_string(),
+            expression: incident_expression(i.message.stored_code()),
             action: i.action,
         }),
         goal: e.goal.map(|t| t.0),
@@ -173,7 +175,7 @@ pub fn execution_from_proto(
         incident: e.incident.map(|i| Incident {
             number: i.number,
             place: i.place,
-            message: i.message,
+            message: incident_message_from_proto(i.expression, i.message),
             action: i.action,
         }),
         goal: e.goal.map(Time),

@@ -1,16 +1,16 @@
 //! Recognises signals, such as bounces and opt-outs, that can arrive after an erasure and must not
 //! recreate the customer.
 
+use crate::convert::reason::has_note;
 use crate::request::Reply;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::NoteCode;
 use sojourn_journey::data::signal::Signal;
 
 /// The cause with which a signal from before an erasure is refused.
 pub const ERASED_REFUSAL_CAUSE: &str = "erased";
 pub use sojourn_journey::customers::contact::delivery_report::is_delivery_report;
-pub use sojourn_journey::data::reason::NOT_RECORDED;
 
 /// Whether a signal opts out and sets no other attributes, apart from addresses.
 pub fn only_opts_out(signal: &Signal) -> bool {
@@ -35,9 +35,7 @@ pub fn addresses(signal: &Signal) -> Vec<String> {
 pub fn is_customer_erased(reply: &Reply) -> bool {
     match reply {
         Reply::Error(error) => error.cause == ERASED_REFUSAL_CAUSE,
-        Reply::Receipt(receipt) => {
-            (receipt.notes.iter()).any(|note| Reason::of(note) == Reason::NotRecorded)
-        }
+        Reply::Receipt(receipt) => has_note(receipt, &NoteCode::NotRecorded),
         _ => false,
     }
 }

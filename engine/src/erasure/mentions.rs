@@ -6,12 +6,13 @@
 //! applied that decision.
 
 use crate::convert::Unreadable;
+use crate::convert::reason::{conflict_reason_from_stored, notes_from_proto, set_conflict_reason};
 use crate::convert::value::identifier_to_proto;
 use crate::record_id::RecordId;
 use crate::shard::replica::customer::{pack, unpack};
 use bytes::Bytes;
 use prost::Message;
-use sojourn_journey::data::reason::{OWNER_ERASED, Reason, is_not_linked};
+use sojourn_journey::data::reason::{ConflictCode, ConflictReason, NoteCode};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Conflict;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
@@ -83,16 +84,18 @@ impl ErasedRecords {
             let owner = RecordId::from_stored_key(workspace, conflict.owner.as_ref());
             let identifier = RecordId::from_stored_key(workspace, conflict.identifier.as_ref());
             let is_erased = self.has(owner, conflict.at) || self.has(identifier, conflict.at);
-            if is_erased && Reason::of(&conflict.reason) != Reason::OwnerErased {
+            let reason = conflict_reason_from_stored(conflict);
+            if is_erased && !is_redacted(&reason) {
                 conflict.owner = Some(identifier_to_proto(&owner.anonymous_key()));
-                OWNER_ERASED.clone_into(&mut conflict.reason);
+                set_conflict_reason(conflict, &reason.redacted());
                 changed = true;
             }
         }
 
-        for note in &mut decision.notes {
-            if self.is_mentioned_in(workspace, note, decision.at) {
-                REDACTED_NOTE.clone_into(note);
+        let notes = notes_from_proto(&decision.notes, &decision.note_codes);
+        for (note, text) in notes.iter().zip(&mut decision.notes) {
+            if note.is(&NoteCode::NotLinked) && self.is_mentioned_in(workspace, text, decision.at) {
+                REDACTED_NOTE.clone_into(text);
                 changed = true;
             }
         }
@@ -114,11 +117,10 @@ impl ErasedRecords {
         let mut changed = false;
         for record in &mut bucket {
             for conflict in &mut Arc::make_mut(&mut record.customer).links.conflicts {
-                if self.is_party_to_conflict(workspace, conflict)
-                    && Reason::of(&conflict.reason) != Reason::OwnerErased
+                if self.is_party_to_conflict(workspace, conflict) && !is_redacted(&conflict.reason)
                 {
                     conflict.owner = RecordId::from_key(workspace, &conflict.owner).anonymous_key();
-                    OWNER_ERASED.clone_into(&mut conflict.reason);
+                    conflict.reason = conflict.reason.redacted();
                     changed = true;
                 }
             }
@@ -132,14 +134,70 @@ impl ErasedRecords {
     /// Whether a conflict's note contains an erased identifier as `name:value`. Only hashes are
     /// known and a value may contain spaces, so this tries every end of a word.
     fn is_mentioned_in(&self, workspace: &str, note: &str, at: i64) -> bool {
-        is_not_linked(note)
-            && note.match_indices(':').any(|(colon, _)| {
-                let name = note[..colon].rsplit(' ').next().unwrap_or_default();
-                let rest = &note[colon + 1..];
-                rest.match_indices([' ', ',']).map(|(end, _)| end).chain([rest.len()]).any(|end| {
-                    let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
-                    self.has(RecordId::from_key(workspace, &key), at)
-                })
+        note.match_indices(':').any(|(colon, _)| {
+            let name = note[..colon].rsplit(' ').next().unwrap_or_default();
+            let rest = &note[colon + 1..];
+            rest.match_indices([' ', ',']).map(|(end, _)| end).chain([rest.len()]).any(|end| {
+                let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
+                self.has(RecordId::from_key(workspace, &key), at)
             })
+        })
+    }
+}
+
+fn is_redacted(reason: &ConflictReason) -> bool {
+    reason.code() == Some(&ConflictCode::OwnerErased)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::convert::linking::conflict_to_proto;
+    use crate::convert::reason::note_codes_to_stored;
+    use crate::shard::replica::customer::pack_for_merge;
+    use sojourn_journey::customers::customer::Customer;
+    use sojourn_journey::data::reason::Note;
+    use sojourn_journey::data::time::Time;
+
+    #[test]
+    fn a_reworded_conflict_loses_the_erased_owner_in_its_text_its_code_and_its_note() {
+        let identifier = |name, value| Identifier::new(name, value).expect("an identifier");
+        let owner = identifier("id", "annabel");
+        let code = ConflictCode::IgnoredAddress {
+            id_names: vec!["crm_id".to_owned()],
+            explanation: "it belongs to id:annabel".to_owned(),
+        };
+        let conflict = Conflict {
+            identifier: identifier("email", "family@example.org"),
+            owner: owner.clone(),
+            reason: ConflictReason::new(code, "id:annabel keeps it"),
+            at: Time(1),
+        };
+        let notes = [Note::new(NoteCode::NotLinked, "id:annabel keeps it")];
+
+        let mut customer = Customer::new(identifier("id", "bob"));
+        customer.links.conflicts.push(conflict.clone());
+        let decision = stored::Decision {
+            workspace: "default".to_owned(),
+            change: Some(stored::CustomerChange {
+                conflicts: vec![conflict_to_proto(&conflict)],
+                ..Default::default()
+            }),
+            notes: vec![notes[0].to_string()],
+            note_codes: note_codes_to_stored(&notes).collect(),
+            returned: pack_for_merge(Arc::new(customer), Vec::new(), Time(1)),
+            ..Default::default()
+        };
+
+        let mut erased = ErasedRecords::default();
+        erased.add(&[RecordId::from_key("default", &owner).to_string()], 2);
+        let redacted = erased.redact(&decision.encode_to_vec().into());
+        let redacted = redacted.expect("a readable decision").expect("a change");
+
+        let read = stored::Decision::decode(redacted.clone()).expect("a decision");
+        let returned = unpack(&read.returned).expect("a customer");
+        let everything = format!("{read:?} {:?}", returned[0].customer);
+        assert!(!everything.contains("annabel"), "{everything}");
+        assert_eq!(erased.redact(&redacted).expect("a readable decision"), None);
     }
 }

@@ -3,6 +3,7 @@
 use crate::convert::linking::{
     conflict_to_proto, conflicts_from_proto, merge_from_proto, merge_to_proto, require_identifier,
 };
+use crate::convert::reason::{skip_code_to_proto, skip_reason_from_proto};
 use crate::convert::value::identifier_to_proto;
 use crate::convert::{Unreadable, require_field};
 use crate::request::linking::{Answer, Claim, ResolvedCustomer, Routing};
@@ -76,7 +77,8 @@ pub fn answer_to_proto(answer: Answer) -> stored::RecordAnswer {
             Kind::Refused
         }
         Answer::Skipped(reason) => {
-            to.reason = reason;
+            to.reason = reason.to_string();
+            to.skip_code = skip_code_to_proto(reason.stored_code());
             Kind::Skipped
         }
     };
@@ -99,7 +101,7 @@ pub fn answer_from_proto(answer: stored::RecordAnswer) -> Result<Answer, Unreada
         Kind::Pointer => Answer::Pointer(require_identifier(answer.to)?),
         Kind::Customer => Answer::Customer(resolved_from_proto(&answer)?),
         Kind::Refused => Answer::Refused(answer.reason),
-        Kind::Skipped => Answer::Skipped(answer.reason),
+        Kind::Skipped => Answer::Skipped(skip_reason_from_proto(answer.skip_code(), answer.reason)),
     })
 }
 

@@ -12,6 +12,7 @@ use crate::bugs;
 use crate::convert::linking::merge_to_proto;
 use crate::request::linking::{Answer, Claim, Routing};
 use crate::request::{CustomerInput, CustomerKey, Reply};
+use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::linking::{Conflict, Route, Settings};
@@ -37,7 +38,7 @@ pub enum LinkFailure {
     /// repeat.
     TimedOut,
     /// The request is not possible, for this reason.
-    Refused(String),
+    Refused(ConflictReason),
 }
 
 /// Routes one request through a workspace's records.
@@ -276,7 +277,7 @@ impl<'a> Router<'a> {
                 let found =
                     settings.conflict(&ours.customer, &theirs.customer, identifiers, connecting);
                 let reason = match found {
-                    Some(reason) => reason,
+                    Some(reason) => reason.into(),
                     None => match self.try_merge(settings, &ours, &theirs, freeze).await {
                         Ok(true) => break,
                         Ok(false) => continue,
@@ -349,7 +350,7 @@ impl<'a> Router<'a> {
             ..freeze.clone()
         };
         match self.send_step(&from.customer.key, Step::Freeze(freeze)).await {
-            Answer::Refused(reason) => return Err(LinkFailure::Refused(reason)),
+            Answer::Refused(reason) => return Err(LinkFailure::Refused(reason.into())),
             Answer::Done => {
                 let after = self.resolve(&from.customer.key).await?;
                 if after.customer.owns(&into.customer.key) {

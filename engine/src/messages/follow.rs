@@ -4,8 +4,8 @@
 use super::delivery::is_on_channel;
 use super::smtp_reply::is_bounce;
 use super::{
-    CHANGED_RECIPIENT_NOTE_PREFIX, ChannelDelivery, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events,
-    exclusion_event, fill_in_class, idempotency_key, is_customer_email, provider_id, recipients,
+    ChannelDelivery, OWN_SIGNAL_SOURCE, SENT_SIGNAL, all_events, exclusion_event, fill_in_class,
+    idempotency_key, is_customer_email, provider_id, recipients,
 };
 use crate::convert::Unreadable;
 use crate::convert::state::execution_from_proto;
@@ -21,7 +21,7 @@ use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::{SkipCode, changed_recipient};
 use sojourn_journey::data::signal::FEEDBACK;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Action, ActionOutcome, Event, EventKind};
@@ -281,11 +281,10 @@ impl<'a> MessageTracker<'a> {
             }
             EventKind::Settled { action, outcome: ActionOutcome::Skipped { reason }, .. } => {
                 let (_, message) = self.unsent.remove(&(id, *action))?;
-                match Reason::of(reason) {
-                    Reason::HistoryImport => {
-                        self.events.retain(|earlier| earlier.email != message.email)
-                    }
-                    _ => self.events.push(occurs(&message, Kind::Skipped, reason)),
+                if reason.is(SkipCode::HistoryImport) {
+                    self.events.retain(|earlier| earlier.email != message.email);
+                } else {
+                    self.events.push(occurs(&message, Kind::Skipped, reason.text()));
                 }
             }
             EventKind::Settled { action, outcome: ActionOutcome::Done { detail }, .. } => {
@@ -299,7 +298,7 @@ impl<'a> MessageTracker<'a> {
                     provider_id::find_in_relay_reply(detail)
                         .unwrap_or_default()
                         .clone_into(&mut message.provider_id);
-                } else if let Some((_, to)) = detail.rsplit_once(CHANGED_RECIPIENT_NOTE_PREFIX) {
+                } else if let Some(to) = changed_recipient(detail) {
                     to.clone_into(&mut message.to);
                 }
                 self.events.push(occurs(&message, Kind::Sent, ""));

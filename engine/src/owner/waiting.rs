@@ -206,7 +206,7 @@ impl Shard {
         listed: &WorkItem,
         until: Instant,
     ) -> bool {
-        let skipped = || AttemptResult::Skipped { reason: DISCARD_REASON.to_owned() };
+        let skipped = || AttemptResult::Skipped { reason: DISCARD_REASON.into() };
         while self.is_discarding(pause) {
             let Some(message) = self.reload_if_pending(listed) else {
                 return false;

@@ -2,6 +2,7 @@
 //! record's answers to the steps of a merge.
 
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::linking::Conflict;
@@ -41,7 +42,7 @@ pub enum Answer {
     /// The step is not possible, for this reason.
     Refused(String),
     /// A batch does not apply to the execution, for this reason.
-    Skipped(String),
+    Skipped(SkipReason),
     /// The request produced a decision, either now or in an earlier attempt.
     Done,
     /// A page of the record's signals.

@@ -9,6 +9,7 @@ pub use sojourn_journey::customers::turn::DecisionPart;
 
 use crate::convert::event::{bare_fate_from_proto, event_from_stored};
 use crate::convert::linking::origin_from_proto;
+use crate::convert::reason::notes_from_proto;
 use crate::convert::replaced::replaced_from_proto;
 use crate::convert::state::change_from_proto;
 use crate::convert::tally::engagement_from_proto;
@@ -20,15 +21,13 @@ use prost::Message;
 use sojourn_journey::customers::customer::{Customer, CustomerChange};
 use sojourn_journey::customers::replaced::ReplacedValues;
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::{Note, is_time_correction};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::reports::tally::Engagement;
 use sojourn_proto::stored;
 use std::sync::Arc;
-
-pub use sojourn_journey::data::reason::{BACKDATED_CONSENT, TIME_REPAIR};
 
 /// The result of one input for one customer. It is applied atomically.
 #[derive(Clone, Debug)]
@@ -61,7 +60,7 @@ pub struct Decision {
     /// Whether the signal's time was in the future, and was replaced with `at`.
     pub time_ahead: bool,
     /// Warnings for the sender.
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
     /// The customer's packed bucket, if it had been evicted to disk. The decision carries it so
     /// that replicas can apply the decision without reading their history.
     pub returned: Option<Bytes>,
@@ -170,7 +169,8 @@ impl Decision {
 
     /// Whether this decision corrects times that a wrong clock left in the future.
     pub fn corrects_time(&self) -> bool {
-        matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if Reason::of(&sweep.why) == Reason::TimeCorrected)
+        matches!(&self.cause, stored::cause::Cause::Sweep(sweep)
+            if sweep.corrects_time || is_time_correction(&sweep.why))
     }
 
     pub fn decode(bytes: &Bytes) -> Result<Decision, Unreadable> {
@@ -219,7 +219,7 @@ impl Decision {
             catalog: message.catalog,
             content: message.content,
             time_ahead: message.time_ahead,
-            notes: message.notes,
+            notes: notes_from_proto(&message.notes, &message.note_codes),
             returned: (!message.returned.is_empty()).then_some(message.returned),
             traced: message.traced,
             counted: message.counted.map(|counted| CounterInputs {

@@ -3,6 +3,7 @@
 
 use super::decision::{Decision, DecisionPart};
 use crate::convert::event::fate_to_proto;
+use crate::convert::reason::add_notes;
 use crate::convert::value::identifier_to_proto;
 use crate::request::CustomerInput;
 use bytes::Bytes;
@@ -52,7 +53,7 @@ fn with_parts(
         _ => (String::new(), String::new()),
     };
 
-    v1::Receipt {
+    let mut receipt = v1::Receipt {
         signal_id,
         source,
         customer: Some(identifier_to_proto(&decision.customer)),
@@ -67,8 +68,11 @@ fn with_parts(
         content_differs: false,
         time_ahead: decision.time_ahead,
         parts,
-        notes: decision.notes.clone(),
-    }
+        notes: Vec::new(),
+        note_codes: Vec::new(),
+    };
+    add_notes(&mut receipt, &decision.notes);
+    receipt
 }
 
 /// The signal and the receipt of an encoded decision, unless it is unreadable or has another cause.

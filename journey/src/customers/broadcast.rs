@@ -8,6 +8,7 @@ pub use archive::{Archive, ArchivedRun};
 use crate::customers::contact::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, gap_shifted_instant};
+use crate::data::reason::{SkipCode, SkipReason};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use jiff::civil::DateTime;
@@ -23,7 +24,6 @@ pub const ENROLLED_SIGNAL_TYPE: &str = "audience.enrolled";
 pub const OPTED_OUT_SIGNAL_TYPE: &str = "email.opted_out";
 /// The stage that sends the email.
 pub const SENDING_STAGE: &str = "sent";
-pub use crate::data::reason::TOO_LATE;
 /// Why a member is skipped by a broadcast that goes to each address once.
 pub const SHARED_ADDRESS_REASON: &str = "shares an address with another member";
 /// The reason for skipping a member whose address was not checked for duplicates, in a broadcast
@@ -141,7 +141,15 @@ impl Exclusion {
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::Unconfirmed => "sign-up not confirmed",
-            Exclusion::TimePassed => crate::data::reason::TIME_PASSED,
+            Exclusion::TimePassed => "their local time has passed",
+        }
+    }
+
+    /// The reason with the code by which a broadcast counts it, if it has one.
+    pub fn skip_reason(self) -> SkipReason {
+        match self {
+            Exclusion::TimePassed => SkipReason::new(SkipCode::TimePassed, self.reason()),
+            _ => self.reason().into(),
         }
     }
 }

@@ -115,7 +115,7 @@ pub fn check_enrolment_data(
         if let EventKind::Incident { place, message, .. } = event.what
             && places.contains(&place)
         {
-            return Err(message);
+            return Err(message.to_string());
         }
     }
     Ok(())

@@ -38,7 +38,7 @@ pub(crate) use sender::is_about_other_run;
 pub(crate) const SIGNAL_DROPPED_REASON: &str = "the journey is deactivated and drops signals";
 
 /// The reason in the receipt of an entry into a journey that is deactivated with `hold`.
-pub(crate) const ENTRY_REFUSED_REASON: &str =
+const ENTRY_REFUSED_REASON: &str =
     "the journey is held: entries are refused, not queued; use `--mode pause` to let them wait";
 
 /// Tells whether an entry cap of the named journey has been reached.
@@ -93,7 +93,13 @@ pub enum PlanPart {
         daily: Option<EntryCap>,
     },
     /// The signal matches, but is not allowed to start or reach an execution.
-    Refused { journey: String, instance: Option<String>, reason: String },
+    Refused {
+        journey: String,
+        instance: Option<String>,
+        reason: String,
+        /// Whether it is an entry into a journey that is deactivated with `hold`.
+        is_held: bool,
+    },
     /// The customer has only an ended execution in this journey.
     Ended { journey: String, instance: Option<String>, run: u32 },
 }
@@ -491,7 +497,8 @@ impl Planner<'_> {
             Instance::Invalid(reason) => return self.refuse(journey, None, reason),
         };
 
-        let closed = match self.catalog.state(journey) {
+        let state = self.catalog.state(journey);
+        let closed = match state {
             JourneyState::Active => None,
             JourneyState::Held if self.catalog.pause(journey).entries_wait => None,
             JourneyState::Held => Some(ENTRY_REFUSED_REASON),
@@ -499,7 +506,12 @@ impl Planner<'_> {
             JourneyState::Draining => Some("the journey is draining: it is closed to entry"),
         };
         if let Some(reason) = closed {
-            return self.refuse(journey, instance, reason.to_owned());
+            return self.parts.push(PlanPart::Refused {
+                journey: journey.clone(),
+                instance,
+                reason: reason.to_owned(),
+                is_held: state == JourneyState::Held,
+            });
         }
 
         let last = runs.iter().filter(|r| r.instance == instance).max_by_key(|r| r.run);
@@ -558,6 +570,7 @@ impl Planner<'_> {
     }
 
     fn refuse(&mut self, journey: &str, instance: Option<String>, reason: String) {
-        self.parts.push(PlanPart::Refused { journey: journey.to_owned(), instance, reason });
+        let journey = journey.to_owned();
+        self.parts.push(PlanPart::Refused { journey, instance, reason, is_held: false });
     }
 }

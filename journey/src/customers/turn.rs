@@ -34,7 +34,8 @@ use crate::customers::plan::{
 };
 use crate::customers::waiting::EntryChange;
 use crate::data::list::check_item;
-use crate::data::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal, TAGGED};
+use crate::data::reason::Note;
+use crate::data::signal::{FEEDBACK, IMPORTED, Signal, TAGGED};
 use crate::executions::decide::Moment;
 use crate::executions::event::EventKind;
 use crate::executions::execution::Execution;
@@ -226,11 +227,12 @@ fn prepare_signal(
             moment.occurred,
         ))
         .chain(crate::customers::lists::unapplied_list_edit_remarks(signal))
+        .map(Note::from)
         .chain(linking_notes)
         .collect();
     if let Some(before) = &record {
         let lost = before.lost_list_item_remarks(signal, &changes.change);
-        changes.notes.extend(lost);
+        changes.notes.extend(lost.into_iter().map(Note::from));
         if !changes.change.is_empty() {
             changes.keep_replaced_values(before);
         }
@@ -444,7 +446,7 @@ impl Turn {
             let events = part.events.iter().map(|event| &event.what);
             for what in events.skip_while(|what| !matches!(what, EventKind::Ended { .. })) {
                 if let EventKind::Refused { reason, .. } = what {
-                    changes.notes.push(format!("journey {}: {reason}", part.journey));
+                    changes.notes.push(format!("journey {}: {reason}", part.journey).into());
                 }
             }
         }
@@ -473,7 +475,7 @@ impl Turn {
                     .executions
                     .iter()
                     .filter(|e| e.awaits_wake())
-                    .map(|e| format!("{AWAITS_WAKE}{}", e.id(workspace)));
+                    .map(|e| Note::awaits_wake(e.id(workspace)));
                 changes.notes.extend(notes);
             }
             (TurnPurpose::Notice(notice), ..) if changes.refuses_entry() => {

@@ -67,8 +67,6 @@ impl Signal {
     }
 }
 
-pub use crate::data::reason::AWAITS_WAKE;
-
 /// The signal type with which a customer import sets attributes. Journeys cannot name it, and are
 /// not notified of the audience changes that it causes.
 pub const IMPORTED: &str = "customer.imported";
@@ -87,9 +85,6 @@ pub const FEEDBACK_SOURCE: &str = "email-provider";
 
 /// The start of the ID that an import derives from the content of a row that has none.
 pub const DERIVED_ID_PREFIX: &str = "row-";
-/// The receipt's note for such a row if it may be an edited copy of an earlier one. Importers look
-/// for this exact text.
-pub const SAME_TIME_NOTE: &str = "the customer already has a signal of this type and time";
 
 /// Whether an ID was derived from a row's content. Only identical rows share such an ID.
 pub fn is_derived_id(id: &str) -> bool {

@@ -33,7 +33,7 @@ mod upgraded;
 mod zone;
 
 use crate::customers::customer::Customer;
-use crate::data::reason::format_uncomputable;
+use crate::data::reason::{IncidentMessage, SkipReason};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
@@ -127,7 +127,7 @@ pub enum AttemptResult {
     /// The attempt failed and will not be retried.
     Failed { error: String },
     /// The action was not attempted.
-    Skipped { reason: String },
+    Skipped { reason: SkipReason },
 }
 
 /// An operator's command.
@@ -507,7 +507,8 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Records an event and applies it to the state.
-    pub(crate) fn emit(&mut self, what: EventKind) {
+    pub(crate) fn emit(&mut self, mut what: EventKind) {
+        what.limit_to_level(self.level);
         self.snapshot_if_quiet_change_ends_run(&what);
         debug_assert!(
             matches!(what, EventKind::CaughtUp(_))
@@ -558,7 +559,10 @@ impl<'a> DecisionBuilder<'a> {
                     return Ok(false);
                 }
                 Err(EvalFailure::Error(error)) => {
-                    self.raise_incident(place, format_uncomputable(&condition.source, &error));
+                    self.raise_incident(
+                        place,
+                        IncidentMessage::uncomputable(&condition.source, &error),
+                    );
                     return Err(EvaluationFailed);
                 }
             }

@@ -2,11 +2,12 @@
 //! rejected. Stored events must stay readable, so add variants but never edit them.
 
 use crate::data::identifier::Origin;
+use crate::data::reason::{IncidentMessage, RefusalReason, SkipReason};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
 use crate::data::value::Value;
-use crate::executions::catch_up::{EarlySignal, Staleness};
+use crate::executions::catch_up::EarlySignal;
 use crate::executions::execution::{RecentSignal, RenderContext, Status, Timer};
 use crate::executions::migration::MigrationEvent;
 use crate::executions::split::GroupAssignment;
@@ -37,7 +38,21 @@ impl Event {
 
     /// Whether the event refuses a signal because it is stale.
     pub fn is_stale_refusal(&self) -> bool {
-        matches!(&self.what, EventKind::Refused { reason, .. } if Staleness::from_reason(reason).is_some())
+        matches!(&self.what, EventKind::Refused { reason, .. } if reason.code().is_some())
+    }
+}
+
+impl EventKind {
+    /// Drops the reason's code if a cluster at `level` does not store it.
+    pub(crate) fn limit_to_level(&mut self, level: u32) {
+        match self {
+            EventKind::Refused { reason, .. } => reason.limit_to_level(level),
+            EventKind::Incident { message, .. } => message.limit_to_level(level),
+            EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. } => {
+                reason.limit_to_level(level)
+            }
+            _ => {}
+        }
     }
 }
 
@@ -198,7 +213,7 @@ pub enum EventKind {
     /// A problem that needs a person's attention. It causes no move.
     Incident {
         place: String,
-        message: String,
+        message: IncidentMessage,
         /// The number of the failed action, if that is the cause.
         action: Option<u64>,
     },
@@ -246,7 +261,7 @@ pub enum EventKind {
     Refused {
         /// The signal's type.
         kind: String,
-        reason: String,
+        reason: RefusalReason,
     },
     /// A signal was queued, to be processed once the execution is no longer held.
     SignalWaits(Box<Signal>),
@@ -374,6 +389,6 @@ pub enum ActionOutcome {
     /// The action was not attempted.
     Skipped {
         /// The reason, such as `not connected`.
-        reason: String,
+        reason: SkipReason,
     },
 }

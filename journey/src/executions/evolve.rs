@@ -224,7 +224,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                     message: format!(
                         "action failed at attempt {}: {}",
                         failed.attempts, failed.error
-                    ),
+                    )
+                    .into(),
                     action: Some(failed.number),
                 });
             }

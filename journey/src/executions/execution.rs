@@ -1,6 +1,7 @@
 //! The state of one execution, which `evolve` derives from its events.
 
 use crate::data::identifier::Origin;
+use crate::data::reason::IncidentMessage;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -297,7 +298,7 @@ pub struct Incident {
     /// The number of the event that raised the incident.
     pub number: u64,
     pub place: String,
-    pub message: String,
+    pub message: IncidentMessage,
     /// The number of the failed action, if that is the cause.
     pub action: Option<u64>,
 }

@@ -98,7 +98,9 @@ pub fn fate(events: &[Event]) -> Fate {
                 exit = Some(Fate::Exited { stage: stage.clone(), outcome: outcome.clone() });
             }
             EventKind::SignalWaits(_) if other == Fate::Unmatched => other = Fate::Held,
-            EventKind::Refused { reason, .. } => other = Fate::Refused { reason: reason.clone() },
+            EventKind::Refused { reason, .. } => {
+                other = Fate::Refused { reason: reason.to_string() }
+            }
             EventKind::Fact { changed: true, .. }
             | EventKind::Variable { changed: true, .. }
             | EventKind::Acted { .. }

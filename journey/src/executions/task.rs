@@ -2,7 +2,7 @@
 //! leads.
 
 use crate::customers::customer::Customer;
-use crate::data::reason::{CANCELLED, Reason};
+use crate::data::reason::{SkipCode, SkipReason};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::decide::{
@@ -43,14 +43,14 @@ fn cancellation_event(owed: &PendingAction, why: &str) -> EventKind {
     EventKind::Settled {
         action: owed.number,
         attempt: owed.attempts.saturating_add(1),
-        outcome: ActionOutcome::Skipped { reason: format!("{CANCELLED}{why}") },
+        outcome: ActionOutcome::Skipped { reason: SkipReason::cancelled(why) },
     }
 }
 
 /// Whether an outcome means that the journey cancelled a task itself, rather than a person or
 /// receiver reporting a result.
 pub fn is_cancellation(outcome: &ActionOutcome) -> bool {
-    matches!(outcome, ActionOutcome::Skipped { reason } if Reason::of(reason) == Reason::Cancelled)
+    matches!(outcome, ActionOutcome::Skipped { reason } if reason.is(SkipCode::Cancelled))
 }
 
 /// Normalises an outcome so that comparisons ignore case and surrounding spaces.

@@ -12,7 +12,6 @@ mod messages;
 mod sketch;
 mod splits;
 
-pub use crate::data::reason::NO_RELAY;
 pub use durations::Durations;
 pub use entries::EntryTally;
 pub use messages::{Engagement, FROM_CLICK_FIELD, MessageTally, skips_action};

@@ -297,7 +297,7 @@ fn an_entry_signal_missed_because_the_run_ended_late_is_reported_in_the_timeline
     ] {
         let events = run(&journey(&format!("{rules}{ORDER_JOURNEY}")), script).world.events();
         let has_refusal = events.iter().any(|(_, event)| {
-            matches!(&event.what, EventKind::Refused { reason, .. } if reason.contains("started no run"))
+            matches!(&event.what, EventKind::Refused { reason, .. } if reason.text().contains("started no run"))
         });
         assert_eq!(has_refusal, is_reported, "{rules} {script}");
     }
@@ -459,5 +459,5 @@ fn more_early_signals_than_the_limit_raise_an_incident() {
     assert_eq!(beyond.path(), "placed");
     assert_eq!(beyond.variable("total"), MAX_OFFERED_SIGNALS.to_string());
     let incident = beyond.world.execution().incident.as_ref().expect("an incident");
-    assert!(incident.message.contains("the limit is 500 signals"), "{}", incident.message);
+    assert!(incident.message.text().contains("the limit is 500 signals"), "{}", incident.message);
 }

@@ -195,7 +195,7 @@ impl World {
             }
             "done" => self.result(rest, AttemptResult::Done { detail: "200".to_owned() }),
             "failed" => self.result(rest, AttemptResult::Failed { error: "no".to_owned() }),
-            "skipped" => self.result(rest, AttemptResult::Skipped { reason: "cap".to_owned() }),
+            "skipped" => self.result(rest, AttemptResult::Skipped { reason: "cap".into() }),
             "again" | "again+" => {
                 let what = CommandKind::RetryAction {
                     action: self.failed_action_number(rest),
@@ -333,7 +333,7 @@ pub fn format_event(event: &Event) -> Option<String> {
         EventKind::Action(a) => format!("do {}", place(&a.place)),
         EventKind::Attempted { attempt, error, .. } => format!("attempt {attempt} {error}"),
         EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. }
-            if reason == "simulated" =>
+            if reason.text() == "simulated" =>
         {
             return None;
         }

@@ -349,7 +349,7 @@ stages:
 fn awaiting_an_action_skipped_by_an_import_raises_an_incident_until_the_next_move() {
     let mut owner = check(SCORING_JOURNEY, "400d", &[("row 1d a.start", "*")]);
     let incident = owner.last().incident.clone().expect("an incident");
-    assert!(incident.message.contains("`score`, which the history import skipped"));
+    assert!(incident.message.text().contains("`score`, which the history import skipped"));
     owner.step("row 2d a.done");
     assert_eq!((owner.last().is_ended(), &owner.last().incident), (true, &None));
 }

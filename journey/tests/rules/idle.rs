@@ -232,7 +232,7 @@ fn a_time_repair_treats_future_dated_activity_as_occurring_now() {
     let world = world(&text, &[("0s", "a.start"), ("30d", "a.login")]);
     let compiled = compile(&text);
     let customer = world.simulation.customer(&key()).expect("the customer");
-    let repair = |state| repair_time(&compiled, state, customer, at("1d"));
+    let repair = |state| repair_time(&compiled, state, customer, Moment::now(at("1d")));
     let (_, repaired) = repair(world.execution()).expect("a repair");
     assert_eq!(repaired.timers[0].due, at("61d"));
     assert_eq!(repair(&repaired), None);

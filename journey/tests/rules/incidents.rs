@@ -30,7 +30,7 @@ fn started_world() -> World {
 }
 
 fn incident(world: &World) -> Option<&str> {
-    world.execution().incident.as_ref().map(|i| i.message.as_str())
+    world.execution().incident.as_ref().map(|i| i.message.text())
 }
 
 #[test]

@@ -44,6 +44,7 @@ mod properties;
 mod proving;
 mod quiet_changes;
 mod quiet_exits;
+mod reasons;
 mod reminders;
 mod repair_time;
 mod rhythm;

@@ -177,7 +177,7 @@ fn a_queued_reminder_is_withdrawn_once_it_is_out_of_date() {
         let customer = world.simulation.customer(&key()).expect("the customer");
         let first = &execution.owed[0];
         let found = match send_status(&compiled, defined, execution, JourneyState::Active) {
-            SendStatus::Withdrawn(why) => why,
+            SendStatus::Withdrawn(why) => why.to_string(),
             _ => outdated_reason(&compiled, execution, customer, first, at(when))
                 .unwrap_or_default()
                 .to_owned(),

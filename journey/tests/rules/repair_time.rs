@@ -51,7 +51,8 @@ fn repaired_timers_match_those_of_a_correct_clock() {
         let right = world(&right);
         let compiled = wrong.simulation.journey("j").expect("the journey");
         let customer = wrong.simulation.customer(&key()).expect("the customer");
-        let repair = |state: &Execution| repair_time(compiled, state, customer, at("1d"));
+        let repair =
+            |state: &Execution| repair_time(compiled, state, customer, Moment::now(at("1d")));
 
         let (events, repaired) = repair(wrong.execution()).expect("a repair");
         assert_eq!(timers(&repaired), timers(right.execution()));
@@ -108,7 +109,8 @@ stages:
         assert_eq!(world.bodies().len(), 1, "{journey}");
         let compiled = world.simulation.journey("j").expect("the journey");
         let customer = world.simulation.customer(&key()).expect("the customer");
-        let repair = |state: &Execution| repair_time(compiled, state, customer, at("1d"));
+        let repair =
+            |state: &Execution| repair_time(compiled, state, customer, Moment::now(at("1d")));
 
         let (_, repaired) = repair(world.execution()).expect("a repair");
         assert_eq!(timers(&repaired), [""; 0], "{journey}");

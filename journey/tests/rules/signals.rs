@@ -220,7 +220,7 @@ stages:
     let state = world.execution();
     assert_eq!(state.visit.number, 65, "64 moves after the first visit");
     let incident = state.incident.as_ref().expect("an incident");
-    assert!(incident.message.contains("64 automatic moves"), "{incident:?}");
+    assert!(incident.message.text().contains("64 automatic moves"), "{incident:?}");
 }
 
 #[test]
@@ -289,7 +289,7 @@ fn execution_state_has_a_size_limit() {
     assert!(state.size() <= sojourn_journey::limits::MAX_EXECUTION_STATE_BYTES, "{}", state.size());
     assert!(state.facts.len() > 14 && state.facts.len() < 20, "{}", state.facts.len());
     let incident = state.incident.as_ref().expect("an incident");
-    assert!(incident.message.contains("the execution would know"), "{incident:?}");
+    assert!(incident.message.text().contains("the execution would know"), "{incident:?}");
 }
 
 /// JSON lists nested `levels` deep.
@@ -363,7 +363,7 @@ stages:
     }
     let incident = world.execution().incident.as_ref().expect("an incident");
     assert_eq!(incident.place, "variable/v");
-    assert!(incident.message.contains("nests 17 levels"), "{incident:?}");
+    assert!(incident.message.text().contains("nests 17 levels"), "{incident:?}");
 }
 
 #[test]

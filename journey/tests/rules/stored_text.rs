@@ -1,9 +1,7 @@
-//! The string formats of places, internal notes and reasons must match what released versions have
-//! stored.
+//! The string formats of places and internal notes must match what released versions have stored.
 
 use crate::helper::World;
 use crate::time::stage;
-use sojourn_journey::data::reason::{Reason, is_not_linked};
 use sojourn_journey::executions::notes::NoteKey;
 use sojourn_journey::executions::withdrawal::MessageWithdrawalReason;
 use sojourn_journey::language::place::{Item, Part, Place};
@@ -83,32 +81,5 @@ fn execution_notes_keep_the_stored_format_of_earlier_releases() {
     ] {
         let note = facts.get(&format!("vars.stage/one/{part}"));
         assert_eq!(note.map(|n| n.value.to_json()).as_deref(), Some(value));
-    }
-}
-
-#[test]
-fn reason_texts_stored_by_earlier_releases_are_decoded() {
-    assert!(is_not_linked("id:7 was not linked: it is shared"));
-    for (text, reason) in [
-        ("history import", Reason::HistoryImport),
-        ("history import: the signal is older", Reason::Other),
-        (
-            "not connected: this node has no email relay (`[email]` in the configuration)",
-            Reason::NoRelay,
-        ),
-        ("withdrawn: the broadcast is more than 24 hours late", Reason::TooLate),
-        ("their local time has passed", Reason::TimePassed),
-        ("cancelled: the customer was merged", Reason::Cancelled),
-        ("`a` cannot be computed: b", Reason::Uncomputable("a` cannot be computed: b")),
-        (
-            "the imported values take effect at the next live input of execution 7",
-            Reason::AwaitsWake("7"),
-        ),
-        ("the signal was not recorded, because its customer has been erased", Reason::NotRecorded),
-        ("it belonged to a customer who has been erased", Reason::OwnerErased),
-        ("time repair", Reason::TimeCorrected),
-        ("consent was dated in the future", Reason::TimeCorrected),
-    ] {
-        assert_eq!(Reason::of(text), reason, "{text}");
     }
 }

@@ -18,8 +18,9 @@ use feed::Feed;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::clock;
+use sojourn_engine::convert::reason::has_note;
 use sojourn_engine::request::{ReceiptObserver, SignalWithReceipt};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::NoteCode;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::language::seen::{Fields, SeenNames};
 use sojourn_proto::{stored, v1};
@@ -65,9 +66,9 @@ impl ReceiptObserver for SignalTypes {
         }
 
         let receipt = receipted.receipt;
-        let is_erased = |note: &String| Reason::of(note) == Reason::NotRecorded;
-        let is_discarded =
-            receipt.no_match && receipt.decision.is_empty() && !receipt.notes.iter().any(is_erased);
+        let is_discarded = receipt.no_match
+            && receipt.decision.is_empty()
+            && !has_note(receipt, &NoteCode::NotRecorded);
 
         let shape = describe::shape_hash(space, signal) ^ u64::from(is_discarded);
         let slot = &self.recorded[shape as usize % SHAPE_CACHE_SLOTS];

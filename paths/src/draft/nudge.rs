@@ -12,7 +12,7 @@ use super::{DraftError, DraftSource, ObservedPaths, compile};
 use crate::filter;
 use crate::log::Log;
 use crate::report::durations::Durations;
-use crate::report::{QueryScope, ReportError};
+use crate::report::{QueryScope, ReportError, Warning};
 use sojourn_journey::data::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +52,8 @@ pub struct Nudge {
     pub later_steps: Vec<String>,
     /// Where the journey may not behave as the paths suggest.
     pub warnings: Vec<String>,
+    /// The warnings about the query, with their kinds. `warnings` includes their messages.
+    pub query_warnings: Vec<Warning>,
 }
 
 impl Nudge {
@@ -118,6 +120,7 @@ impl Nudge {
             continued_in_time: continued_in_time? as u64,
             later_steps: later.iter().map(|step| paths.title(step).to_owned()).collect(),
             warnings,
+            query_warnings: paths.query_warnings.clone(),
         })
     }
 }

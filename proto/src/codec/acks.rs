@@ -46,6 +46,7 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
         time_ahead,
         parts,
         notes,
+        note_codes,
     } = receipt;
 
     out.bytes(1, signal_id.as_bytes());
@@ -73,6 +74,9 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
     for note in notes {
         out.present_bytes(13, note.as_bytes());
     }
+    for code in note_codes {
+        out.message(14, code);
+    }
 }
 
 fn write_part(out: &mut Writer, part: &ReceiptPart) {
@@ -95,7 +99,7 @@ fn write_part(out: &mut Writer, part: &ReceiptPart) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v1::{Fate, Identifier, ItemError, Position, StreamResponse};
+    use crate::v1::{Fate, Identifier, ItemError, NoteCode, Position, StreamResponse};
     use prost::Message;
 
     #[test]
@@ -128,6 +132,7 @@ mod tests {
                     ReceiptPart::default(),
                 ],
                 notes: vec!["a note".into(), String::new()],
+                note_codes: vec![NoteCode { note: 1, code: 1, ..Default::default() }],
             })
         });
 

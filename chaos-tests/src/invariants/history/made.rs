@@ -114,7 +114,10 @@ pub fn finals(ids: &[&str]) -> FinalState {
 /// A timeline with a webhook that was delivered and settled.
 pub fn with_effect() -> FinalState {
     let owed = Action { kind: "webhook".into(), body: b"{}".to_vec().into(), ..Action::default() };
-    let done = ActionOutcome { outcome: Some(action_outcome::Outcome::Done(String::new())) };
+    let done = ActionOutcome {
+        outcome: Some(action_outcome::Outcome::Done(String::new())),
+        ..Default::default()
+    };
     let settled = Settled { action: 0, attempt: 1, outcome: Some(done) };
     let mut finals = final_state_with(vec![
         signal(0, "a", What::Action(owed)),

@@ -1,7 +1,8 @@
 //! Warns of rows that seem to have been edited since an earlier import, and so count twice.
 
 use crate::show;
-use sojourn_journey::data::signal::{SAME_TIME_NOTE, is_derived_id};
+use sojourn_journey::data::reason::{NoteCode, ReasonCode as _};
+use sojourn_journey::data::signal::is_derived_id;
 use sojourn_sdk::{Receipt, Signal};
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -33,7 +34,8 @@ impl EditedRowDetector {
         if receipt.duplicate {
             return;
         }
-        if !receipt.notes.iter().any(|note| note == SAME_TIME_NOTE) {
+        let mut codes = receipt.notes.iter().filter_map(|note| NoteCode::from_released_text(note));
+        if !codes.any(|code| code == NoteCode::SameTime) {
             if self.new_events.len() == MAX_REMEMBERED_EVENTS {
                 self.new_events.clear();
             }

@@ -4,7 +4,7 @@
 use crate::exit::{CliError, Exit};
 use crate::{Output, show};
 use futures_util::{StreamExt, TryStreamExt};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::{NoteCode, ReasonCode as _};
 use sojourn_sdk::{Client, Identifier, Outcome, Receipt, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,8 +102,8 @@ fn live_executions_text(count: usize) -> String {
 }
 
 fn woken_count(receipt: &Receipt) -> Option<usize> {
-    receipt.notes.iter().find_map(|note| match Reason::of(note) {
-        Reason::Woken(count) => Some(count),
+    receipt.notes.iter().find_map(|note| match NoteCode::from_released_text(note)? {
+        NoteCode::Woken(count) => usize::try_from(count).ok(),
         _ => None,
     })
 }

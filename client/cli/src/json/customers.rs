@@ -1,7 +1,8 @@
 //! JSON output for customers and their consent, memberships and identifiers.
 
 use super::{
-    identifier_to_json, identifiers_to_json, short_enum_name, time_to_json, value_to_json,
+    identifier_to_json, identifiers_to_json, short_enum_name, specified_enum_name, time_to_json,
+    value_to_json,
 };
 use crate::show;
 use serde_json::{Map, Value, json};
@@ -106,6 +107,8 @@ pub(crate) fn conflict_to_json(conflict: &v1::IdentityConflict) -> Value {
         "customer": identifier_to_json(conflict.customer.as_ref()),
         "owner": identifier_to_json(conflict.owner.as_ref()),
         "reason": conflict.reason,
+        "code": specified_enum_name(conflict.code().as_str_name()),
+        "id_names": conflict.id_names,
         "at": time_to_json(Some(conflict.at)),
     })
 }

@@ -35,8 +35,10 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "StageCount.times",
         // These are available only through the API.
         "Action.fingerprint",
+        "Event.ActionOutcome.skip_code",
         "Event.Ended.stage",
         "Event.Fact.occurred",
+        "Event.Incident.expression",
         "Event.Inherited.signal_times",
         "Event.Migrated.actions",
         "Event.Migrated.repeats",
@@ -50,6 +52,7 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "Event.Migrated.stalled",
         "Event.Refused.type",
         "IdentifierLink.backfill",
+        "Problem.signal_type",
         "Signal.address_time",
         "Signal.consent",
         "Signal.exact_time",

@@ -2,6 +2,7 @@
 import { type Card, type CardResult, useCards } from "../../api/analytics/dashboards";
 import { useSignalChoices } from "../../api/analytics/use-signal-choices";
 import type { Broadcast } from "../../api/audiences/audiences";
+import { decodeWarnings } from "../../api/core/legacy";
 import { ErrorBox, LoadingSkeleton, MutedText, Notice, Panel, ReadResult } from "../../components";
 import { RequiredSelect } from "../../components/required-select";
 import { formatFixed, pluralise } from "../../format/numbers";
@@ -28,7 +29,9 @@ function formatColumnTotal({ columns, rows }: CardResult, label: string): string
 function RevenueFigures({ result }: { result: CardResult }) {
   if (result.error) return <Notice tone="warn">{toSentence(result.error)}</Notice>;
   // Revenue does not depend on the tracking of opens.
-  const warnings = result.warnings.filter((warning) => !warning.includes("email.tracking"));
+  const warnings = decodeWarnings(result)
+    .filter(({ kind }) => kind !== "no_opens")
+    .map(({ warning }) => warning);
   return (
     <>
       <dl className={style.numbers}>

@@ -16,7 +16,8 @@ import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError } from "../../api";
 import { findStarterEmail } from "../../email/designs/starter-emails";
-import { isUnsentNudgeWarning } from "../../format/notices";
+import { unseenSignalType } from "../../api/core/legacy";
+import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { checkMissedConversions } from "./steps/missed-conversions";
 import { checkMistimedConditions } from "./steps/mistimed-tests";
@@ -151,7 +152,8 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     const { path, line, column, message, help, warning } = problem;
     const place = formPath(parseProblemPath(path, journey), value, isKey);
     if (own.some((finding) => findingDuplicatesServerProblem(finding, place.path, problem))) return [];
-    if (isUnsentNudgeWarning(problem)) return [];
+    // A nudge's signal cannot arrive until the nudge is published.
+    if (unseenSignalType(problem)?.startsWith(NUDGE_SIGNAL_PREFIX)) return [];
     // Publishing saves a starter's emails.
     if (problem.code === Problem_Code.MISSING_TEMPLATE && findStarterEmail(textOf(valueAt(value, place.path))))
       return [];

@@ -11,7 +11,7 @@ import {
 } from "../../api/signals/event-logs";
 import { hasSameTimeNote } from "../../api/core/legacy";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
-import { History } from "../../api/generated/sojourn/v1/types_pb";
+import { History, type Receipt } from "../../api/generated/sojourn/v1/types_pb";
 import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
@@ -39,10 +39,10 @@ const MAX_ATTEMPTS = 5;
 const MAX_BATCH_SIGNALS = 100;
 const MAX_TYPE_CHARS_IN_ID = 80;
 
-function countPossiblyEditedRow(totals: ImportTotals, { identifiers, type, time }: Signal, notes: readonly string[]) {
+function countPossiblyEditedRow(totals: ImportTotals, { identifiers, type, time }: Signal, receipt: Receipt) {
   const event = `${type} ${time} ${identifiers[0]?.value}`;
   totals.newEvents ??= new Set();
-  if (!hasSameTimeNote(notes)) totals.newEvents.add(event);
+  if (!hasSameTimeNote(receipt)) totals.newEvents.add(event);
   else if (!totals.newEvents.has(event)) totals.possiblyEdited = (totals.possiblyEdited ?? 0) + 1;
 }
 
@@ -132,7 +132,7 @@ async function sendSignals(workspace: string, signals: Signal[], totals: ImportT
         } else if (result?.case === "receipt") {
           // On a retry, count a duplicate as imported: an earlier attempt may have succeeded and lost its response.
           sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
-          if (!result.value.duplicate || attempt > 1) countPossiblyEditedRow(sum, signal, result.value.notes);
+          if (!result.value.duplicate || attempt > 1) countPossiblyEditedRow(sum, signal, result.value);
         } else if (
           result?.case === "error" &&
           (result.value.code === Code.InvalidArgument || result.value.cause === "erased")

@@ -2,6 +2,7 @@
 import { navigate } from "../../routing";
 import { Notice } from "../../components";
 import { callWrite, Journeys } from "../../api";
+import { decodeWarnings, type WithWarnings } from "../../api/core/legacy";
 import { createUnderFreeId } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { slugify } from "../../document/ids";
@@ -34,9 +35,11 @@ export async function openGeneratedJourney(
 
 const AUDIENCE_WARNING = "the journey and these numbers include customers outside the audience";
 
-export function GenerationWarnings({ place, warnings }: Pick<ViewProps, "place"> & { warnings: readonly string[] }) {
+export function GenerationWarnings({ place, ...draft }: Pick<ViewProps, "place"> & WithWarnings) {
   // The console hides these signals whether or not there are any.
-  const all = warnings.filter((warning) => !warning.includes(NUDGE_SIGNAL_PREFIX));
+  const all = decodeWarnings(draft)
+    .filter(({ name }) => !name.startsWith(NUDGE_SIGNAL_PREFIX))
+    .map(({ warning }) => warning);
   if (place.audience !== undefined) all.unshift(AUDIENCE_WARNING);
   if (all.length === 0) return null;
   return (

@@ -64,7 +64,7 @@ export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJo
         ))}
       </SelectField>
       <ReadResult read={read} lines={3}>
-        {({ paths: followed, customers, allCustomers, proof, warnings }) => (
+        {({ paths: followed, customers, allCustomers, proof, warnings, warningCodes }) => (
           <>
             {proof && <ReplayedConversions proof={proof} />}
             <p>
@@ -81,7 +81,7 @@ export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJo
                 .
               </p>
             )}
-            <GenerationWarnings place={place} warnings={warnings} />
+            <GenerationWarnings place={place} warnings={warnings} warningCodes={warningCodes} />
           </>
         )}
       </ReadResult>

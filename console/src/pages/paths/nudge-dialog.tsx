@@ -45,7 +45,7 @@ export default function NudgeDialog({ place, names, step, goal, entrySignal, clo
       done="Draft saved"
     >
       <ReadResult read={read} lines={5}>
-        {({ nudge, warnings }) =>
+        {({ nudge, warnings, warningCodes }) =>
           nudge && (
             <>
               <ol className={style.plan}>
@@ -71,7 +71,7 @@ export default function NudgeDialog({ place, names, step, goal, entrySignal, clo
                   customers reach {goal === undefined ? "the next step" : <b>{names.title(goal)}</b>}.
                 </li>
               </ol>
-              <GenerationWarnings place={place} warnings={warnings} />
+              <GenerationWarnings place={place} warnings={warnings} warningCodes={warningCodes} />
             </>
           )
         }

@@ -180,7 +180,7 @@ async fn an_endpoint_that_returned_410_gets_no_attempts_until_it_is_saved_again(
     // The catalog also records that the endpoint is disabled, so every node knows, even after a
     // restart.
     let disabled = v1::Endpoint {
-        disabled: Some(v1::EndpointDisabled { at: 7, why: "410 Gone".into() }),
+        disabled: Some(v1::EndpointDisabled { at: 7, why: "410 Gone".into(), by_restore: false }),
         ..endpoint(8)
     };
     tx.send_replace(disabled.clone());

@@ -204,7 +204,7 @@ impl Forecast<'_> {
         // Consent comes first, because its refusals have more specific codes.
         let checked = self.check_recipient((defined, action), audience, Some(execution)).and(
             match send_status {
-                SendStatus::Withdrawn(reason) => Err(Refusal::new("withdrawn", reason)),
+                SendStatus::Withdrawn(reason) => Err(Refusal::new("withdrawn", reason.text())),
                 SendStatus::Wanted | SendStatus::Queued | SendStatus::Paused(_) => Ok(()),
             },
         );

@@ -84,7 +84,7 @@ impl<'a> ConfirmationEmailAttempt<'a> {
             .decide_confirmation_request(&self.request, self.now)
         {
             ContactVerdict::Send => self.record_confirmation_request().await,
-            ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
+            ContactVerdict::Skip { why } => Err(AttemptResult::Skipped { reason: why.into() }),
             ContactVerdict::Wait { until, why } | ContactVerdict::Postpone { until, why } => {
                 Err(AttemptResult::Deferred { error: why, next: until })
             }
@@ -95,7 +95,7 @@ impl<'a> ConfirmationEmailAttempt<'a> {
     /// A condition or a translation has left out the link, so the email passes no opt-out.
     async fn check_consent_as_ordinary_message(&self) -> Result<(), AttemptResult> {
         if form_of_journey(&self.attempt.key.journey).is_some() {
-            return Err(AttemptResult::Skipped { reason: NO_SUBSCRIBE_LINK_REASON.to_owned() });
+            return Err(AttemptResult::Skipped { reason: NO_SUBSCRIBE_LINK_REASON.into() });
         }
 
         let audience = RecipientKind::Customer;

@@ -41,10 +41,10 @@ fn answer_from_record(record: &CustomerState, batch: u64, id: ExecutionId) -> Op
     match MarkSubject::execution(batch, id).outcome(&record.customer) {
         Some(BatchOutcome::Done) => Some(Answer::Done),
         Some(BatchOutcome::Refused) => Some(Answer::Refused(earlier())),
-        Some(_) => Some(Answer::Skipped(earlier())),
+        Some(_) => Some(Answer::Skipped(earlier().into())),
         None => MarkSubject::customer(batch)
             .outcome(&record.customer)
-            .map(|_| Answer::Skipped("its customer has already received the signal".to_owned())),
+            .map(|_| Answer::Skipped("its customer has already received the signal".into())),
     }
 }
 
@@ -61,7 +61,7 @@ fn execution_refusal_reason(draft: &DecisionDraft, execution: &Execution) -> Opt
             return Some(reason.to_owned());
         }
         part.events.iter().find_map(|event| match &event.what {
-            EventKind::Refused { reason, .. } => Some(reason.clone()),
+            EventKind::Refused { reason, .. } => Some(reason.to_string()),
             _ => None,
         })
     })
@@ -105,7 +105,7 @@ impl AwakeCustomer {
             return Ok(answer.into());
         }
         let Some(execution) = execution else {
-            return Ok(Answer::Skipped("it has ended".to_owned()).into());
+            return Ok(Answer::Skipped("it has ended".into()).into());
         };
 
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
@@ -116,7 +116,7 @@ impl AwakeCustomer {
             self.state.next_decision_time(),
         );
         let response = match exclusion {
-            Some(why) => Answer::Skipped(why.to_owned()).into(),
+            Some(why) => Answer::Skipped(why.into()).into(),
             // Avoid the usual message, which quotes the reason for the hold: an erasure could
             // not remove that from the batch's results.
             None if holds && execution.hold.is_some() => {
@@ -287,8 +287,8 @@ impl AwakeCustomer {
             Reply::Link(answer) => answer,
             Reply::Refused(why) => Answer::Refused(why),
             Reply::Error(error) if error.retry_after_ms == 0 => Answer::Refused(error.message),
-            Reply::NotFound(_) => Answer::Skipped("it has ended".to_owned()),
-            Reply::Receipt(_) => Answer::Skipped("there was nothing to change".to_owned()),
+            Reply::NotFound(_) => Answer::Skipped("it has ended".into()),
+            Reply::Receipt(_) => Answer::Skipped("there was nothing to change".into()),
             _ => Answer::Busy,
         }))
     }

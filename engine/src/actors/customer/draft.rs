@@ -171,6 +171,9 @@ impl AwakeCustomer {
             self.state.record = Some(*record);
         }
         self.add_origins(&mut changes);
+        for note in &mut changes.notes {
+            note.limit_to_level(self.state.context.level());
+        }
 
         let id = self.state.session.next_id();
         let previous = self.state.last_decision();

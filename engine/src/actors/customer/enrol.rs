@@ -12,11 +12,12 @@ use crate::messages;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::broadcast::{Exclusion, TOO_LATE};
+use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, Enrolment};
 use sojourn_journey::customers::turn;
 use sojourn_journey::data::identifier::ExecutionId;
+use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogBatch, CatalogBroadcast};
@@ -37,7 +38,7 @@ fn answer_from_record(record: &CustomerState, batch: u64, entry: ExecutionId) ->
         Some(Answer::Done)
     } else if is_marked(MarkSubject::customer(batch)) {
         let why = "merged with a member who had already entered";
-        Some(Answer::Skipped(why.to_owned()))
+        Some(Answer::Skipped(why.into()))
     } else {
         None
     }
@@ -50,20 +51,20 @@ fn exclusion_reason(
     enrol: &Enrol,
     customer: &Customer,
     now: Time,
-) -> Option<&'static str> {
+) -> Option<SkipReason> {
     let recipients = Recipients::for_batch(space, enrol);
     if !recipients.is_member(customer, now) {
-        return Some("no longer in the audience");
+        return Some("no longer in the audience".into());
     }
     if recipients.excludes(customer, now) {
-        return Some(Exclusion::Excluded.reason());
+        return Some(Exclusion::Excluded.skip_reason());
     }
 
     let broadcast = space.broadcasts.get(&enrol.broadcast)?;
     let schedule = schedule(broadcast);
     match schedule.exclusion(customer, now) {
-        Some(why) => Some(why.reason()),
-        None => is_late(broadcast, schedule.due(customer), now).then_some(TOO_LATE),
+        Some(why) => Some(why.skip_reason()),
+        None => is_late(broadcast, schedule.due(customer), now).then(SkipReason::too_late),
     }
 }
 
@@ -164,22 +165,25 @@ impl AwakeCustomer {
         let subject = |id| MarkSubject::execution(batch.number, id);
         let excluded =
             exclusion_reason(space, enrol, &record.customer, self.state.next_decision_time())
-                .or_else(|| self.address_exclusion_reason(space, enrol, &record.customer))
+                .or_else(|| {
+                    self.address_exclusion_reason(space, enrol, &record.customer)
+                        .map(SkipReason::from)
+                })
                 .or_else(|| {
                     subject(entry)
                         .outcome(&record.customer)
-                        .map(|_| "left out in an earlier attempt")
+                        .map(|_| "left out in an earlier attempt".into())
                 });
 
         let input = turn::TurnInput::Enrol(enrolment, signal);
-        let response = match excluded {
-            Some(why) => Answer::Skipped(why.to_owned()).into(),
+        let response = match &excluded {
+            Some(why) => Answer::Skipped(why.clone()).into(),
             None => self.run_turn_for_batch_item(sent, input).await?,
         };
 
         let why = match &response {
             Response::Reply(Reply::Link(Answer::Refused(why))) => Some(why.as_str()),
-            _ => excluded,
+            _ => excluded.as_ref().map(SkipReason::text),
         };
         if let Some((broadcast, why)) = broadcast.zip(why) {
             self.record_skipped_member(item, (batch, &**broadcast), subject(entry), why)?;

@@ -16,6 +16,7 @@ use crate::shard::replica::tombstone;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
@@ -189,11 +190,8 @@ impl<'a> ErasureGuard<'a> {
             }
         }
 
-        let receipt = self.state.unrecorded_receipt(
-            sent,
-            Moment::now(now),
-            vec![late::NOT_RECORDED.to_owned()],
-        );
+        let receipt =
+            self.state.unrecorded_receipt(sent, Moment::now(now), &[Note::not_recorded()]);
         Ok(Some(Reply::Receipt(receipt)))
     }
 

@@ -403,6 +403,7 @@ impl<'a> Linker<'a> {
         let found = conflicts_from_proto(found.conflicts.clone())?;
         let mut response = self.draft_step(link_step::Step::Conflicts(true), "")?;
         if let Response::Decision(DecisionDraft { changes, .. }) = &mut response {
+            changes.moment.level = self.state.context.level();
             changes.add_conflicts(&found);
             if changes.change.conflicts.is_empty() {
                 return Ok(Answer::Yes.into());

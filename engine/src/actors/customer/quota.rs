@@ -11,6 +11,7 @@ use crate::request::{CustomerInput, ExecutionKey, Reply};
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, PlanPart};
 use sojourn_journey::customers::turn::{Changes, Turn};
+use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::state_after_backlog;
@@ -42,7 +43,8 @@ pub(super) fn add_quota_wait_note(
         && matches!(input, CustomerInput::Signal { .. })
         && changes.executions.iter().any(|after| needs_queue_release(after))
     {
-        changes.notes.extend(allowance.explain_exhaustion(DailyQuota::Moves, changes.moment.at));
+        let exhaustion = allowance.explain_exhaustion(DailyQuota::Moves, changes.moment.at);
+        changes.notes.extend(exhaustion.map(Note::from));
     }
 }
 

@@ -6,6 +6,7 @@ use super::past::PastSignalReader;
 use crate::actors::session::LeaderSession;
 use crate::bugs;
 use crate::convert::Unreadable;
+use crate::convert::reason::add_notes;
 use crate::convert::value::identifier_to_proto;
 use crate::decision_id::DecisionId;
 use crate::history::{command_hash, id_hash};
@@ -23,6 +24,7 @@ use bytes::Bytes;
 use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::{Changes, ExecutionCursor};
+use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::evolve::evolve;
@@ -333,9 +335,9 @@ impl PendingState {
         &self,
         sent: &v1::Signal,
         moment: Moment,
-        notes: Vec<String>,
+        notes: &[Note],
     ) -> v1::Receipt {
-        v1::Receipt {
+        let mut receipt = v1::Receipt {
             signal_id: sent.id.clone(),
             source: sent.source.clone(),
             customer: Some(identifier_to_proto(&self.customer_key.key)),
@@ -346,9 +348,10 @@ impl PendingState {
             at: moment.at.0,
             occurred: moment.occurred.0,
             no_match: true,
-            notes,
             ..v1::Receipt::default()
-        }
+        };
+        add_notes(&mut receipt, notes);
+        receipt
     }
 
     /// Starts an empty draft for a decision that does not run the journey rules, such as an

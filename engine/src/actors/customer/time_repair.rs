@@ -4,10 +4,10 @@
 //! it can have been given. That is an ordinary change of an attribute, which replicas of every
 //! release apply alike.
 
-use super::draft::{DecisionDraft, Response, housekeeping_cause};
+use super::draft::{DecisionDraft, Response};
 use super::state::PendingState;
 use crate::request::{CustomerInput, Reply};
-use crate::shard::decision::{BACKDATED_CONSENT, Decision, TIME_REPAIR};
+use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent::{
@@ -19,6 +19,7 @@ use sojourn_journey::customers::turn::future_consent::future_consent_time;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::{Moment, repair_time};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -43,11 +44,11 @@ impl<'a> TimeRepair<'a> {
             return Ok(Response::unchanged());
         }
 
-        let mut draft = self.draft_consent_backdating(TIME_REPAIR, Some(now))?;
+        let mut draft = self.draft_consent_backdating("time repair", Some(now))?;
         let view = self.state.context.view();
         let changes = &mut draft.changes;
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
-        changes.moment = Moment::now(now);
+        changes.moment = Moment { level: self.state.context.level(), ..Moment::now(now) };
         if self.state.is_live_customer() {
             workspace.audiences.rewind_future_times(Arc::make_mut(&mut changes.customer), now);
         }
@@ -55,7 +56,8 @@ impl<'a> TimeRepair<'a> {
         let customer = changes.customer.clone();
         for execution in self.record.unquarantined_executions() {
             if let Some(compiled) = workspace.version(&execution.journey, execution.version)
-                && let Some((events, after)) = repair_time(&compiled, execution, &customer, now)
+                && let Some((events, after)) =
+                    repair_time(&compiled, execution, &customer, changes.moment)
             {
                 changes.add_events(after, events);
             }
@@ -71,7 +73,7 @@ impl<'a> TimeRepair<'a> {
             return Ok(Response::unchanged());
         }
 
-        let mut draft = self.draft_consent_backdating(BACKDATED_CONSENT, None)?;
+        let mut draft = self.draft_consent_backdating("consent was dated in the future", None)?;
         if self.state.is_live_customer() {
             let view = self.state.context.view();
             let at = draft.changes.moment.at;
@@ -95,8 +97,12 @@ impl<'a> TimeRepair<'a> {
 
         let change =
             self.consent_backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
-        let mut draft =
-            self.state.empty_draft(housekeeping_cause(why, false), self.record.customer.clone());
+        let cause = Cause::Sweep(stored::SweepCause {
+            why: why.to_owned(),
+            corrects_time: self.state.context.has(Feature::ReasonCodes),
+            ..Default::default()
+        });
+        let mut draft = self.state.empty_draft(cause, self.record.customer.clone());
         draft.changes.change = change.map_err(|error| Reply::Refused(error.to_string()))?;
         draft.changes.change.rewind_to = rewind_to;
         Arc::make_mut(&mut draft.changes.customer).apply(&draft.changes.change);

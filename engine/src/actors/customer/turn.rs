@@ -8,6 +8,7 @@ use super::fetch::fetch_needed_data;
 use super::part::PartContext;
 use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::author_to_proto;
+use crate::convert::reason::add_notes;
 use crate::convert::signal::signal_to_proto;
 use crate::convert::state::execution_to_proto;
 use crate::messages::delivery;
@@ -18,7 +19,7 @@ use sojourn_journey::customers::turn::{
     self, Changes, ExecutionCursor, FetchedData, MissingData, OverdueReplay, PreparedTurn,
     RecordBeforeTurn, Turn, TurnContext, TurnOutcome,
 };
-use sojourn_journey::data::reason::WOKEN_COUNT_PREFIX;
+use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
@@ -44,10 +45,9 @@ impl AwakeCustomer {
             Box::pin(self.replay(replay)).await?;
             if matches!(input, turn::TurnInput::Wake) {
                 let woken = before.saturating_sub(unwoken(self.state.unsettled_executions()));
-                return Ok(Response::Reply(Reply::Receipt(v1::Receipt {
-                    notes: vec![format!("{WOKEN_COUNT_PREFIX}{woken}")],
-                    ..v1::Receipt::default()
-                })));
+                let mut receipt = v1::Receipt::default();
+                add_notes(&mut receipt, &[Note::woken(woken as u64)]);
+                return Ok(Response::Reply(Reply::Receipt(receipt)));
             }
         }
 
@@ -225,7 +225,7 @@ impl AwakeCustomer {
                 );
                 Reply::Receipt(v1::Receipt {
                     time_ahead: signal.time > Some(at),
-                    ..self.state.unrecorded_receipt(sent, Moment::for_signal(signal, at), notes)
+                    ..self.state.unrecorded_receipt(sent, Moment::for_signal(signal, at), &notes)
                 })
             }
             (TurnOutcome::Duplicate, CustomerInput::Signal { signal, sent, .. }) => {
@@ -233,14 +233,10 @@ impl AwakeCustomer {
                     duplicate: true,
                     no_match: false,
                     position: None,
-                    ..self.state.unrecorded_receipt(
-                        sent,
-                        Moment::for_signal(signal, at),
-                        Vec::new(),
-                    )
+                    ..self.state.unrecorded_receipt(sent, Moment::for_signal(signal, at), &[])
                 })
             }
-            (TurnOutcome::Skipped(why), _) => Reply::Link(Answer::Skipped(why.to_owned())),
+            (TurnOutcome::Skipped(why), _) => Reply::Link(Answer::Skipped(why.into())),
             (TurnOutcome::Refused(why), _) => return Err(Reply::Refused(why)),
             (TurnOutcome::NotFound(why), _) => return Err(Reply::NotFound(why)),
             _ => Reply::Receipt(v1::Receipt::default()),
@@ -326,7 +322,7 @@ impl AwakeCustomer {
         let input = to_turn_input(&corrected)?;
         let mut response = self.run_turn_at(&corrected, input, moment).await?;
         match &mut response {
-            Response::Decision(draft) => draft.changes.notes.push(note),
+            Response::Decision(draft) => draft.changes.notes.push(note.into()),
             Response::Reply(Reply::Receipt(receipt)) => receipt.notes.push(note),
             Response::Reply(_) => {}
         }

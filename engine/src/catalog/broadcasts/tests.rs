@@ -30,7 +30,7 @@ fn apply_step(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool 
     change.map(|change| state.change_broadcast(change)).is_some()
 }
 
-fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<&'static str> {
+fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<SkipReason> {
     let customer = Customer::new(Identifier::new("email", "ada@example.com").unwrap());
     let started = Event {
         number: 0,
@@ -75,12 +75,12 @@ fn a_broadcast_starts_one_batch_when_it_is_due() {
 fn emails_miss_their_deadline_a_day_after_the_due_time_or_last_resume() {
     let mut state = catalog_with_broadcast();
     assert_eq!(withdrawn_at(&news_broadcast(&state), 25), None);
-    assert_eq!(withdrawn_at(&news_broadcast(&state), 26), Some(TOO_LATE));
+    assert_eq!(withdrawn_at(&news_broadcast(&state), 26), Some(SkipReason::too_late()));
     apply_step(&mut state, BroadcastStep::Pause, 2);
     assert_eq!(withdrawn_at(&news_broadcast(&state), 99), None);
     apply_step(&mut state, BroadcastStep::Resume(None), 100);
     assert_eq!(withdrawn_at(&news_broadcast(&state), 124), None);
-    assert_eq!(withdrawn_at(&news_broadcast(&state), 125), Some(TOO_LATE));
+    assert_eq!(withdrawn_at(&news_broadcast(&state), 125), Some(SkipReason::too_late()));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crate::convert::value::identifier_to_proto;
 use crate::linking::Step;
 use crate::request::linking::Answer;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::event::Attribution;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings, exceeds_limits};
@@ -88,7 +89,7 @@ impl Router<'_> {
         settings: &Settings,
         (from, into): (&Identifier, &Identifier),
         freeze: &stored::Freeze,
-        find_refusal: impl Fn(&Customer, &Customer) -> Option<String>,
+        find_refusal: impl Fn(&Customer, &Customer) -> Option<ConflictReason>,
     ) -> Result<Identifier, LinkFailure> {
         let command_id = freeze.command_id.as_str();
         loop {
@@ -105,7 +106,7 @@ impl Router<'_> {
             }
 
             let refusal = find_refusal(&ours.customer, &theirs.customer)
-                .or_else(|| exceeds_limits(&ours.customer, &theirs.customer));
+                .or_else(|| exceeds_limits(&ours.customer, &theirs.customer).map(Into::into));
             if let Some(reason) = refusal {
                 return Err(LinkFailure::Refused(reason));
             }
@@ -139,7 +140,7 @@ impl Router<'_> {
         while let Some(owner) = self.resolve_unless_command_applied(identifier, command_id).await? {
             let key = &owner.customer.key;
             match self.send_step(key, Step::Unlink(request.clone())).await {
-                Answer::Refused(reason) => return Err(LinkFailure::Refused(reason)),
+                Answer::Refused(reason) => return Err(LinkFailure::Refused(reason.into())),
                 Answer::Done => left = key.clone(),
                 _ => {
                     // The unlink may have been applied although its reply was lost, so remember

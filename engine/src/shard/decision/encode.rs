@@ -5,6 +5,7 @@
 use super::{CounterInputs, Decision, DecisionPart};
 use crate::convert::event::{event_to_stored, fate_to_proto};
 use crate::convert::linking::origin_to_proto;
+use crate::convert::reason::note_codes_to_stored;
 use crate::convert::replaced::replaced_to_proto;
 use crate::convert::state::change_to_proto;
 use crate::convert::tally::engagement_to_proto;
@@ -83,12 +84,15 @@ impl Decision {
         out.fixed(11, *content);
         out.varint(12, u64::from(*time_ahead));
         for note in notes {
-            out.present_bytes(13, note.as_bytes());
+            out.present_bytes(13, note.text().as_bytes());
         }
         out.bytes(14, returned);
         out.varint(15, u64::from(*traced));
         if let Some(replaced) = replaced_to_proto(replaced) {
             out.message(16, &replaced);
+        }
+        for code in note_codes_to_stored(notes) {
+            out.message(17, &code);
         }
         if let Some(counted) = counted {
             out.nested(40, |out| write_counter_inputs(out, counted));
@@ -225,6 +229,7 @@ mod tests {
             content: 8,
             time_ahead: true,
             notes: vec!["a note".into(), String::new()],
+            note_codes: vec![v1::NoteCode { note: 1, code: 1, ..Default::default() }],
             returned: vec![1; size].into(),
             traced: true,
             counted: Some(stored::Counted {

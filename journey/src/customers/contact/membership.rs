@@ -40,9 +40,9 @@ impl SendScreen<'_> {
                         self.now,
                     ) => {}
                     Some(false) => {
-                        return SendStatus::Withdrawn(format!(
-                            "withdrawn: the customer is not in the audience `{audience}`"
-                        ));
+                        let why =
+                            format!("withdrawn: the customer is not in the audience `{audience}`");
+                        return SendStatus::Withdrawn(why.into());
                     }
                     None => standing = SendStatus::Paused("paused: the audience is being computed"),
                 }

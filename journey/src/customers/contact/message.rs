@@ -7,6 +7,7 @@
 use super::reader::is_own_address;
 use crate::customers::customer::Customer;
 use crate::customers::plan::JourneyState;
+use crate::data::reason::SkipReason;
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::stage_named;
 use crate::language::action_kind::Destination;
@@ -117,7 +118,7 @@ pub enum SendStatus {
     /// The message waits for a hold to end, for this reason.
     Paused(&'static str),
     /// The message must never be sent, for this reason.
-    Withdrawn(String),
+    Withdrawn(SkipReason),
 }
 
 /// Finds an action by its [`Place`] in the definition.
@@ -169,7 +170,7 @@ pub fn send_status(
     journey: JourneyState,
 ) -> SendStatus {
     if let Some(why) = withdrawal_reason(compiled, action, execution, journey) {
-        SendStatus::Withdrawn(format!("withdrawn: {why}"))
+        SendStatus::Withdrawn(format!("withdrawn: {why}").into())
     } else if execution.status == Status::Held {
         SendStatus::Paused("paused: the execution is on hold")
     } else if journey == JourneyState::Held {

@@ -175,7 +175,7 @@ impl SendScreen<'_> {
         let send_status = if audience == RecipientKind::Customer
             && let Some(why) = self.missing_consent().or(needless)
         {
-            SendStatus::Withdrawn(why.to_owned())
+            SendStatus::Withdrawn(why.into())
         } else {
             match self.send_status(version, defined, owed, recipient.err()) {
                 SendStatus::Wanted
@@ -233,7 +233,7 @@ impl SendScreen<'_> {
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {
-            Some(why) => SendStatus::Withdrawn(format!("withdrawn: {why}")),
+            Some(why) => SendStatus::Withdrawn(format!("withdrawn: {why}").into()),
             None if standing == SendStatus::Wanted => self.status_by_membership(defined),
             None => standing,
         }

@@ -6,6 +6,7 @@ use crate::customers::customer::{Customer, CustomerChange};
 use crate::customers::replaced::ReplacedValues;
 use crate::customers::waiting::EntryChange;
 use crate::data::identifier::Origin;
+use crate::data::reason::Note;
 use crate::executions::decide::Moment;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
@@ -24,7 +25,7 @@ pub enum TurnOutcome {
     Unchanged,
     /// The customer is unknown and nothing needs the signal, so no record is created. Holds the
     /// notes for the receipt.
-    Unrecorded(Vec<String>),
+    Unrecorded(Vec<Note>),
     /// The signal has a new ID, but is the open implied by a click on an email whose open has
     /// already been counted.
     Duplicate,
@@ -56,7 +57,7 @@ pub struct Changes {
     /// Whether the signal's event time was in the future, and was replaced with the current time.
     pub time_ahead: bool,
     /// Notes for the receipt.
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
     /// The email event, such as an open or click, that this signal adds to the message statistics,
     /// if any.
     pub engagement: Option<Box<Engagement>>,
@@ -116,7 +117,10 @@ impl Changes {
         let mut new = self.customer.links.new_conflicts(found);
         new.retain(|conflict| !self.customer.owns(&conflict.identifier));
         if !new.is_empty() {
-            new.iter_mut().for_each(|one| one.at = self.moment.at);
+            for conflict in &mut new {
+                conflict.at = self.moment.at;
+                conflict.reason.limit_to_level(self.moment.level);
+            }
             self.change.conflicts = new;
             Arc::make_mut(&mut self.customer).links.apply(&self.change);
         }

@@ -8,7 +8,7 @@ use super::{
 use crate::customers::audience::Audiences;
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
-use crate::customers::plan::{ENTRY_REFUSED_REASON, Instance, PlanPart, instance_of, plan_journey};
+use crate::customers::plan::{Instance, PlanPart, instance_of, plan_journey};
 use crate::customers::waiting::{
     EntryChange, PausedSignalQueue, QueuedEntryRefusal, QueuedSignal, ReleaseStep,
     due_time_without_pause, is_for_later_stage, run_hash,
@@ -63,7 +63,7 @@ pub(super) fn queue_for_paused_journeys(
         {
             journeys.insert(part.journey().to_owned());
         } else if Feature::WaitingEntries.is_available_at(context.moment.level)
-            && matches!(part, PlanPart::Refused { reason, .. } if reason == ENTRY_REFUSED_REASON)
+            && matches!(part, PlanPart::Refused { is_held: true, .. })
         {
             change.refused.push((part.journey().to_owned(), pause.position));
         }
@@ -129,7 +129,7 @@ pub(super) fn queue_for_paused_journeys(
             }
             let reason =
                 format!("held queue full: {count} of the customer's signals are already waiting");
-            planned.push(PlanPart::Refused { journey, instance: None, reason });
+            planned.push(PlanPart::Refused { journey, instance: None, reason, is_held: false });
         }
     }
 
@@ -157,6 +157,7 @@ fn refuse_if_live_entry_waits(context: &TurnContext<'_>, customer: &Customer, pa
             journey: journey.clone(),
             instance: instance.clone(),
             reason: "a live entry is already waiting for the journey to be activated".to_owned(),
+            is_held: false,
         };
     }
 }
@@ -312,6 +313,7 @@ fn plan_release(
             instance: None,
             reason: "the entry waited while the journey was paused, and no longer applies"
                 .to_owned(),
+            is_held: false,
         });
     }
 
@@ -344,6 +346,7 @@ fn admit_or_refuse_entry(
             journey: waiting.journey.clone(),
             instance: instance.take(),
             reason: obstacle.reason().to_owned(),
+            is_held: false,
         };
         if obstacle == QueuedEntryRefusal::Stale {
             Audiences::record_stale_entry(Arc::make_mut(customer), &waiting.signal);

@@ -47,7 +47,7 @@ impl ExecutionQuestion {
                 ExecutionKey::new(journey, instance.clone(), run),
                 Some(ExecutionStart { version, instance, run, stage }),
             ),
-            PlanPart::Refused { journey, instance, reason } => {
+            PlanPart::Refused { journey, instance, reason, .. } => {
                 let fate = EventlessFate::Refused(reason);
                 known.push(DecisionPart::without_events(journey, instance, 0, fate));
                 return None;

@@ -2,6 +2,7 @@
 
 use crate::customers::contact::statement::ConsentStatement;
 use crate::customers::plan::{Catalog, Enrolment, PlanPart};
+use crate::data::reason::Note;
 use crate::data::signal::Signal;
 use crate::executions::decide::{self, AttemptResult, Command, CommandKind};
 use crate::executions::execution::{Execution, Timer};
@@ -139,14 +140,14 @@ impl<'a> SignalDelivery<'a> {
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its
     /// receipt.
-    pub(super) fn clean_identifiers(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<String>) {
+    pub(super) fn clean_identifiers(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<Note>) {
         let mut signal = Cow::Borrowed(self.signal);
         let mut notes = Vec::new();
         if let Some((conflicts, settings)) = self.conflicts.zip(catalog.identity())
             && signal.identifiers.len() > 1
         {
             let route = settings.route(&signal.identifiers).ok().flatten();
-            notes = route.map_or_else(Vec::new, |route| route.notes);
+            notes.extend(route.into_iter().flat_map(|route| route.notes).map(Note::from));
             if !notes.is_empty() {
                 drop(settings.route_and_rewrite_identifiers(signal.to_mut()));
             }

@@ -5,10 +5,11 @@ use super::precision::latest_possible_event_time;
 use super::usage::{
     SignalMove, SignalRef, SignalUsageLedger, may_make_signals_usable, signal_hash,
 };
-use super::{EarlySignal, RecalledHistory, Staleness};
+use super::{EarlySignal, RecalledHistory};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{is_about_other_run, matches_entry_rule};
 use crate::data::identifier::Origin;
+use crate::data::reason::RefusalReason;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::executions::decide::{
@@ -402,7 +403,7 @@ impl<'a> CatchUpDecision<'a> {
         &self,
         signal: &SignalRef,
         (events, _): &EventsAndState,
-    ) -> Option<String> {
+    ) -> Option<RefusalReason> {
         if self.compiled.reorder_within.is_none() || !signal.is_timed {
             return None;
         }
@@ -423,7 +424,7 @@ impl<'a> CatchUpDecision<'a> {
                 && entered.iter().any(|stage| self.counts_as_leaving_stage(made, stage))
         })?;
         let cause = &later.signal;
-        Some(Staleness::before_move_reason(signal.occurred, &later.to, &cause.kind, cause.occurred))
+        Some(RefusalReason::before_move(signal.occurred, &later.to, &cause.kind, cause.occurred))
     }
 
     /// Whether a move left this stage, or its signal leads from there to the same place. A payment
@@ -473,7 +474,7 @@ impl<'a> CatchUpDecision<'a> {
             reason: format!(
                 "`{kind}` occurred at {occurred}, after this run's end, but arrived before it and so started no run; \
                  send it again with a new ID, or give each case its own run with `instance_key`"
-            ),
+            ).into(),
         })
     }
 

@@ -78,7 +78,7 @@ impl DecisionBuilder<'_> {
             self.trim_failed_actions();
             self.emit(EventKind::Incident {
                 place: owed.action.place.clone(),
-                message,
+                message: message.into(),
                 action: Some(number),
             });
         }

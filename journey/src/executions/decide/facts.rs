@@ -3,7 +3,7 @@
 use super::DecisionBuilder;
 use crate::customers::early::{facts_of, facts_within_lookback};
 use crate::customers::list_signal::enrolment_sets_variable;
-use crate::data::reason::format_uncomputable;
+use crate::data::reason::IncidentMessage;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -110,7 +110,7 @@ impl DecisionBuilder<'_> {
             Ok(value) => value,
             Err(EvalFailure::Unknown(_)) => return,
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place, format_uncomputable(&from.source, &error));
+                self.raise_incident(place, IncidentMessage::uncomputable(&from.source, &error));
                 return;
             }
         };

@@ -7,7 +7,7 @@
 
 use super::render::status_path;
 use super::{AttemptResult, DecisionBuilder};
-use crate::data::reason::HISTORY_IMPORT;
+use crate::data::reason::SkipReason;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -117,8 +117,9 @@ impl DecisionBuilder<'_> {
         self.emit(EventKind::Refused {
             kind: signal.kind.clone(),
             reason: format!(
-                "{HISTORY_IMPORT}: the signal is older than this run, which started at {started}"
-            ),
+                "history import: the signal is older than this run, which started at {started}"
+            )
+            .into(),
         });
         true
     }
@@ -130,7 +131,7 @@ impl DecisionBuilder<'_> {
         let mut results = 0;
         while let Some(owed) = self.state.owed.iter().find(|o| o.number >= first) {
             let action = owed.number;
-            let reason = HISTORY_IMPORT.to_owned();
+            let reason = SkipReason::history_import();
             // Stop reacting to results at the limit, or a journey that repeats an action until it
             // succeeds would loop forever.
             if owed.action.awaited.is_none() || results >= limits::MAX_CONSECUTIVE_MOVES {

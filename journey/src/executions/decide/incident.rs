@@ -2,7 +2,7 @@
 //! is cleared manually.
 
 use super::{DecisionBuilder, Refusal};
-use crate::data::reason::Reason;
+use crate::data::reason::{IncidentCode, IncidentMessage};
 use crate::executions::event::{Attribution, EventKind};
 use crate::executions::execution::{Incident, PendingAction};
 use crate::feature::Feature;
@@ -25,8 +25,7 @@ enum IncidentCause<'a> {
     Loss,
     /// The named variable could not be set. Ends when it gets a value.
     Variable(&'a str),
-    /// An expression could not be evaluated. Ends when it evaluates successfully. Holds the
-    /// incident's message from the expression's source onwards.
+    /// The expression with this source could not be evaluated. Ends when it evaluates successfully.
     Expression(&'a str),
     /// Ends only when the visit or the execution ends, which also clears `Variable` and
     /// `Expression` incidents.
@@ -36,13 +35,13 @@ enum IncidentCause<'a> {
 impl IncidentCause<'_> {
     fn from_incident(incident: &Incident) -> IncidentCause<'_> {
         let place = Place::parse(&incident.place);
-        match (place.part, place.item, Reason::of(&incident.message)) {
+        match (place.part, place.item, incident.message.code()) {
             _ if incident.action.is_some() => IncidentCause::FailedAction,
             (Part::Whole | Part::Facts, ..) | (_, Some(Item::Action(_) | Item::Keep(_)), _) => {
                 IncidentCause::Loss
             }
             (Part::Variable(name), ..) => IncidentCause::Variable(name),
-            (.., Reason::Uncomputable(text)) => IncidentCause::Expression(text),
+            (.., Some(IncidentCode::Uncomputable(source))) => IncidentCause::Expression(source),
             _ => IncidentCause::Other,
         }
     }
@@ -50,21 +49,23 @@ impl IncidentCause<'_> {
 
 impl DecisionBuilder<'_> {
     /// Records an incident, unless it repeats the unresolved one.
-    pub(crate) fn raise_incident(&mut self, place: impl ToString, message: String) {
+    pub(crate) fn raise_incident(
+        &mut self,
+        place: impl ToString,
+        message: impl Into<IncidentMessage>,
+    ) {
         let place = place.to_string();
+        let message = message.into();
         let open = self.state.incident.as_ref();
-        if !open.is_some_and(|i| i.place == place && i.message == message) {
+        if !open.is_some_and(|i| i.place == place && i.message.text() == message.text()) {
             self.emit(EventKind::Incident { place, message, action: None });
         }
     }
 
     /// Clears the incident, if any, that says `source` could not be evaluated at `place`.
     pub(super) fn clear_expression_incident(&mut self, place: &str, source: &str) {
-        let quotes_source =
-            |text: &str| text.strip_prefix(source).is_some_and(|r| r.starts_with('`'));
         let about = |i: &&Incident| {
-            i.place == place
-                && matches!(IncidentCause::from_incident(i), IncidentCause::Expression(text) if quotes_source(text))
+            i.place == place && IncidentCause::from_incident(i) == IncidentCause::Expression(source)
         };
         if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
             self.emit_incident_cleared(number, None);
@@ -134,7 +135,8 @@ impl DecisionBuilder<'_> {
             place: owed.action.place.clone(),
             message: format!(
                 "action keeps failing and will be retried: attempt {attempt}: {error}"
-            ),
+            )
+            .into(),
             action: Some(owed.number),
         });
     }

@@ -285,7 +285,7 @@ impl<'a> DecisionBuilder<'a> {
             else {
                 return;
             };
-            let reason = "a quiet change of membership starts no journey".to_owned();
+            let reason = "a quiet change of membership starts no journey".into();
             self.handle_action_result(number, 1, AttemptResult::Skipped { reason });
         }
     }

@@ -1,7 +1,7 @@
 //! Moves between stages, arms the new visit's timers, and follows automatic transitions.
 
 use super::{DecisionBuilder, EvaluationFailed};
-use crate::data::reason::format_uncomputable;
+use crate::data::reason::IncidentMessage;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::event::{Attribution, Cause, EventKind};
@@ -131,7 +131,10 @@ impl DecisionBuilder<'_> {
             // A missing value is not an error; there is just nothing to keep.
             Err(EvalFailure::Unknown(_)) => {}
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place(), format_uncomputable(&expression.source, &error));
+                self.raise_incident(
+                    place(),
+                    IncidentMessage::uncomputable(&expression.source, &error),
+                );
             }
         }
     }
@@ -228,7 +231,7 @@ impl DecisionBuilder<'_> {
             }
             Err(EvalFailure::Unknown(_)) => Ok(None),
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(place, format_uncomputable(source, &error));
+                self.raise_incident(place, IncidentMessage::uncomputable(source, &error));
                 Err(EvaluationFailed)
             }
         }

@@ -4,12 +4,13 @@
 use super::DecisionBuilder;
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
+use crate::data::reason::RefusalReason;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
+use crate::executions::catch_up::EarlySignal;
 use crate::executions::catch_up::precision::{
     is_date_only, last_covered_instant, stated_time_unless_date_only,
 };
-use crate::executions::catch_up::{EarlySignal, Staleness};
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::notes;
@@ -32,7 +33,7 @@ pub(crate) struct SignalOrderContext {
     /// The event times of the current values whose signals catching up has yet to offer.
     pub offered_times: BTreeSet<Time>,
     /// Set if the signal would undo a later signal's move.
-    pub stale_reason: Option<String>,
+    pub stale_reason: Option<RefusalReason>,
 }
 
 /// The context of a signal that arrives in order.
@@ -124,19 +125,24 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Why the signal must not fire a transition or an exit rule, if it is stale.
-    pub(super) fn stale_reason(&self, signal: &Signal) -> Option<String> {
+    pub(super) fn stale_reason(&self, signal: &Signal) -> Option<RefusalReason> {
         if self.replay.is_some() {
             return None;
         }
         self.order_context.stale_reason.clone().or_else(|| {
             predates_run(self.compiled, &self.state, self.customer, signal, self.at)
-                .then(|| Staleness::before_run_reason(self.occurred, self.state.started.occurred))
+                .then(|| RefusalReason::before_run(self.occurred, self.state.started.occurred))
         })
     }
 
     /// Takes a stale signal's values, if they are within `lookback`. Conditions still follow those
     /// and the customer's attributes, because the newest value wins in any order.
-    pub(super) fn apply_stale_signal(&mut self, signal: &Signal, reason: String, reported: bool) {
+    pub(super) fn apply_stale_signal(
+        &mut self,
+        signal: &Signal,
+        reason: RefusalReason,
+        reported: bool,
+    ) {
         let kind = signal.kind.clone();
         if reported && self.compiled.uses_signal_type(&kind) {
             self.emit(EventKind::Refused { kind, reason });

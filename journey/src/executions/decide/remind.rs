@@ -1,7 +1,7 @@
 //! Arms and fires the timers of reminders, and runs one round of a repeat or reminder.
 
 use super::DecisionBuilder;
-use crate::data::reason::format_uncomputable;
+use crate::data::reason::IncidentMessage;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
 use crate::executions::execution::{Timer, TimerKind};
@@ -100,7 +100,7 @@ impl DecisionBuilder<'_> {
         let source = &reminder.before.source;
         match reminder.schedule(&self.compiled.base, &self.scope(None)) {
             Err(EvalFailure::Error(error)) => {
-                self.raise_incident(&reminder.place, format_uncomputable(source, &error));
+                self.raise_incident(&reminder.place, IncidentMessage::uncomputable(source, &error));
                 None
             }
             schedule => {

@@ -13,15 +13,16 @@ use crate::language::place::pinned_due_time_key;
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
-/// Returns the events that bring an execution back to `now`, and the resulting state; `None` if it
-/// needs no repair.
+/// Returns the events that bring an execution back to the time of `moment`, and the resulting
+/// state; `None` if it needs no repair.
 pub fn repair_time(
     compiled: &CompiledJourney,
     state: &Execution,
     customer: &Customer,
-    now: Time,
+    moment: Moment,
 ) -> Option<(Vec<Event>, Execution)> {
-    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
+    let now = moment.at;
+    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
 
     let mut patterns = rewound_patterns(state, now);
     let mut moved = Vec::new();

@@ -47,7 +47,7 @@ impl DecisionBuilder<'_> {
                 if self.gate == JourneyGate::Dropped {
                     self.emit(EventKind::Refused {
                         kind: signal.kind.clone(),
-                        reason: SIGNAL_DROPPED_REASON.to_owned(),
+                        reason: SIGNAL_DROPPED_REASON.into(),
                     });
                 } else if !self.refuse_if_before_start(signal) {
                     self.enqueue(signal);

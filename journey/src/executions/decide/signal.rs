@@ -32,7 +32,7 @@ impl DecisionBuilder<'_> {
         if self.gate == JourneyGate::Dropped {
             self.emit(EventKind::Refused {
                 kind: signal.kind.clone(),
-                reason: SIGNAL_DROPPED_REASON.to_owned(),
+                reason: SIGNAL_DROPPED_REASON.into(),
             });
             // A dropped signal still restarts `idle` triggers, or an active customer would count as
             // inactive once the journey is reactivated.
@@ -73,7 +73,8 @@ impl DecisionBuilder<'_> {
                     self.state.waiting.len(),
                     limits::MAX_WAITING_SIGNALS,
                     limits::MAX_WAITING_SIGNAL_BYTES
-                ),
+                )
+                .into(),
             });
         } else {
             let mut waiting = Box::new(signal.clone());

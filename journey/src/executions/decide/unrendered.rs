@@ -81,7 +81,7 @@ impl DecisionBuilder<'_> {
         self.trim_failed_actions();
         self.emit(EventKind::Incident {
             place: action.place.clone(),
-            message,
+            message: message.into(),
             action: Some(number),
         });
     }

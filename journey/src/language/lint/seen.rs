@@ -10,6 +10,7 @@ use crate::language::compiled::{Body, CompiledJourney, FactPath};
 use crate::language::definition::{Location, Problems};
 use crate::language::expr::{Expression, tags_as_text_warning};
 use crate::language::seen::{Fields, MAX_FIELD_DEPTH, SeenNames, is_built_in};
+use crate::problem::Code;
 use std::collections::BTreeSet;
 
 /// The most attributes that are reported for one audience or template.
@@ -49,19 +50,22 @@ pub(crate) fn lint(
         .iter()
         .chain(&uses.happened)
         .filter(|_| has_signals)
-        .map(|(kind, place)| (lint.check_signal_type(kind), place));
+        .map(|(kind, place)| (lint.check_signal_type(kind), Some(kind), place));
     let paths = uses
         .paths
         .iter()
         .filter(|(path, _)| has_signals || path.0.first().is_some_and(|root| root == "customer"))
-        .map(|(path, place)| (lint.check_path(path, place), place));
+        .map(|(path, place)| (lint.check_path(path, place), None, place));
 
     let mut reported = BTreeSet::new();
-    for (finding, place) in types.chain(paths) {
+    for (finding, signal_type, place) in types.chain(paths) {
         let Some(Finding { message, similar }) = finding else {
             continue;
         };
         if reported.insert(message.clone()) {
+            if let Some(kind) = signal_type {
+                problems.with_code(Code::UnseenSignalType(kind.clone()));
+            }
             problems.warning(place, message, unseen_name_help(similar));
         }
     }

@@ -6,7 +6,7 @@
 
 use super::messages::find_action_by_number;
 use super::{CountedState, Engagement};
-use crate::data::reason::Reason;
+use crate::data::reason::SkipCode;
 use crate::data::time::Time;
 use crate::executions::event::{ActionOutcome, Event, EventKind};
 use crate::executions::execution::Execution;
@@ -114,11 +114,12 @@ impl HourlyEvent {
                     let kind = match outcome {
                         _ if !action.kind.can_be_message() => return None,
                         ActionOutcome::Done { .. } => HourlyEventKind::Sent { email },
-                        ActionOutcome::Skipped { reason } => match Reason::of(reason) {
-                            Reason::HistoryImport => HourlyEventKind::Imported,
-                            _ => return None,
-                        },
-                        ActionOutcome::Failed { .. } => return None,
+                        ActionOutcome::Skipped { reason } if reason.is(SkipCode::HistoryImport) => {
+                            HourlyEventKind::Imported
+                        }
+                        ActionOutcome::Skipped { .. } | ActionOutcome::Failed { .. } => {
+                            return None;
+                        }
                     };
                     (event.at, kind)
                 }

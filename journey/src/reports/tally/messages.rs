@@ -5,7 +5,7 @@ use crate::customers::activity::Activity;
 use crate::customers::broadcast;
 use crate::customers::contact::message::action_at;
 use crate::customers::plan::Catalog;
-use crate::data::reason::Reason;
+use crate::data::reason::SkipCode;
 use crate::data::signal::{FEEDBACK, Signal};
 use crate::data::value::Value;
 use crate::executions::event::{Action, ActionOutcome, Event, EventKind};
@@ -74,10 +74,9 @@ impl MessageTally {
             ActionOutcome::Failed { .. } if is_manual_skip => self.skipped += 1,
             ActionOutcome::Failed { .. } => self.failed += 1,
             ActionOutcome::Skipped { reason } => {
-                let reason = Reason::of(reason);
-                self.skipped += u64::from(reason != Reason::HistoryImport);
-                self.skipped_no_relay += u64::from(reason == Reason::NoRelay);
-                self.skipped_late += u64::from(reason == Reason::TooLate);
+                self.skipped += u64::from(!reason.is(SkipCode::HistoryImport));
+                self.skipped_no_relay += u64::from(reason.is(SkipCode::NoRelay));
+                self.skipped_late += u64::from(reason.is(SkipCode::TooLate));
             }
         }
     }

@@ -49,7 +49,7 @@ impl Simulation<'_> {
         self.advance_to_input(None);
         let (_, conflicts) = self.link_route(&route, None);
         self.deliver();
-        conflicts.first().map_or(Ok(()), |conflict| Err(conflict.note()))
+        conflicts.first().map_or(Ok(()), |conflict| Err(conflict.note().to_string()))
     }
 
     /// Merges two customers, as `sojourn customer merge FROM --into INTO` does.
@@ -169,7 +169,7 @@ impl Simulation<'_> {
                 conflicts.push(Conflict {
                     identifier: connecting.clone(),
                     owner: other,
-                    reason,
+                    reason: reason.into(),
                     at: self.now(),
                 });
             } else if settings.keeps_key(&key, &other) {

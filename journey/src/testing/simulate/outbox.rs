@@ -212,7 +212,9 @@ impl Simulation<'_> {
                     }
                     let detail = SIMULATED_SKIP_REASON.to_owned();
                     match message.withdrawn {
-                        Some(reason) => (key, message.number, AttemptResult::Skipped { reason }),
+                        Some(reason) => {
+                            (key, message.number, AttemptResult::Skipped { reason: reason.into() })
+                        }
                         None if message.action.awaited.is_none() => {
                             (key, message.number, AttemptResult::Done { detail })
                         }
@@ -257,7 +259,7 @@ impl Simulation<'_> {
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.has_destination(Destination::Relay);
                 let verdict = match standing {
-                    SendStatus::Withdrawn(why) => ContactVerdict::Skip { why },
+                    SendStatus::Withdrawn(why) => ContactVerdict::Skip { why: why.to_string() },
                     SendStatus::Paused(_) | SendStatus::Queued => continue,
                     SendStatus::Wanted if owed.next > Some(now) => continue,
                     SendStatus::Wanted if is_email && !to.contains('@') => ContactVerdict::Skip {

@@ -164,7 +164,7 @@ impl Simulation<'_> {
         {
             return Some(AttemptResult::Failed { error });
         }
-        let skipped = || AttemptResult::Skipped { reason: SIMULATED_SKIP_REASON.to_owned() };
+        let skipped = || AttemptResult::Skipped { reason: SIMULATED_SKIP_REASON.into() };
         let waits = recorded.action.awaited.is_some()
             || recorded.action.kind.changes_tags()
             || self.is_for_outbox(&recorded.action);

@@ -37,7 +37,7 @@ impl TestRun<'_> {
                 None => AttemptResult::Done { detail: text() },
             },
             "failed" => AttemptResult::Failed { error: text() },
-            "skipped" => AttemptResult::Skipped { reason: text() },
+            "skipped" => AttemptResult::Skipped { reason: text().into() },
             other => {
                 return Err(format!(
                     "`is` is {:?}: expected done, failed or skipped",

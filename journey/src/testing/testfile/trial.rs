@@ -138,7 +138,7 @@ impl DecisionLog {
         self.bytes += event_size(event);
         if let ExecutionInput::ActionResult { result: AttemptResult::Skipped { reason }, .. } =
             input
-            && reason == SIMULATED_SKIP_REASON
+            && reason.text() == SIMULATED_SKIP_REASON
         {
             // The simulator produced this event, not the journey.
             return;

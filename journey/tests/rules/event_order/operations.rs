@@ -92,7 +92,7 @@ fn a_missed_entry_is_recorded_at_the_time_of_the_imported_signal_that_ends_a_hel
     let events = run(&journey(ORDER_JOURNEY), script).world.events();
 
     let refusal = events.iter().position(|(_, event)| {
-        matches!(&event.what, EventKind::Refused { reason, .. } if reason.contains("started no run"))
+        matches!(&event.what, EventKind::Refused { reason, .. } if reason.text().contains("started no run"))
     });
     let refusal = refusal.expect("the lost entry is reported");
     assert_eq!(events[refusal].1.at, events[refusal - 1].1.at);

@@ -16,6 +16,7 @@ use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::draft::{
     Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder, SlicedDraft,
 };
+use sojourn_paths::report::Warning;
 use sojourn_paths::{Definition, Log, Model, Query, SeenSignalTypes};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -178,6 +179,14 @@ fn draft_error_status(error: &DraftError) -> Status {
     }
 }
 
+fn warning_code(warning: Warning) -> v1::WarningCode {
+    v1::WarningCode {
+        warning: warning.message,
+        kind: warning.kind.to_owned(),
+        name: warning.name.unwrap_or_default(),
+    }
+}
+
 fn generate_nudge(
     source: DraftSource<'_>,
     name: &str,
@@ -188,6 +197,7 @@ fn generate_nudge(
     Ok(v1::PathDraftResponse {
         text: nudge.text,
         warnings: nudge.warnings,
+        warning_codes: nudge.query_warnings.into_iter().map(warning_code).collect(),
         nudge: Some(v1::NudgeSummary {
             wait_seconds: nudge.wait_seconds,
             continued: nudge.continued,
@@ -230,6 +240,7 @@ fn generate_draft(
             extra_conversions: proof.extra_conversions,
         }),
         warnings: draft.warnings,
+        warning_codes: draft.query_warnings.into_iter().map(warning_code).collect(),
         ..Default::default()
     })
 }

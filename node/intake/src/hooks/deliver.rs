@@ -410,7 +410,7 @@ impl HookIntake {
 
         for (index, note) in recorder.notes {
             if !results[index].is_erased() {
-                results[index].notes.push(note);
+                results[index].notes.push(note.into());
             }
         }
         for (result, why) in results.iter_mut().zip(exceeded) {
@@ -458,7 +458,7 @@ impl HookIntake {
                     let is_repeatable =
                         may_repeat && event.has_fallback_id && event.signal.time.is_none();
                     records.add(index, &event, self.arrived_at, is_repeatable);
-                    result.notes = event.notes;
+                    result.notes = event.notes.into_iter().map(Into::into).collect();
                     if event.about.is_none() || !event.signal.identifiers.is_empty() {
                         if is_repeatable {
                             repeatable.push((index, event.signal.clone()));

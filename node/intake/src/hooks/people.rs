@@ -17,7 +17,7 @@ use sojourn_formats::hook::{Event, Items, Person};
 use sojourn_journey::customers::address::UNKNOWN_ADDRESS_TIME;
 use sojourn_journey::customers::contact::{EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::reason::{format_refused_merge, is_refused_merge};
+use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
@@ -174,12 +174,12 @@ impl<'a> PersonLinker<'a> {
         &self,
         customer: &Customer,
         (identifier, owner): (&Identifier, &Identifier),
-        reason: &str,
+        reason: ConflictReason,
     ) -> Result<(), Status> {
         let conflicts = customer.links.new_conflicts(&[Conflict {
             identifier: identifier.clone(),
             owner: owner.clone(),
-            reason: reason.to_owned(),
+            reason,
             // The customer sets the time when it records the conflict.
             at: Time(0),
         }]);
@@ -200,7 +200,7 @@ impl<'a> PersonLinker<'a> {
         &self,
         (from, theirs): (&Identifier, &Customer),
         (into, ours): (&Identifier, &Customer),
-    ) -> Result<Option<String>, Status> {
+    ) -> Result<Option<ConflictReason>, Status> {
         let settings = self.settings;
         if self.predates_erasure() || settings.is_junk(from) || settings.is_junk(into) {
             return Ok(None);
@@ -228,7 +228,8 @@ impl<'a> PersonLinker<'a> {
 
         let find_refusal = |ours: &Customer, theirs: &Customer| {
             let accounts = settings.find_different_accounts(ours, theirs, &self.person.id.name);
-            unlink_conflict(ours, theirs).or_else(|| accounts.map(format_refused_merge))
+            let unlinked = unlink_conflict(ours, theirs).map(ConflictReason::from);
+            unlinked.or_else(|| accounts.map(ConflictReason::different_accounts))
         };
         let mut router = self.router();
         let merge = router.merge_unless_refused(settings, (from, into), &terms, find_refusal);
@@ -266,14 +267,14 @@ impl<'a> PersonLinker<'a> {
             let refusal = if is_linked {
                 self.merge((from, &theirs), (into, &ours)).await?
             } else {
-                Some(format!("the workspace does not link `{}`", id.name))
+                Some(format!("the workspace does not link `{}`", id.name).into())
             };
             if let Some(why) = refusal {
                 self.event.notes.push(format!("{from} was not merged: {why}"));
-                if is_refused_merge(&why) {
+                if why.is_between_accounts() {
                     // Later opt-outs follow these conflicts from either account to the other.
-                    self.record_conflict(&ours, (from, &theirs.key), &why).await?;
-                    self.record_conflict(&theirs, (into, &ours.key), &why).await?;
+                    self.record_conflict(&ours, (from, &theirs.key), why.clone()).await?;
+                    self.record_conflict(&theirs, (into, &ours.key), why).await?;
                     owners.extend([from, into]);
                 }
             }

@@ -162,7 +162,9 @@ impl HookIntake {
                     places.push((one.index, one.is_copy));
                     events.push((event, one.is_repeatable));
                 }
-                Err(why) if one.is_copy => result.notes.push(format!("its copy is invalid: {why}")),
+                Err(why) if one.is_copy => {
+                    result.notes.push(format!("its copy is invalid: {why}").into())
+                }
                 Err(why) => (result.outcome, result.message) = (DeliveryOutcome::Invalid, why),
             }
         }

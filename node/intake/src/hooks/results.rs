@@ -5,8 +5,9 @@ use crate::signals::answer;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Map, Value, json};
+use sojourn_engine::convert::reason::notes_from_proto;
 use sojourn_engine::erasure::late::ERASED_REFUSAL_CAUSE;
-use sojourn_journey::data::reason::{Reason, is_not_linked};
+use sojourn_journey::data::reason::{Note, NoteCode};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 
@@ -56,7 +57,7 @@ impl IncompleteOptOut {
 pub(super) struct EventResult {
     pub(super) outcome: DeliveryOutcome,
     pub(super) message: String,
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Vec<Note>,
     pub(super) customer: String,
     pub(super) excerpt: String,
     /// The receipt or error of its signal, once that has been sent.
@@ -127,7 +128,7 @@ impl EventResult {
                 _ if routed.outcome.is_failure() => format!("its copy failed: {}", routed.message),
                 _ => return,
             };
-            return self.notes.push(note);
+            return self.notes.push(note.into());
         }
         if !routed.is_erased() {
             routed.excerpt = std::mem::take(&mut self.excerpt);
@@ -146,7 +147,7 @@ impl EventResult {
 
     /// Whether one of the signal's identifiers could not be linked.
     pub(super) fn has_conflict(&self) -> bool {
-        self.notes.iter().any(|note| is_not_linked(note))
+        self.notes.iter().any(|note| note.is(&NoteCode::NotLinked))
     }
 
     /// Whether the event is why the sender must deliver the request again.
@@ -168,7 +169,7 @@ impl EventResult {
     pub(super) fn set(&mut self, result: v1::ItemResult) {
         let outcome = match &result.result {
             Some(v1::item_result::Result::Receipt(receipt)) => {
-                self.notes.extend(receipt.notes.iter().cloned());
+                self.notes.extend(notes_from_proto(&receipt.notes, &receipt.note_codes));
                 Some(match (receipt.duplicate, receipt.content_differs) {
                     (true, true) => DeliveryOutcome::Conflict,
                     (true, false) => DeliveryOutcome::Duplicate,
@@ -196,14 +197,14 @@ impl EventResult {
             // Recent deliveries would otherwise show the erased customer again.
             self.customer.clear();
             self.excerpt.clear();
-            self.notes.retain(|note| Reason::of(note) == Reason::NotRecorded);
+            self.notes.retain(|note| note.is(&NoteCode::NotRecorded));
         }
     }
 
     /// Whether the signal left no record because its customer has been erased.
     pub(super) fn is_erased(&self) -> bool {
         self.withheld
-            || self.notes.iter().any(|note| Reason::of(note) == Reason::NotRecorded)
+            || self.notes.iter().any(|note| note.is(&NoteCode::NotRecorded))
             || (self.reply.as_ref())
                 .is_some_and(|reply| reply.body["cause"] == ERASED_REFUSAL_CAUSE)
     }
@@ -260,7 +261,9 @@ impl DeliveryResults {
             let message = match result.outcome {
                 DeliveryOutcome::Accepted
                 | DeliveryOutcome::Unused
-                | DeliveryOutcome::Duplicate => result.notes.join("; "),
+                | DeliveryOutcome::Duplicate => {
+                    Vec::from_iter(result.notes.iter().map(Note::text)).join("; ")
+                }
                 _ => result.message.clone(),
             };
             v1::DeliveryEvent {

@@ -332,7 +332,7 @@ impl EnrolmentSettings {
                 PlanPart::Enter { journey, instance, .. } if *journey == self.journey => {
                     entry = Some(instance)
                 }
-                PlanPart::Refused { journey, instance, reason } if *journey == self.journey => {
+                PlanPart::Refused { journey, instance, reason, .. } if *journey == self.journey => {
                     refusal = Some((instance, reason))
                 }
                 _ => {}

@@ -1,7 +1,8 @@
 //! Works out a broadcast's counts from the results of its batch and the counters of its journey.
 
+use sojourn_engine::convert::reason::skip_reason_from_proto;
 use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
-use sojourn_journey::data::reason::Reason;
+use sojourn_journey::data::reason::SkipCode;
 use sojourn_journey::reports::tally::{MessageTally, Tally};
 use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
@@ -31,10 +32,12 @@ impl BroadcastProgress {
         }
 
         let reasons = batch.map_or(&broadcast.reasons, |batch| &batch.reasons);
-        let with_reason = |wanted: Reason<'_>| -> u64 {
+        let with_reason = |wanted: SkipCode| -> u64 {
             reasons
                 .iter()
-                .filter(|one| Reason::of(&one.reason) == wanted)
+                .filter(|one| {
+                    skip_reason_from_proto(one.skip_code(), one.reason.as_str()).is(wanted)
+                })
                 .map(|one| one.count)
                 .sum()
         };
@@ -66,10 +69,10 @@ impl BroadcastProgress {
                 unsubscribed: emails.opted_out,
                 bounced_later: emails.bounced,
                 complained: emails.complained,
-                time_passed: with_reason(Reason::TimePassed),
+                time_passed: with_reason(SkipCode::TimePassed),
             },
             before_email,
-            was_late: emails.skipped_late + with_reason(Reason::TooLate) > 0,
+            was_late: emails.skipped_late + with_reason(SkipCode::TooLate) > 0,
         }
     }
 }

@@ -221,6 +221,7 @@ pub(crate) fn disabling_change(
         disabled: Some(v1::EndpointDisabled {
             at: clock::wall().0,
             why: why.chars().take(MAX_REASON_CHARS).collect(),
+            by_restore: false,
         }),
         ..endpoint
     };

@@ -60,7 +60,7 @@ pub async fn link(
     let (key, conflicts) =
         router.link(&settings, &route.identifiers, &cause).await.map_err(failure_status)?;
     let mut notes = route.notes;
-    notes.extend(conflicts.iter().map(Conflict::note));
+    notes.extend(conflicts.iter().map(|conflict| conflict.note().to_string()));
     Ok(LinkOutcome { key, notes, conflicts })
 }
 
@@ -135,7 +135,7 @@ fn refusal_status(reason: String) -> Status {
 
 fn failure_status(failure: LinkFailure) -> Status {
     match failure {
-        LinkFailure::Refused(reason) => refusal_status(reason),
+        LinkFailure::Refused(reason) => refusal_status(reason.to_string()),
         LinkFailure::TimedOut => {
             errors::unknown_outcome("a customer's shard did not respond in time")
         }

@@ -1,6 +1,7 @@
 //! Converts links, conflicts and the steps of merges to their public forms.
 
 use sojourn_engine::convert::event::author_to_proto;
+use sojourn_engine::convert::reason::conflict_code_to_proto;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::linking::{Conflict, Link, LinkCause};
@@ -28,7 +29,9 @@ pub(crate) fn conflict_to_proto(customer: &Customer, conflict: &Conflict) -> v1:
         identifier: Some(identifier_to_proto(&conflict.identifier)),
         customer: Some(identifier_to_proto(&customer.key)),
         owner: Some(identifier_to_proto(&conflict.owner)),
-        reason: conflict.reason.clone(),
+        reason: conflict.reason.to_string(),
+        code: conflict_code_to_proto(conflict.reason.code()),
+        id_names: conflict.reason.id_names().to_vec(),
         at: conflict.at.0,
     }
 }

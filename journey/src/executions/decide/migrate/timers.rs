@@ -2,7 +2,7 @@
 //! new version.
 
 use super::progress::add_inherited_steps;
-use crate::data::reason::format_uncomputable;
+use crate::data::reason::IncidentMessage;
 use crate::data::time::Time;
 use crate::executions::decide::stall_timer_place;
 use crate::executions::execution::{Execution, RecentSignal, Timer, TimerKind};
@@ -29,7 +29,7 @@ pub(super) struct TimerTransfer {
     pub unscheduled: Vec<String>,
     /// The places of new timers whose time cannot be computed, with the messages of their
     /// incidents.
-    pub errors: Vec<(String, String)>,
+    pub errors: Vec<(String, IncidentMessage)>,
 }
 
 /// A transition, deadline, repeat or `stalled_after`, reduced to what is needed to compute its
@@ -438,7 +438,7 @@ impl<'a> TimerMigrator<'a> {
             }),
             Err(EvalFailure::Unknown(_)) => self.result.unscheduled.push(place),
             Err(EvalFailure::Error(error)) => {
-                let message = format_uncomputable(new.source(), &error);
+                let message = IncidentMessage::uncomputable(new.source(), &error);
                 self.result.errors.push((place, message));
             }
         }

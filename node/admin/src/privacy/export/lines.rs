@@ -272,9 +272,9 @@ fn event_line(execution: &str, event: &Event) -> Option<String> {
         }
         EventKind::Settled { action, outcome, .. } => {
             let (result, detail) = match outcome {
-                ActionOutcome::Done { detail } => ("done", detail),
-                ActionOutcome::Failed { error } => ("failed", error),
-                ActionOutcome::Skipped { reason } => ("skipped", reason),
+                ActionOutcome::Done { detail } => ("done", detail.as_str()),
+                ActionOutcome::Failed { error } => ("failed", error.as_str()),
+                ActionOutcome::Skipped { reason } => ("skipped", reason.text()),
             };
             json!({ "kind": "action_result", "action_number": action, "result": result, "detail": detail })
         }
@@ -302,7 +302,7 @@ fn event_line(execution: &str, event: &Event) -> Option<String> {
             json!({ "kind": "event", "event": "inherited", "from": inherited.from.key.to_string() })
         }
         EventKind::Incident { message, .. } => {
-            json!({ "kind": "event", "event": "incident", "message": message })
+            json!({ "kind": "event", "event": "incident", "message": message.text() })
         }
         _ => return None,
     };

@@ -6,7 +6,7 @@ use super::{cell, headings, plain_heading};
 use crate::dashboards::conditions::strip_property_prefix;
 use crate::dashboards::emails::{RATE_COLUMNS, purchase_window};
 use crate::dashboards::plan::CardPlan;
-use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
+use sojourn_proto::v1::{CardCell, CardResult, CardUnit, WarningCode};
 
 const NO_OPENS_WARNING: &str =
     "no opens or clicks were recorded; check that `email.tracking` is on";
@@ -61,8 +61,14 @@ pub(in crate::dashboards) fn emails_table(
     if places.iter().flatten().any(|at| *at == AxisPosition::Unknown) {
         warnings.push(BLANK_CELLS_WARNING.to_owned());
     }
+    let mut warning_codes = Vec::new();
     if all.last().is_some_and(|total| total[1].value == Some(0.0) || total[1].untracked) {
         warnings.push(NO_OPENS_WARNING.to_owned());
+        warning_codes.push(WarningCode {
+            warning: NO_OPENS_WARNING.to_owned(),
+            kind: "no_opens".to_owned(),
+            name: String::new(),
+        });
     }
 
     let row_heading = match card.by.as_deref().unwrap_or_default() {
@@ -75,6 +81,7 @@ pub(in crate::dashboards) fn emails_table(
             metric: "Emails and their outcomes".to_owned(),
             row_heading,
             warnings,
+            warning_codes,
             notes,
             ..sent.card.clone()
         },

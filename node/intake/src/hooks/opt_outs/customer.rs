@@ -3,13 +3,13 @@
 use super::{EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, searched};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
+use sojourn_engine::convert::reason::conflict_reason_from_api;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
-use sojourn_journey::data::reason::{is_ignored_address, is_refused_merge};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::errors;
@@ -71,7 +71,7 @@ fn addresses_to_suppress(record: &Record, opt_out: &OptOut, id_name: &str) -> Ve
     let ignored = record
         .conflicts
         .iter()
-        .filter(|conflict| is_ignored_address(&conflict.reason, id_name))
+        .filter(|conflict| conflict_reason_from_api(conflict).is_address_ignored_for(id_name))
         .filter_map(|conflict| conflict.identifier.as_ref())
         .filter(|address| Some(address.name.as_str()) == opt_out.channel);
     addresses.extend(ignored.map(|address| address.value.clone()));
@@ -84,7 +84,7 @@ fn accounts_of_same_contact(record: &Record, id_name: &str) -> Vec<v1::Identifie
     record
         .conflicts
         .iter()
-        .filter(|conflict| is_refused_merge(&conflict.reason))
+        .filter(|conflict| conflict_reason_from_api(conflict).is_between_accounts())
         .filter_map(|conflict| conflict.identifier.clone())
         .filter(|id| id.name == id_name)
         .collect()

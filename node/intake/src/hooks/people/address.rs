@@ -5,9 +5,7 @@ use serde_json::value::RawValue;
 use sojourn_journey::customers::address::{ADDRESS_NAMES, UNKNOWN_ADDRESS_TIME};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::reason::{
-    format_abandoned_address, format_ignored_address, is_ignored_address,
-};
+use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::LinkCause;
 use sojourn_proto::v1;
@@ -114,9 +112,9 @@ impl PersonLinker<'_> {
         for conflict in &ours.links.conflicts {
             let earlier = &conflict.identifier;
             let is_replaced = earlier.name == current.name && earlier != current;
-            if is_replaced && is_ignored_address(&conflict.reason, id_name) {
-                let reason = format_abandoned_address(id_name, &conflict.reason);
-                self.record_conflict(ours, (earlier, &conflict.owner), &reason).await?;
+            if is_replaced && conflict.reason.is_address_ignored_for(id_name) {
+                let reason = conflict.reason.abandoned_by(id_name);
+                self.record_conflict(ours, (earlier, &conflict.owner), reason).await?;
                 self.event.notes.push(format!(
                     "this application's bounces and opt-outs apply to {current} instead of \
                      {earlier}, which arrived earlier"
@@ -194,9 +192,9 @@ impl PersonLinker<'_> {
         let why = conflict
             .unwrap_or_else(|| format!("{} has an address from a stronger source", ours.key));
         let earlier = ours.links.conflicts.iter().find(|known| known.identifier == *address);
-        let earlier_reason = earlier.map(|known| known.reason.as_str());
-        let reason = format_ignored_address(&self.person.id.name, &why, earlier_reason);
-        self.record_conflict(ours, (address, &theirs.key), &reason).await?;
+        let earlier_reason = earlier.map(|known| &known.reason);
+        let reason = ConflictReason::ignored_address(&self.person.id.name, &why, earlier_reason);
+        self.record_conflict(ours, (address, &theirs.key), reason).await?;
         self.event.notes.push(format!("{address} was ignored: {why}"));
 
         let signal = &mut self.event.signal;
