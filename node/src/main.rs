@@ -18,6 +18,7 @@ fn main() -> ExitCode {
 
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
+        .thread_keep_alive(memory::IDLE_THREAD_TIMEOUT)
         .on_thread_park(memory::release_unused)
         .build()
     {

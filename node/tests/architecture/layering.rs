@@ -22,7 +22,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &str); 22] = [
     ("cli", "proto journey paths sdk formats"),
     ("client", "proto journey paths sdk formats cli"),
     ("engine", "proto journey paths email cluster"),
-    ("node-allocator", "cluster"),
+    ("node-allocator", ""),
     ("node-runtime", "proto journey cluster engine sdk"),
     ("node-journeys", "proto journey paths email cluster engine formats node-runtime"),
     // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces
