@@ -9,6 +9,7 @@
 //! can therefore wait for several syncs, so every call that takes one of these locks goes through
 //! [`block_in_place`]. Advancing an iterator takes none.
 
+mod leftovers;
 mod memory;
 
 pub use memory::SimulatedDisk;
@@ -65,10 +66,16 @@ impl Db {
         }
     }
 
-    /// Deletes a keyspace durably.
+    /// Deletes a keyspace durably. Nothing may create or delete another meanwhile.
     pub(super) fn drop_space(&self, space: Space) -> Result<()> {
         match (self, space) {
-            (Db::Fjall(db), Space::Fjall(space)) => block_in_place(|| db.delete_keyspace(space)),
+            (Db::Fjall(db), Space::Fjall(space)) => block_in_place(|| {
+                db.delete_keyspace(space.clone())?;
+                if let Err(error) = leftovers::release(&space) {
+                    tracing::warn!(%error, "cannot remove the history's obsolete files");
+                }
+                Ok(())
+            }),
             (_, Space::Memory(memory, name)) => {
                 memory.drop_space(&name);
                 Ok(())

@@ -192,6 +192,45 @@ fn an_idle_store_flushes_its_write_buffers_without_losing_data() {
 
 #[cfg(target_os = "linux")]
 #[test]
+fn expired_days_of_receipts_leave_no_files_behind() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let store = Store::open(folder.path()).expect("opens");
+    write(&store, 1);
+
+    let metadata = folder.path().join("keyspaces/0");
+    let count_files = |folder: &Path| std::fs::read_dir(folder).expect("a folder").count();
+    let count_open_files = || {
+        let descriptors = std::fs::read_dir("/proc/self/fd").expect("descriptors").flatten();
+        let targets = descriptors.flat_map(|descriptor| std::fs::read_link(descriptor.path()));
+        targets.filter(|target| target.starts_with(folder.path())).count()
+    };
+
+    let mut counts = Vec::new();
+    for day in DAY - 12..DAY {
+        let receipts = store.day_keyspace(day).expect("a new day");
+        let mut batch = store.db.batch();
+        batch.insert(&receipts, "key", "value");
+        batch.commit().expect("writes");
+        receipts.flush_to_tables().expect("flushes");
+        assert!(receipts.get("key").expect("reads").is_some());
+        drop(receipts);
+
+        store.expire_receipts(day).expect("expires");
+        let metadata_files = count_files(&metadata) + count_files(&metadata.join("tables"));
+        counts.push([metadata_files, count_open_files()]);
+    }
+    for (early, late) in counts[2].into_iter().zip(counts[11]) {
+        assert!(late <= early + 2, "metadata files and open files by day: {counts:?}");
+    }
+
+    drop(store);
+    let contents = read(folder.path()).expect("reads");
+    assert_eq!(contents.records.len() as u64, u64::from(SHARDS) * CUSTOMERS);
+    assert!(contents.receipts.iter().any(Option::is_some));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
 fn looking_up_a_new_signal_id_does_not_read_a_whole_bloom_filter() {
     const LOOKUPS: u64 = 100;
     let bytes_read = || -> u64 {
