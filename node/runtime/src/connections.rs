@@ -2,11 +2,13 @@
 //!
 //! Each public port gets a share of the limit on open files, and the rest stays free for storage
 //! and peers. A port that is full closes its quietest connection, so a new one, such as a health
-//! probe, always gets in.
+//! probe, always gets in. A client that vanishes without closing its connection, such as a phone
+//! that loses its network, is found by TCP keepalive.
 
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use socket2::{SockRef, TcpKeepalive};
 use std::collections::HashMap;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -20,6 +22,12 @@ use tokio::time::{Instant, Sleep};
 
 /// A connection is closed if the client has sent nothing at all within this time.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Probes a silent client, and closes its connection after two minutes without a reply. An idle
+/// timeout would race with proxies that reuse their connections.
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(60))
+    .with_interval(Duration::from_secs(15))
+    .with_retries(4);
 /// macOS reports no hard limit, but may refuse a soft limit above this.
 const MACOS_MAX_OPEN_FILES: u64 = 10_240;
 
@@ -85,6 +93,9 @@ impl Connections {
 
     /// Tracks a new connection, and closes another if the port is full.
     pub fn admit(self: &Arc<Self>, stream: TcpStream) -> Connection {
+        // If this fails, the connection still goes once the port is full.
+        let _ = SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE);
+
         let connection = Connection {
             stream,
             id: self.next_id.fetch_add(1, Ordering::Relaxed),
@@ -214,5 +225,24 @@ impl AsyncWrite for Connection {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::net::TcpListener;
+
+    #[tokio::test]
+    async fn a_vanished_client_is_given_up_within_two_minutes() -> io::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let _client = TcpStream::connect(listener.local_addr()?).await?;
+        let connection = Connections::new(1).admit(listener.accept().await?.0);
+
+        let socket = SockRef::from(&connection.stream);
+        let probing = socket.tcp_keepalive_interval()? * socket.tcp_keepalive_retries()?;
+        assert!(socket.keepalive()?);
+        assert!(socket.tcp_keepalive_time()? + probing <= Duration::from_secs(120));
+        Ok(())
     }
 }
