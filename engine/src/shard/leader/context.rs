@@ -219,11 +219,16 @@ impl ShardContext {
     /// data.
     pub fn record_no_match(&self, workspace: &str, sent: &v1::Signal, at: Time, is_recorded: bool) {
         self.no_match.fetch_add(1, Ordering::Relaxed);
-        let mut kept = sent.clone();
-        if kept.data.len() + kept.attributes.len() > MAX_SAMPLED_SIGNAL_BYTES {
-            kept.data.clear();
-            kept.attributes.clear();
-        }
+
+        // A clone of these bytes would keep their whole request in memory.
+        let is_small = sent.data.len() + sent.attributes.len() <= MAX_SAMPLED_SIGNAL_BYTES;
+        let copy = |json: &[u8]| if is_small { json.to_vec() } else { Vec::new() };
+        let kept = v1::Signal {
+            data: copy(&sent.data).into(),
+            attributes: copy(&sent.attributes).into(),
+            ..sent.clone()
+        };
+
         let mut sample = self.sample.lock();
         if sample.len() >= limits::NO_MATCH_SAMPLE_SIZE {
             sample.pop_front();

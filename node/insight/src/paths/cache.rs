@@ -110,7 +110,9 @@ impl PathCache {
                 let columns = needs.columns.len();
                 tracing::debug!(workspace, columns, since = needs.since, "loading an event table");
                 let table = Arc::new(Table::new(key.clone(), needs, has_extras));
-                tokio::spawn(evict_when_idle(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
+                let eviction =
+                    evict_when_idle(Arc::downgrade(&self.tables), Arc::downgrade(&table));
+                table.spawn_until_dropped(eviction);
                 table
             }
         };
