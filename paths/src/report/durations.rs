@@ -1,15 +1,15 @@
-//! Collects durations for their mean and percentiles, in bounded memory when slices are merged.
+//! Collects durations for their mean and percentiles, in bounded memory for a very large log.
 
 use super::merge::{Merge, MinMax};
 use super::statistics::{self, seconds_to_micros};
 use super::types::{Spread, Timings};
 use sojourn_journey::reports::tally::{Distribution as _, Sketch};
 
-/// The most durations that a merge keeps individually. A sketch takes about as much memory.
+/// A sketch takes about as much memory as this many durations, so fewer are never sketched.
 const MAX_EXACT_DURATIONS: usize = 20_000;
 
-/// Durations in microseconds. Only [`Merge::merge`] replaces them with a sketch, so the percentiles
-/// of a whole log are always exact.
+/// Durations in microseconds. Only [`Merge::sketch_durations`] replaces them with a sketch, so the
+/// percentiles of a whole log are always exact.
 #[derive(Clone, Default)]
 pub(crate) struct Durations {
     /// Empty once there is a sketch.
@@ -158,9 +158,12 @@ impl Extend<i64> for Durations {
 
 impl Merge for Durations {
     fn merge(&mut self, other: Durations) {
-        if self.exact.len() + other.exact.len() > MAX_EXACT_DURATIONS {
+        self.add_all(&other);
+    }
+
+    fn sketch_durations(&mut self) {
+        if self.exact.len() > MAX_EXACT_DURATIONS {
             self.switch_to_sketch();
         }
-        self.add_all(&other);
     }
 }

@@ -15,6 +15,10 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::Arc;
 
+/// Percentiles in slices are exact up to this many events, at 8 bytes for each duration. It is more
+/// than a table of 1 GiB holds, so a machine with less memory for reports gives the same answers.
+const MAX_EVENTS_FOR_EXACT_PERCENTILES: u64 = 20_000_000;
+
 /// Values of any type, by the hash of their label.
 #[derive(Default)]
 struct LabelledValues(RefCell<HashMap<u64, Box<dyn Any + Send>>>);
@@ -65,6 +69,10 @@ pub(crate) struct SliceFoldState {
     /// The cases in this pass, before the current slice and including it.
     earlier_cases: usize,
     cases: usize,
+    /// The events in this pass, including the current slice.
+    events: u64,
+    /// Replaces [`MAX_EVENTS_FOR_EXACT_PERCENTILES`].
+    pub max_exact_events: Option<u64>,
     empty_slice: Option<Log>,
 }
 
@@ -74,6 +82,7 @@ impl SliceFoldState {
         self.reached.get_mut().clear();
         self.earlier_cases = self.cases;
         self.cases += slice.case_count();
+        self.events += slice.event_count();
         self.empty_slice.get_or_insert_with(|| slice.without_cases(&ActivityNames::default()));
 
         if self.completed_passes == 0 && slice.last_time() > self.last_time {
@@ -96,6 +105,7 @@ impl SliceFoldState {
         self.completed_passes += 1;
         self.earlier_cases = 0;
         self.cases = 0;
+        self.events = 0;
         self.empty_slice.clone().unwrap_or_else(|| LogBuilder::default().build())
     }
 
@@ -108,6 +118,10 @@ impl SliceFoldState {
     pub fn assumed_last_time(&self) -> Option<i64> {
         self.is_last_time_used.set(true);
         self.last_time
+    }
+
+    fn is_too_large_for_exact_percentiles(&self) -> bool {
+        self.events > self.max_exact_events.unwrap_or(MAX_EVENTS_FOR_EXACT_PERCENTILES)
     }
 
     fn mark_earlier_slices_stale(&self) {
@@ -170,6 +184,9 @@ impl QueryScope<'_> {
 
         let mut partial: T = folds.partial.remove(key).unwrap_or_default();
         partial.merge(count());
+        if folds.is_too_large_for_exact_percentiles() {
+            partial.sketch_durations();
+        }
         folds.partial.insert(key, Box::new(partial));
         Err(ReportError::NeedsPass)
     }

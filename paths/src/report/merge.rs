@@ -8,6 +8,10 @@ use std::hash::Hash;
 pub(crate) trait Merge: Default {
     /// Adds the result for other customers. The order of merges must not matter.
     fn merge(&mut self, other: Self);
+
+    /// Gives up exact percentiles to save memory. A type that contains other partial results
+    /// passes this on.
+    fn sketch_durations(&mut self) {}
 }
 
 /// Implements [`Merge`] for a struct by merging each of its fields. All must be listed.
@@ -17,6 +21,10 @@ macro_rules! merge_fields {
             fn merge(&mut self, other: Self) {
                 let $name { $($field),* } = other;
                 $($crate::report::merge::Merge::merge(&mut self.$field, $field);)*
+            }
+
+            fn sketch_durations(&mut self) {
+                $($crate::report::merge::Merge::sketch_durations(&mut self.$field);)*
             }
         }
     };
@@ -109,6 +117,10 @@ impl<T: Merge> Merge for Option<T> {
             self.get_or_insert_default().merge(other);
         }
     }
+
+    fn sketch_durations(&mut self) {
+        self.iter_mut().for_each(T::sketch_durations);
+    }
 }
 
 /// Merges the items at the same position, rather than appending.
@@ -117,11 +129,19 @@ impl<T: Merge> Merge for Vec<T> {
         self.resize_with(self.len().max(other.len()), T::default);
         self.iter_mut().zip(other).for_each(|(item, other)| item.merge(other));
     }
+
+    fn sketch_durations(&mut self) {
+        self.iter_mut().for_each(T::sketch_durations);
+    }
 }
 
 impl<T: Merge> Merge for [T; 2] {
     fn merge(&mut self, other: Self) {
         self.iter_mut().zip(other).for_each(|(item, other)| item.merge(other));
+    }
+
+    fn sketch_durations(&mut self) {
+        self.iter_mut().for_each(T::sketch_durations);
     }
 }
 
@@ -129,6 +149,11 @@ impl<A: Merge, B: Merge> Merge for (A, B) {
     fn merge(&mut self, other: Self) {
         self.0.merge(other.0);
         self.1.merge(other.1);
+    }
+
+    fn sketch_durations(&mut self) {
+        self.0.sketch_durations();
+        self.1.sketch_durations();
     }
 }
 
@@ -138,6 +163,10 @@ impl<K: Ord, V: Merge> Merge for BTreeMap<K, V> {
             self.entry(key).or_default().merge(value);
         }
     }
+
+    fn sketch_durations(&mut self) {
+        self.values_mut().for_each(V::sketch_durations);
+    }
 }
 
 impl<K: Hash + Eq, V: Merge> Merge for HashMap<K, V> {
@@ -145,6 +174,10 @@ impl<K: Hash + Eq, V: Merge> Merge for HashMap<K, V> {
         for (key, value) in other {
             self.entry(key).or_default().merge(value);
         }
+    }
+
+    fn sketch_durations(&mut self) {
+        self.values_mut().for_each(V::sketch_durations);
     }
 }
 

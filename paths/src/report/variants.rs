@@ -74,6 +74,10 @@ impl<V: Merge> Merge for PathMap<V> {
             self.paths.entry(renumber(path, &numbers)).or_default().merge(value);
         }
     }
+
+    fn sketch_durations(&mut self) {
+        self.paths.values_mut().for_each(V::sketch_durations);
+    }
 }
 
 fn renumber(mut path: Box<[Activity]>, numbers: &[Activity]) -> Box<[Activity]> {

@@ -209,7 +209,16 @@ fn compute_in_slices(
     definition: Option<&Definition>,
     query: &Query,
 ) -> (Value, usize) {
-    let mut reports = SlicedReports::new(names, definition, query).expect("known reports");
+    run_passes(SlicedReports::new(names, definition, query).expect("known reports"), slices)
+}
+
+/// Computes reports as if a log of more than `events` were too large for exact percentiles.
+fn compute_exactly_up_to(events: u64, names: &str, slices: &[Log], query: &Query) -> Value {
+    let reports = SlicedReports::new(names, None, query).expect("known reports");
+    run_passes(reports.with_max_exact_events(events), slices).0
+}
+
+fn run_passes(mut reports: SlicedReports, slices: &[Log]) -> (Value, usize) {
     for pass in 1..10 {
         for slice in slices {
             let mut view = |definition: Option<&Definition>| {
@@ -221,7 +230,7 @@ fn compute_in_slices(
             return (answer, pass);
         }
     }
-    panic!("{names} keeps asking for passes");
+    panic!("the reports keep asking for passes");
 }
 
 /// Gives the slices their titles once all types are known, as a server does if any is ambiguous.
@@ -319,7 +328,7 @@ fn dashboard_card_reports_need_at_most_two_passes_over_the_slices() {
 }
 
 #[test]
-fn percentiles_of_many_durations_in_slices_are_labelled_estimates() {
+fn percentiles_in_slices_are_exact_up_to_a_number_of_events_and_then_labelled_estimates() {
     // Customer `n` pays `n` seconds after visiting.
     let log_of = |customers: std::ops::Range<i64>| {
         let mut log = LogBuilder::default();
@@ -333,14 +342,18 @@ fn percentiles_of_many_durations_in_slices_are_labelled_estimates() {
     };
     let names = "throughput,totals,dfg,variants,bottlenecks,warnings";
     let query = Query::default();
-    let in_slices = |slices: &[Log]| compute_in_slices(names, slices, None, &query).0;
+    let in_slices = |slices: &[Log]| compute_exactly_up_to(40_001, names, slices, &query);
 
     let log = log_of(0..20_001);
     let whole = report::compute(names, &log, &query).expect("reports");
     assert_eq!(whole["throughput"]["median"], 10_000.0);
     assert!(!whole.to_string().contains("approximate"));
 
-    let sliced = in_slices(&[log_of(7..20_001), log_of(0..7)]);
+    let slices = [log_of(7..20_001), log_of(0..7)];
+    assert_eq!(compute_in_slices(names, &slices, None, &query).0, whole);
+    assert_eq!(compute_exactly_up_to(40_002, names, &slices, &query), whole);
+
+    let sliced = in_slices(&slices);
     assert_eq!(sliced, in_slices(&[log]));
     assert_eq!(sliced["warnings"][0]["kind"], "approximate_percentiles");
     for figure in ["/throughput", "/totals/duration", "/dfg/0", "/variants/top/0", "/bottlenecks"] {
@@ -371,7 +384,7 @@ fn duration_histograms_and_stall_counts_are_exact_in_sliced_reports() {
     let query = query(json!({ "funnel": funnel, "drift": {} }));
 
     let whole = report::compute("funnel,drift", &log, &query).expect("reports");
-    let (sliced, _) = compute_in_slices("funnel,drift", &[log], None, &query);
+    let sliced = compute_exactly_up_to(0, "funnel,drift", &[log], &query);
     for counts in ["/funnel/0/time_to_convert/bins", "/drift/stalls/0"] {
         assert_eq!(sliced.pointer(counts).expect(counts), whole.pointer(counts).expect(counts));
     }
