@@ -3,11 +3,13 @@
 
 mod listen;
 mod location;
+mod memory;
 mod reading;
 mod secrets;
 
 pub use listen::{ClientTls, Listen, PeerTls};
 pub use location::{BucketCredentials, Location};
+pub(crate) use memory::MemoryBudget;
 pub use secrets::Secrets;
 
 use crate::limits::MAX_CONFIG_BYTES;
@@ -70,16 +72,15 @@ pub struct Access {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reports {
-    /// The memory for this node's copies of events. Default: a quarter of the machine's, and at
-    /// least 1 GiB. Since 0.3.
+    /// The memory for this node's copies of events. Default: a quarter of the machine's or the
+    /// container's. Since 0.3.
     pub memory_bytes: Option<u64>,
 }
 
 impl Reports {
     /// The configured limit, or else the default.
     pub fn memory_bytes(&self) -> u64 {
-        let quarter = || crate::metrics::memory_limit().unwrap_or(0) / 4;
-        self.memory_bytes.unwrap_or_else(|| quarter().max(1 << 30))
+        self.memory_bytes.unwrap_or_else(|| MemoryBudget::of_this_machine().report_bytes())
     }
 }
 

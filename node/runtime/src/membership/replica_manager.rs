@@ -6,6 +6,7 @@
 use super::event_log::OwnershipChangeLogger;
 use super::shards::Shards;
 use super::topology::{Owner, Topology};
+use crate::config::MemoryBudget;
 use crate::node_error::NodeError;
 use parking_lot::Mutex;
 use sojourn_cluster::layout::Layout;
@@ -411,7 +412,7 @@ impl ReplicaManager {
             catalog: self.catalog.watch(),
             runner: self.actions.clone(),
             supervisor: self.supervisor.clone(),
-            awake: sojourn_engine::limits::MAX_AWAKE_CUSTOMERS
+            awake: MemoryBudget::of_this_machine().awake_customers()
                 / usize::from(layout.shards()).max(1),
             may_own: self.may_own.clone(),
             level: self.catalog.level().clone(),

@@ -3,7 +3,7 @@
 use super::history::open_history_and_log;
 use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, SeedChannels};
-use crate::config::Config;
+use crate::config::{Config, MemoryBudget};
 use crate::context::ApiContext;
 use crate::folder::{Folder, OpenedFolder, damage, truncation};
 use crate::forward::connections::Connections;
@@ -269,6 +269,7 @@ impl<'a> Startup<'a> {
             checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
             checkpoint_log_bytes: config.checkpoint.log_bytes,
             checkpoint_waiting_bytes: config.checkpoint.waiting_bytes,
+            replay_bytes: MemoryBudget::of_this_machine().replay_bytes(),
             dir: folder.dir.clone(),
             node: folder.node,
             known_nodes: peers_file::read(&folder.dir)
