@@ -15,5 +15,6 @@ mod operations;
 mod privacy;
 mod signals;
 mod simulation;
+mod soak;
 mod storage;
 mod support;

@@ -12,6 +12,10 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
             ("sojourn_job_panics_total", "Panics of a background job", state.panics),
         ]);
     }
+    if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+        let tasks = runtime.metrics().num_alive_tasks() as u64;
+        scrape.add(&[], &[("sojourn_async_tasks", "Unfinished tasks of the async runtime, such as connections, actors and jobs", tasks)]);
+    }
     let failures = &api.membership.actor_failures;
     for (actor, count) in failures.panics() {
         scrape.add(&[("actor", actor)], &[("sojourn_actor_panics_total", "Panics of an execution, a customer's turn or a shard", count.get().0)]);
