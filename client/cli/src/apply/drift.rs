@@ -4,7 +4,9 @@
 //! recorded.
 
 use super::fingerprints::{self, Fingerprints, parse_part_id};
-use super::kind::{Pruning, drift_subject, has_default_value, output_name, pruning};
+use super::kind::{
+    Pruning, affects_emails, drift_subject, has_default_value, output_name, pruning,
+};
 use super::local::Objects;
 use super::object::{ObjectKey, Problem, label};
 use super::plan::Plan;
@@ -223,9 +225,8 @@ pub(super) async fn check_emails_after_keeping_drift(
     kept: &[Drift],
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    let affects_emails =
-        kept.iter().any(|one| matches!(one.key.0, AppliedKind::Journey | AppliedKind::Template));
-    if !affects_emails || plan.template_gaps.is_empty() {
+    let is_email_affected = kept.iter().any(|one| affects_emails(one.key.0));
+    if !is_email_affected || plan.template_gaps.is_empty() {
         return Ok(());
     }
     let step = super::step::check_templates(client.workspace());

@@ -103,6 +103,27 @@ pub(super) fn has_endpoint(kind: AppliedKind) -> bool {
     }
 }
 
+/// Whether a change to the object can leave an email without its template or its values.
+pub(super) fn affects_emails(kind: AppliedKind) -> bool {
+    match kind {
+        AppliedKind::Journey | AppliedKind::Template => true,
+        AppliedKind::Workspace
+        | AppliedKind::Identity
+        | AppliedKind::Endpoint
+        | AppliedKind::Integration
+        | AppliedKind::ContactPolicy
+        | AppliedKind::Picture
+        | AppliedKind::Audience
+        | AppliedKind::Paths
+        | AppliedKind::Hook
+        | AppliedKind::EventStream
+        | AppliedKind::Titles
+        | AppliedKind::Dashboard
+        | AppliedKind::View
+        | AppliedKind::Alerts => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

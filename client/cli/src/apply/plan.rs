@@ -3,7 +3,7 @@
 
 use super::drift::Drift;
 use super::fingerprints::Fingerprints;
-use super::kind::{Pruning, output_name, pruning};
+use super::kind::{Pruning, affects_emails, output_name, pruning};
 use super::local::Objects;
 use super::object::{Content, Object, ObjectKey, Problem, label};
 use super::remote::{RemoteState, RemoteWorkspace};
@@ -329,12 +329,10 @@ impl Plan {
         remote: &RemoteWorkspace,
     ) -> Result<(), Error> {
         let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
-        let affects_emails = |change: &Change| {
-            change.action.is_some()
-                && matches!(change.kind(), AppliedKind::Template | AppliedKind::Journey)
-        };
+        let needs_template_check =
+            |change: &Change| change.action.is_some() && affects_emails(change.kind());
         let templates = step::check_templates(client.workspace());
-        steps.extend(self.changes.iter().any(affects_emails).then(|| templates.to_proto()));
+        steps.extend(self.changes.iter().any(needs_template_check).then(|| templates.to_proto()));
 
         let patient = client.with_deadline(DEADLINE_MAX);
         let mut results = patient.rehearse(client.workspace(), steps).await?.into_iter();

@@ -68,11 +68,25 @@ impl RemoteWorkspace {
         mut content: Content,
     ) -> &mut (Object, RemoteState) {
         secrets::make_relative(&mut content, self.secrets_dir.as_deref());
-        let path = match kind.folder() {
-            None => format!("{}.yaml", kind.key()),
-            Some(folder) if kind == AppliedKind::Picture => format!("{folder}/{name}"),
-            Some(folder) if kind != AppliedKind::Template => format!("{folder}/{name}.yaml"),
-            Some(folder) => format!("{folder}/{name}.{}", template_extension(&content)),
+        let stem = kind.folder().map_or(kind.key().to_owned(), |folder| format!("{folder}/{name}"));
+        let path = match kind {
+            // A picture's name includes its extension.
+            AppliedKind::Picture => stem,
+            AppliedKind::Template => format!("{stem}.{}", template_extension(&content)),
+            AppliedKind::Workspace
+            | AppliedKind::Identity
+            | AppliedKind::Endpoint
+            | AppliedKind::Integration
+            | AppliedKind::ContactPolicy
+            | AppliedKind::Audience
+            | AppliedKind::Paths
+            | AppliedKind::Journey
+            | AppliedKind::Hook
+            | AppliedKind::EventStream
+            | AppliedKind::Titles
+            | AppliedKind::Dashboard
+            | AppliedKind::View
+            | AppliedKind::Alerts => format!("{stem}.yaml"),
         };
         let object =
             Object { kind, name: name.to_owned(), path, content, tests: Vec::new(), varies: false };

@@ -2,7 +2,8 @@
 //! after its backup.
 //!
 //! The original cluster and the restore may run different releases. They compare only the kinds
-//! that both know, so give a kind a new name if you change how it is hashed.
+//! that both know, so to change how a kind is hashed, add its new fingerprint under another name.
+//! Its `restore_name` must stay, because waiting decisions are stored under it.
 
 use crate::access::ALL_WORKSPACES;
 use crate::catalog::retention::LATEST_RUN_SETTING;
