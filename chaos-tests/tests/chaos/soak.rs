@@ -15,9 +15,10 @@ use sojourn_chaos_tests::scale::scaled;
 use std::time::Duration;
 
 const ROUNDS: usize = 27;
-/// Longer than the ten seconds after which tokio ends an idle thread, and a port closes a
-/// connection that has sent nothing.
+/// Long enough for idle threads to end, and for ports to close connections that have sent nothing.
 const PAUSE: Duration = Duration::from_secs(12);
+/// Longer than the half minute after which customers are passivated, and shards free their caches.
+const LONG_PAUSE: Duration = Duration::from_secs(45);
 /// The longest retention period is 90 days, so the first third of the rounds fills every store.
 const TIME_PER_ROUND: Duration = Duration::from_hours(12 * 24);
 
@@ -28,7 +29,7 @@ async fn soak(node_count: usize) -> Result<()> {
     for round in 0..scaled(ROUNDS) {
         let burst = work::burst(&business, round).await;
         burst.with_context(|| format!("in round {round}; {}", business.stderr()))?;
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(if round % 3 == 2 { LONG_PAUSE } else { PAUSE }).await;
 
         for (place, node) in business.nodes().enumerate() {
             readings.take(place, node, business.token()).await?;

@@ -206,7 +206,7 @@ fn expired_days_of_receipts_leave_no_files_behind() {
     };
 
     let mut counts = Vec::new();
-    for day in DAY - 12..DAY {
+    for day in DAY - 16..DAY {
         let receipts = store.day_keyspace(day).expect("a new day");
         let mut batch = store.db.batch();
         batch.insert(&receipts, "key", "value");
@@ -219,7 +219,7 @@ fn expired_days_of_receipts_leave_no_files_behind() {
         let metadata_files = count_files(&metadata) + count_files(&metadata.join("tables"));
         counts.push([metadata_files, count_open_files()]);
     }
-    for (early, late) in counts[2].into_iter().zip(counts[11]) {
+    for (early, late) in counts[6].into_iter().zip(counts[15]) {
         assert!(late <= early + 2, "metadata files and open files by day: {counts:?}");
     }
 

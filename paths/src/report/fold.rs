@@ -15,9 +15,9 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::Arc;
 
-/// Percentiles in slices are exact up to this many events, at 8 bytes for each duration. It is more
-/// than a table of 1 GiB holds, so a machine with less memory for reports gives the same answers.
-const MAX_EVENTS_FOR_EXACT_PERCENTILES: u64 = 20_000_000;
+/// Percentiles in slices are exact up to this many events, at 8 bytes for each duration. It is about
+/// as many as fit in a table of 1 GiB, so that less memory for reports gives the same answers.
+const MAX_EVENTS_FOR_EXACT_PERCENTILES: u64 = 30_000_000;
 
 /// Values of any type, by the hash of their label.
 #[derive(Default)]

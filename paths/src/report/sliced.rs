@@ -74,7 +74,7 @@ impl SlicedReports {
         Ok(SlicedReports { request, query: query.clone(), views })
     }
 
-    /// Estimates percentiles once a log has more than this many events, instead of 20 million.
+    /// Estimates percentiles once a log has more than this many events, instead of 30 million.
     pub fn with_max_exact_events(mut self, events: u64) -> SlicedReports {
         for reports in &mut self.views {
             reports.folds.max_exact_events = Some(events);

@@ -82,6 +82,7 @@ impl Business {
             attempts: 2,
             backoff_first_ms: 40,
             backoff_max_ms: 200,
+            breaker_pause_ms: 100,
             ..Endpoint::default()
         };
         client.put_endpoint(endpoint, "soak").await?;

@@ -62,10 +62,10 @@ async fn browse(business: &Business, round: usize) -> Result<()> {
     stream::iter(views).buffer_unordered(CUSTOMER_COUNT).try_collect().await
 }
 
-/// Each order sends an email, and a webhook that fails.
+/// Each order sends an email, and a webhook that fails twice.
 async fn place_orders(business: &Business, round: usize) -> Result<()> {
-    let emails_before = business.relay.count();
-    let webhooks_before = business.warehouse.received().len();
+    let emails_due = business.relay.count() + ORDERS_PER_ROUND;
+    let attempts_due = business.warehouse.received().len() + 2 * ORDERS_PER_ROUND;
 
     for number in round * ORDERS_PER_ROUND..(round + 1) * ORDERS_PER_ROUND {
         let order = Signal::with_id("shop.order.placed", format!("order-{number}"))
@@ -75,9 +75,8 @@ async fn place_orders(business: &Business, round: usize) -> Result<()> {
         send(&business.client, order).await?;
     }
 
-    let emails_due = emails_before + ORDERS_PER_ROUND;
     eventually("the receipts arrive", || business.relay.count() >= emails_due).await?;
-    eventually("a webhook fails", || business.warehouse.received().len() > webhooks_before).await
+    eventually("the webhooks fail", || business.warehouse.received().len() >= attempts_due).await
 }
 
 /// Pays half of the round's orders, and delivers a payload that the hook cannot read.
