@@ -5,7 +5,8 @@
 //! [`catalog`] stores journeys and cluster state, and [`convert`] translates between protobuf types
 //! and those of the rules. The `sojourn-node` crate builds the server around this one.
 //!
-//! Each module imports only those below it. `ARCHITECTURE.md` gives their order.
+//! Each module imports only those below it, apart from the exceptions that its test lists.
+//! `ARCHITECTURE.md` gives their order.
 
 pub mod access;
 pub mod actions;

@@ -131,18 +131,28 @@ impl ErasedRecords {
         Ok(changed)
     }
 
-    /// Whether a conflict's note contains an erased identifier as `name:value`. Only hashes are
-    /// known and a value may contain spaces, so this tries every end of a word.
+    /// Whether a conflict's note contains an erased identifier as `name:value`, however the sentence
+    /// around it is worded. Only hashes are known, so this tries every value that it could have.
     fn is_mentioned_in(&self, workspace: &str, note: &str, at: i64) -> bool {
         note.match_indices(':').any(|(colon, _)| {
-            let name = note[..colon].rsplit(' ').next().unwrap_or_default();
-            let rest = &note[colon + 1..];
-            rest.match_indices([' ', ',']).map(|(end, _)| end).chain([rest.len()]).any(|end| {
-                let key = Identifier { name: name.to_owned(), value: rest[..end].to_owned() };
+            let word = note[..colon].rsplit(' ').next().unwrap_or_default();
+            let name = word.trim_start_matches(|c: char| !c.is_alphanumeric() && c != '_');
+            possible_values(&note[colon + 1..]).any(|value| {
+                let key = Identifier { name: name.to_owned(), value: value.to_owned() };
                 self.has(RecordId::from_key(workspace, &key), at)
             })
         })
     }
+}
+
+/// The beginnings of `text` that end with a word, with or without the punctuation after it. A value
+/// may contain spaces.
+fn possible_values(text: &str) -> impl Iterator<Item = &str> {
+    let ends = text.char_indices().map(|(end, _)| end).chain([text.len()]);
+    ends.map(|end| text.split_at(end)).filter_map(|(value, rest)| {
+        let mut rest_of_word = rest.chars().take_while(|c| !matches!(c, ' ' | ','));
+        rest_of_word.all(|c| !c.is_alphanumeric()).then_some(value)
+    })
 }
 
 fn is_redacted(reason: &ConflictReason) -> bool {
@@ -158,6 +168,20 @@ mod tests {
     use sojourn_journey::customers::customer::Customer;
     use sojourn_journey::data::reason::Note;
     use sojourn_journey::data::time::Time;
+
+    #[test]
+    fn an_erased_identifier_is_found_in_any_wording_but_not_inside_another() {
+        let ann = Identifier::new("id", "ann").expect("an identifier");
+        let mut erased = ErasedRecords::default();
+        erased.add(&[RecordId::from_key("default", &ann).to_string()], 2);
+
+        for note in ["id:ann has it", "id:ann, who", "is id:ann.", "to `id:ann`", "(id:ann); so"] {
+            assert!(erased.is_mentioned_in("default", note, 1), "{note}");
+        }
+        for note in ["id:anna has it", "is id:ann.smith", "crm_id:ann", "id:an n"] {
+            assert!(!erased.is_mentioned_in("default", note, 1), "{note}");
+        }
+    }
 
     #[test]
     fn a_reworded_conflict_loses_the_erased_owner_in_its_text_its_code_and_its_note() {

@@ -1,8 +1,8 @@
 //! Explanations that people read and code acts on: a sentence, and a code beside it.
 //!
 //! Branch on the code, never on the sentence. From feature level 12, both are stored. Below it only
-//! the sentence is, and `released` recovers the code when the record is read. A reworded sentence
-//! must therefore keep its old form below level 12, which `journey/tests/rules/reasons.rs` checks.
+//! the sentence is, and `released` recovers the code when the record is read. To reword a sentence,
+//! make [`Reason::limit_to_level`] write its old form, which `journey/tests/rules/reasons.rs` checks.
 
 mod conflict;
 mod incident;

@@ -122,7 +122,12 @@ fn incidents_keep_the_sentences_and_facts_of_0_5_0() {
         let code = IncidentCode::Uncomputable(source.to_owned());
         check(IncidentMessage::uncomputable(source, "b"), released, code);
     }
-    assert_eq!(IncidentMessage::from("variable `a` is too long").code(), None);
+    let code = IncidentCode::Uncomputable("a".to_owned());
+    check(IncidentMessage::repeat_ended("a", "b"), "`a`: b; the repeat ends", code);
+
+    for other in ["variable `a` is too long", "`kept` is too long"] {
+        assert_eq!(IncidentMessage::from(other).code(), None);
+    }
 }
 
 #[test]

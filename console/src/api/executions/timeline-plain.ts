@@ -5,7 +5,7 @@ import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
 import { type Action, type Event, Status } from "../generated/sojourn/v1/types_pb";
-import { isImportSkip } from "../core/legacy";
+import { isImportSkip, isRoutineCheck } from "../core/legacy";
 import { readJson } from "../core/values";
 import { type JourneyLookup, type TimelineItem, timelineItems } from "./timeline";
 
@@ -118,8 +118,7 @@ export function plainTimelineItems(
       }
       if (item.sourceKind === "server" && item.source === "identity")
         return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
-      const isRoutineCheck = cause?.value === "audiences" || cause?.value === "check for missed signals";
-      if (isSilent && (cause?.case === "timer" || isRoutineCheck)) return [];
+      if (isSilent && (cause?.case === "timer" || isRoutineCheck(cause?.value))) return [];
       if (cause?.case !== "signal") return item;
       const { type, source, data } = cause.value;
       if (type === ENROLLED_SIGNAL && part && broadcastOfJourney(part.journey) !== undefined) {

@@ -17,4 +17,9 @@ impl IncidentMessage {
         let text = format!("`{source}` cannot be computed: {error}");
         Reason::new(IncidentCode::Uncomputable(source.to_owned()), text)
     }
+
+    pub fn repeat_ended(source: &str, error: &str) -> Self {
+        let text = format!("`{source}`: {error}; the repeat ends");
+        Reason::new(IncidentCode::Uncomputable(source.to_owned()), text)
+    }
 }

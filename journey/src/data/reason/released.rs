@@ -58,7 +58,7 @@ impl ReasonCode for IncidentCode {
         let quoted = text.strip_prefix('`')?;
         // The source can itself contain a backtick.
         let (source, _) =
-            quoted.split_once("` cannot be computed: ").or_else(|| quoted.split_once('`'))?;
+            quoted.split_once("` cannot be computed: ").or_else(|| quoted.split_once("`: "))?;
         Some(IncidentCode::Uncomputable(source.to_owned()))
     }
 }

@@ -4,6 +4,7 @@
 use super::moves::MoveContext;
 use super::{DecisionBuilder, EvaluationFailed};
 use crate::customers::waiting::has_queued_move;
+use crate::data::reason::IncidentMessage;
 use crate::data::time::Time;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
@@ -169,7 +170,7 @@ impl DecisionBuilder<'_> {
             Ok(due) => Some(due),
             Err(EvalFailure::Unknown(_)) => None,
             Err(EvalFailure::Error(error)) => {
-                let message = format!("`{}`: {error}; the repeat ends", every.source);
+                let message = IncidentMessage::repeat_ended(&every.source, &error);
                 self.raise_incident(&repeat.place, message);
                 None
             }

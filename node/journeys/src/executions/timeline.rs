@@ -352,6 +352,7 @@ fn cause_to_proto(decision: &Decision) -> v1::timeline_entry::Cause {
         From::Timer(t) => To::Timer(t.timer.clone().unwrap_or_default()),
         From::Command(c) => To::Command(format!("{} {}", c.kind, c.id)),
         From::Action(a) => To::Action(a.action),
+        // The console recognises this cause by its name.
         From::Release(_) if is_catch_up(decision) => To::Other("check for missed signals".into()),
         From::Release(_) => To::Other("release".into()),
         From::Sweep(s) => To::Other(s.why.clone()),
