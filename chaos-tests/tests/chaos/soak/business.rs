@@ -12,7 +12,7 @@ use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::wire::{Endpoint, TokenScope};
+use sojourn_client::wire::{Endpoint, InviteRequest, TokenScope};
 use sojourn_client::{Client, TokenLifetime};
 use std::time::Duration;
 
@@ -73,7 +73,8 @@ impl Business {
         let token = lasting_token(&guarded).await?;
         let client = connect(&guarded.cluster.seeds(), &token)?;
 
-        let invited = client.invite(invitation("default", MARKETER, "admin")).await?;
+        let request = InviteRequest { link_only: true, ..invitation("default", MARKETER, "admin") };
+        let invited = client.invite(request).await?;
         accept(&guarded, &invited.link).await?;
 
         let endpoint = Endpoint {
