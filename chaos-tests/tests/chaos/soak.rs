@@ -24,8 +24,9 @@ const TIME_PER_ROUND: Duration = Duration::from_hours(12 * 24);
 
 async fn soak(node_count: usize) -> Result<()> {
     let business = Business::open(node_count).await?;
-    let mut readings = Readings::default();
+    work::fill_caches(&business).await?;
 
+    let mut readings = Readings::default();
     for round in 0..scaled(ROUNDS) {
         let burst = work::burst(&business, round).await;
         burst.with_context(|| format!("in round {round}; {}", business.stderr()))?;

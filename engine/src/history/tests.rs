@@ -205,14 +205,15 @@ fn expired_days_of_receipts_leave_no_files_behind() {
         targets.filter(|target| target.starts_with(folder.path())).count()
     };
 
+    let key = super::receipts::receipt_key(0, u128::MAX);
     let mut counts = Vec::new();
     for day in DAY - 16..DAY {
         let receipts = store.day_keyspace(day).expect("a new day");
         let mut batch = store.db.batch();
-        batch.insert(&receipts, "key", "value");
+        batch.insert(&receipts, key, [0; 12]);
         batch.commit().expect("writes");
         receipts.flush_to_tables().expect("flushes");
-        assert!(receipts.get("key").expect("reads").is_some());
+        assert!(receipts.get(key).expect("reads").is_some());
         drop(receipts);
 
         store.expire_receipts(day).expect("expires");

@@ -25,7 +25,8 @@ const RESOURCES: [Resource; 8] = [
     Resource { name: "files", allowance: 8, read: |node| Ok(node.file_sizes().len() as u64) },
     Resource {
         name: "disk in kB",
-        allowance: 500,
+        // sled grows and shrinks by segments of 512 KiB.
+        allowance: 1_100,
         read: |node| Ok(node.file_sizes().iter().sum::<u64>() / 1_000),
     },
 ];

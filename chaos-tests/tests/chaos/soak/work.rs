@@ -29,6 +29,21 @@ cards:
   - { title: Emails, type: emails, by: message }
 ";
 
+/// Gives each node more history than its block cache of 16 MiB holds, so that the first reports fill
+/// the cache. Ordinary rounds would take a hundred to do that, and it would look like a leak. The
+/// data compresses to almost nothing, so its expiry cannot hide growth on disk.
+pub async fn fill_caches(business: &Business) -> Result<()> {
+    let data = &json!({ "note": "x".repeat(60_000) });
+    let views = (0..500 * business.nodes().count()).map(|number| async move {
+        let view = Signal::with_id("web.page.viewed", format!("large-{number}"))
+            .source("shop")
+            .customer("email", address(number))
+            .data(data)?;
+        send(&business.client, view).await.map(drop)
+    });
+    stream::iter(views).buffer_unordered(8).try_collect().await
+}
+
 pub async fn burst(business: &Business, round: usize) -> Result<()> {
     browse(business, round).await.context("browsing")?;
     place_orders(business, round).await.context("placing orders")?;

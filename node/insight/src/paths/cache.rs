@@ -4,15 +4,17 @@ use super::extras;
 use super::table::{RefreshError, SpillDirectory, Table, TableKey, TableRequirements};
 use crate::limits;
 use parking_lot::Mutex;
+use sojourn_engine::clock;
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::config::Config;
 use sojourn_node_runtime::signal_types::SignalTypes;
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 /// Tables and when each was last used, the most recent first.
-type Tables = Mutex<Vec<(Instant, Arc<Table>)>>;
+type Tables = Mutex<Vec<(Time, Arc<Table>)>>;
 
 /// A table that could not be read.
 struct FailedLoad {
@@ -32,7 +34,7 @@ impl FailedLoad {
 
 /// A node's tables, and its permits to compute reports.
 pub struct PathCache {
-    tables: Arc<Tables>,
+    tables: Tables,
     refusals: Mutex<Vec<FailedLoad>>,
     /// The workspaces that are too large for [extra columns](super::extras).
     without_extras: Mutex<HashSet<String>>,
@@ -54,7 +56,7 @@ impl PathCache {
         };
         PathCache {
             spill_directory,
-            tables: Arc::default(),
+            tables: Mutex::default(),
             refusals: Mutex::default(),
             without_extras: Mutex::default(),
             permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_REPORTS)),
@@ -109,15 +111,11 @@ impl PathCache {
                 let workspace = key.workspace.as_str();
                 let columns = needs.columns.len();
                 tracing::debug!(workspace, columns, since = needs.since, "loading an event table");
-                let table = Arc::new(Table::new(key.clone(), needs, has_extras));
-                let eviction =
-                    evict_when_idle(Arc::downgrade(&self.tables), Arc::downgrade(&table));
-                table.spawn_until_dropped(eviction);
-                table
+                Arc::new(Table::new(key.clone(), needs, has_extras))
             }
         };
 
-        all.insert(0, (Instant::now(), table.clone()));
+        all.insert(0, (clock::wall(), table.clone()));
         all.truncate(limits::MAX_CACHED_TABLES);
         Ok(table)
     }
@@ -200,6 +198,13 @@ impl PathCache {
         all.iter().map(|(_, table)| table).filter(|table| table.is_spilled()).cloned().collect()
     }
 
+    /// Drops the tables that nobody has used for so long that they could not be refreshed.
+    pub(super) fn evict_idle_tables(&self) {
+        let now = clock::wall();
+        let timeout = Span::from_seconds(limits::JOURNAL_IDLE_TIMEOUT.as_secs() as i64);
+        self.tables.lock().retain(|(used, _)| now.since(*used) < timeout);
+    }
+
     /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least
     /// recently used first. A table that is being read stays, or two reports could evict each
     /// other's for ever.
@@ -207,7 +212,7 @@ impl PathCache {
         let mut all = self.tables.lock();
         evict_surplus_spilled_tables(&mut all);
 
-        let is_full = |all: &[(Instant, Arc<Table>)]| {
+        let is_full = |all: &[(Time, Arc<Table>)]| {
             all.iter().map(|(_, table)| table.memory_bytes()).sum::<usize>() > self.memory_bytes
         };
         for (_, table) in all.iter().rev() {
@@ -225,7 +230,7 @@ impl PathCache {
 }
 
 /// Keeps only the most recently used of each workspace's spilled tables.
-fn evict_surplus_spilled_tables(all: &mut Vec<(Instant, Arc<Table>)>) {
+fn evict_surplus_spilled_tables(all: &mut Vec<(Time, Arc<Table>)>) {
     let mut counts: HashMap<String, usize> = HashMap::new();
     all.retain(|(_, table)| {
         if !table.is_spilled() {
@@ -235,22 +240,4 @@ fn evict_surplus_spilled_tables(all: &mut Vec<(Instant, Arc<Table>)>) {
         *count += 1;
         *count <= limits::MAX_SPILLED_TABLES_PER_WORKSPACE || table.is_refreshing()
     });
-}
-
-/// Drops a table once it has been unused for long enough.
-async fn evict_when_idle(tables: Weak<Tables>, table: Weak<Table>) {
-    let due = || {
-        let tables = tables.upgrade()?;
-        let mut all = tables.lock();
-        let at = all.iter().position(|(_, other)| Arc::as_ptr(other) == table.as_ptr())?;
-        let due = all[at].0 + limits::JOURNAL_IDLE_TIMEOUT;
-        if due <= Instant::now() {
-            all.remove(at);
-            return None;
-        }
-        Some(due)
-    };
-    while let Some(due) = due() {
-        sleep_until(due).await;
-    }
 }

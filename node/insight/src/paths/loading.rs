@@ -136,12 +136,14 @@ pub(super) fn purge_erased_customers(api: &PathsService, workspace: &str) {
     scrub_in_background(api, api.cache.workspace_tables(workspace));
 }
 
-/// Drops the spilled tables when the disk runs low, and regularly clears their files of expired
-/// history.
-pub(super) async fn maintain_spill_files(api: PathsService) {
+/// Drops idle tables, and the spilled ones when the disk runs low. Regularly clears their files of
+/// expired history.
+pub(super) async fn maintain_tables(api: PathsService) {
     let mut scrubbed_at = Instant::now();
     loop {
         tokio::time::sleep(DISK_CHECK_INTERVAL).await;
+        api.cache.evict_idle_tables();
+
         let tables = api.cache.spilled_tables();
         if api.membership.disk.free_bytes() < api.cache.spill_directory.reserved_bytes {
             tables.iter().for_each(|table| api.cache.remove(table));

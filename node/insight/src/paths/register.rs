@@ -26,7 +26,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft, needs PathDefinitions;
         ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
     });
-    registry.add_job(Job::restartable("report_files", &service, loading::maintain_spill_files));
+    registry.add_job(Job::restartable("report_files", &service, loading::maintain_tables));
 
     let cache = service.cache.clone();
     registry.add_metrics(move |scrape| {

@@ -46,7 +46,6 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use tokio::sync::{Mutex, OwnedMutexGuard, oneshot};
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
@@ -76,8 +75,6 @@ pub(super) struct Table {
     is_loaded: AtomicBool,
     is_spilled: AtomicBool,
     awaits_scrub: AtomicBool,
-    /// Dropping the set aborts them.
-    tasks: parking_lot::Mutex<JoinSet<()>>,
 }
 
 #[derive(Default)]
@@ -147,13 +144,7 @@ impl Table {
             is_loaded: AtomicBool::new(false),
             is_spilled: AtomicBool::new(false),
             awaits_scrub: AtomicBool::new(false),
-            tasks: parking_lot::Mutex::default(),
         }
-    }
-
-    /// Starts a task that does not outlive the table.
-    pub fn spawn_until_dropped(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.tasks.lock().spawn(task);
     }
 
     /// Estimates the memory that the table and its logs occupy.
