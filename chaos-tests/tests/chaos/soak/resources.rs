@@ -15,18 +15,33 @@ struct Resource {
     read: fn(&NodeProbe) -> Result<u64>,
 }
 
-const RESOURCES: [Resource; 8] = [
-    Resource { name: "heap in kB", allowance: 6_000, read: |node| node.status("RssAnon:") },
+const RESOURCES: [Resource; 9] = [
+    // Two write buffers of 8 MiB may still be filling.
+    Resource { name: "heap in kB", allowance: 16_000, read: |node| node.status("RssAnon:") },
     Resource { name: "threads", allowance: 4, read: |node| node.status("Threads:") },
     Resource { name: "tasks", allowance: 4, read: |node| node.metric("sojourn_async_tasks") },
-    Resource { name: "open files", allowance: 4, read: |node| node.count_descriptors("/") },
-    Resource { name: "connections", allowance: 4, read: |node| node.count_descriptors("socket:") },
+    // Table files pile up for a dozen rounds between compactions.
+    Resource {
+        name: "open files",
+        allowance: 8,
+        read: |node| node.count_descriptors(|target| target.starts_with('/')),
+    },
+    Resource {
+        name: "deleted open files",
+        allowance: 4,
+        read: |node| node.count_descriptors(|target| target.ends_with("(deleted)")),
+    },
+    Resource {
+        name: "connections",
+        allowance: 4,
+        read: |node| node.count_descriptors(|target| target.starts_with("socket:")),
+    },
     Resource { name: "metric series", allowance: 4, read: |node| Ok(node.series().count() as u64) },
     Resource { name: "files", allowance: 8, read: |node| Ok(node.file_sizes().len() as u64) },
+    // sled grows and shrinks by segments of 512 KiB.
     Resource {
         name: "disk in kB",
-        // sled grows and shrinks by segments of 512 KiB.
-        allowance: 1_100,
+        allowance: 1_600,
         read: |node| Ok(node.file_sizes().iter().sum::<u64>() / 1_000),
     },
 ];
@@ -57,11 +72,10 @@ impl NodeProbe {
         Ok(value.with_context(|| format!("the process has no {field}"))?.parse()?)
     }
 
-    /// Counts the open descriptors whose target starts with `prefix`.
-    fn count_descriptors(&self, prefix: &str) -> Result<u64> {
+    fn count_descriptors(&self, is_counted: fn(&str) -> bool) -> Result<u64> {
         let descriptors = std::fs::read_dir(self.process.join("fd"))?.flatten();
         let targets = descriptors.flat_map(|descriptor| std::fs::read_link(descriptor.path()));
-        Ok(targets.filter(|target| target.to_string_lossy().starts_with(prefix)).count() as u64)
+        Ok(targets.filter(|target| is_counted(&target.to_string_lossy())).count() as u64)
     }
 
     fn series(&self) -> impl Iterator<Item = &str> {
