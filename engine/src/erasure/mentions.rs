@@ -21,6 +21,8 @@ use std::sync::Arc;
 
 const REDACTED_NOTE: &str =
     "an identifier was not linked: it belonged to a customer who has been erased";
+/// What a sentence may put directly after an identifier. Other characters belong to its value.
+const CLOSING_PUNCTUATION: &str = ".;)`'\"";
 
 /// The erased records, each with the time of its erasure. A later mention refers to a new customer
 /// with the same key, and is left alone.
@@ -151,7 +153,7 @@ fn possible_values(text: &str) -> impl Iterator<Item = &str> {
     let ends = text.char_indices().map(|(end, _)| end).chain([text.len()]);
     ends.map(|end| text.split_at(end)).filter_map(|(value, rest)| {
         let mut rest_of_word = rest.chars().take_while(|c| !matches!(c, ' ' | ','));
-        rest_of_word.all(|c| !c.is_alphanumeric()).then_some(value)
+        rest_of_word.all(|c| CLOSING_PUNCTUATION.contains(c)).then_some(value)
     })
 }
 
@@ -178,7 +180,7 @@ mod tests {
         for note in ["id:ann has it", "id:ann, who", "is id:ann.", "to `id:ann`", "(id:ann); so"] {
             assert!(erased.is_mentioned_in("default", note, 1), "{note}");
         }
-        for note in ["id:anna has it", "is id:ann.smith", "crm_id:ann", "id:an n"] {
+        for note in ["id:anna has it", "is id:ann.smith", "crm_id:ann", "id:an n", "id:ann_"] {
             assert!(!erased.is_mentioned_in("default", note, 1), "{note}");
         }
     }
