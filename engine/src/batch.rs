@@ -48,7 +48,7 @@ pub fn summarise<'a>(
             let total =
                 totals.entry(key).or_insert_with(|| BatchReason { count: 0, ..one.clone() });
             total.count += one.count;
-            // Lists that were begun below level 12 have the same reason without its code.
+            // Lists created before level 12 store the same reason without its code.
             total.skip_code = total.skip_code.max(one.skip_code);
         }
     }

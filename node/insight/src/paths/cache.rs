@@ -198,7 +198,7 @@ impl PathCache {
         all.iter().map(|(_, table)| table).filter(|table| table.is_spilled()).cloned().collect()
     }
 
-    /// Drops the tables that nobody has used for so long that they could not be refreshed.
+    /// Drops idle tables. Their change journals have expired, so a refresh would reload them.
     pub(super) fn evict_idle_tables(&self) {
         let now = clock::wall();
         let timeout = Span::from_seconds(limits::JOURNAL_IDLE_TIMEOUT.as_secs() as i64);
