@@ -313,6 +313,8 @@ pub enum Feature {
     ReportOptions,
     /// The built-in profile `assistant` and its permissions, which level 10 would read as no access.
     AssistantProfile,
+    /// `tracking` in the contact policy, and each reader's choice about it.
+    TrackingChoice,
     /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
     /// incidents and the notes in receipts.
     ReasonCodes,
@@ -493,6 +495,7 @@ impl Feature {
             Feature::ReportOptions => {
                 (11, "first times, lifetime value, or this funnel or attribution option")
             }
+            Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
             Feature::ReasonCodes => (12, "reason codes"),
         }
     }

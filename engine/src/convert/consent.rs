@@ -10,6 +10,7 @@ use sojourn_journey::customers::contact::state::{
 use sojourn_journey::customers::contact::statement::{
     Confirmation, ConsentAnswers, ConsentStatement, Submission,
 };
+use sojourn_journey::customers::contact::tracking::TrackingRecord;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
 use sojourn_proto::v1::{self, consent_statement::Kind, consent_statement::TopicAnswer};
@@ -164,6 +165,11 @@ pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::Consent
         overall: record.overall.map(evidence_to_proto),
         earlier_consent: record.earlier_consent.map(evidence_to_proto),
         topics: record.topics.into_iter().map(|(name, e)| (name, evidence_to_proto(e))).collect(),
+        tracking: record.tracking.map(|choice| stored::TrackingRecord {
+            evidence: Some(evidence_to_proto(choice.evidence)),
+            is_explicit: choice.is_explicit,
+            last_copy: choice.last_copy,
+        }),
         sign_ups: record.sign_ups.into_iter().map(sign_up_to_proto).collect(),
         last_request: record.last_request.map(|SentConfirmationRequest { message, form, at }| {
             stored::SentConfirmationRequest { message, form, at: at.0 }
@@ -178,6 +184,11 @@ pub(crate) fn consent_record_from_proto(
         overall: record.overall.map(evidence_from_proto),
         earlier_consent: record.earlier_consent.map(evidence_from_proto),
         topics: record.topics.into_iter().map(|(name, e)| (name, evidence_from_proto(e))).collect(),
+        tracking: record.tracking.map(|choice| TrackingRecord {
+            evidence: choice.evidence.map(evidence_from_proto).unwrap_or_default(),
+            is_explicit: choice.is_explicit,
+            last_copy: choice.last_copy,
+        }),
         sign_ups: record.sign_ups.into_iter().map(sign_up_from_proto).collect::<Result<_, _>>()?,
         last_request: record.last_request.map(|request| SentConfirmationRequest {
             message: request.message,

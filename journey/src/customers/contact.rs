@@ -14,6 +14,7 @@ pub mod sign_up;
 pub mod state;
 pub mod statement;
 pub mod topic;
+pub mod tracking;
 pub mod unconfirmed;
 
 use crate::customers::customer::{Customer, CustomerChange};
@@ -54,6 +55,7 @@ pub fn receipt_remarks(
         consent::apply_consent_signal(customer, signal, occurred, &mut CustomerChange::default())
     };
     let mut remarks = customer.map(ignored).unwrap_or_default();
+    remarks.extend(tracking::receipt_remark(customer, signal));
     for (name, value) in &signal.attributes {
         if customer.is_some_and(|customer| customer.ignores_address_update(name, value)) {
             remarks.push(format!(
@@ -83,6 +85,8 @@ pub struct ContactPolicy {
     pub channels: Option<Vec<String>>,
     /// The ISO 3166 code of the country whose phone numbers may be written without a calling code.
     pub country: Option<String>,
+    /// Whose opens and clicks are tracked.
+    pub tracking: Option<tracking::TrackingMode>,
     /// How often customers may be contacted.
     pub caps: Vec<FrequencyCap>,
     /// The hours in which customers may not be contacted.

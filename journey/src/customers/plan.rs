@@ -5,7 +5,7 @@
 use crate::customers::activity::OccurrenceRange;
 use crate::customers::audience::{ChangeCause, is_recent};
 use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
-use crate::customers::contact::{consent, unconfirmed};
+use crate::customers::contact::{consent, tracking, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
 use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
@@ -167,6 +167,9 @@ pub fn plan_with_entry_caps(
     let time = signal.occurred_at(at);
     if Feature::ConsentEvidence.is_available_at(level) {
         record_consent(&customer, stated, time, &mut change);
+    }
+    if Feature::TrackingChoice.is_available_at(level) {
+        tracking::record_choice(&customer, stated, time, &mut change);
     }
     let seen = catalog.watchers().activity_from_signal(signal, time, level);
     change.activity = seen.without_known_times(&customer.activity);

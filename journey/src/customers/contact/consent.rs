@@ -35,7 +35,7 @@ pub(crate) fn is_consent_attribute(name: &str) -> bool {
 
 /// What a value of `unsubscribed` means.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum OptOutFlag {
+pub(super) enum OptOutFlag {
     Yes,
     No,
     /// Null or empty, as in a blank cell.
@@ -43,7 +43,7 @@ enum OptOutFlag {
     Invalid,
 }
 
-fn parse_flag(value: &Value) -> OptOutFlag {
+pub(super) fn parse_flag(value: &Value) -> OptOutFlag {
     match value {
         Value::Null => OptOutFlag::Blank,
         Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::String(_) => {

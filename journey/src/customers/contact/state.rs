@@ -8,6 +8,7 @@ mod combine;
 use super::consent::{displayed_consent_time, resubscribed_at, unsubscribed_at};
 use super::request::SentConfirmationRequest;
 use super::sign_up::SignUp;
+use super::tracking::TrackingRecord;
 use super::unconfirmed;
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
@@ -69,6 +70,8 @@ pub struct ConsentRecord {
     pub earlier_consent: Option<ConsentEvidence>,
     /// The latest choice of each topic. The suppression list decides who gets a topic.
     pub topics: BTreeMap<String, ConsentEvidence>,
+    /// The latest choice about the tracking of opens and clicks.
+    pub tracking: Option<TrackingRecord>,
     /// The unconfirmed submissions, oldest first.
     pub sign_ups: Vec<SignUp>,
     pub last_request: Option<SentConfirmationRequest>,
@@ -78,6 +81,7 @@ static EMPTY_RECORD: ConsentRecord = ConsentRecord {
     overall: None,
     earlier_consent: None,
     topics: BTreeMap::new(),
+    tracking: None,
     sign_ups: Vec::new(),
     last_request: None,
 };
@@ -95,7 +99,7 @@ impl ConsentRecord {
     }
 
     pub fn has_evidence(&self) -> bool {
-        self.overall.is_some() || !self.topics.is_empty()
+        self.overall.is_some() || !self.topics.is_empty() || self.tracking.is_some()
     }
 
     /// Caps the times that a wrong clock left in the future. Sign-ups with such a time are dropped,
@@ -118,7 +122,9 @@ impl ConsentRecord {
     }
 
     fn all_evidence_mut(&mut self) -> impl Iterator<Item = &mut ConsentEvidence> {
-        self.overall.iter_mut().chain(&mut self.earlier_consent).chain(self.topics.values_mut())
+        let overall = self.overall.iter_mut().chain(&mut self.earlier_consent);
+        let tracking = self.tracking.as_mut().map(|choice| &mut choice.evidence);
+        overall.chain(self.topics.values_mut()).chain(tracking)
     }
 }
 

@@ -56,6 +56,9 @@ impl TemplatesService {
         if policy.channels.is_some() {
             self.api.require_feature(Feature::MessageOptions)?;
         }
+        if policy.tracking.is_some() {
+            self.api.require_feature(Feature::TrackingChoice)?;
+        }
         if let Some(country) = &policy.country {
             self.api.require_feature(Feature::Country)?;
             if Country::by_iso_code(country).is_none() {

@@ -5,6 +5,7 @@ use crate::customers::contact::consent::{
     UNSUBSCRIBED, is_consent_attribute, resubscribed_at, unsubscribed_at,
 };
 use crate::customers::contact::sign_up::explicit_consent_change;
+use crate::customers::contact::tracking::{TRACKING_ATTRIBUTE, TrackingRecord};
 use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::value::Value;
@@ -91,6 +92,9 @@ impl Customer {
             record.set_overall_evidence(evidence.unwrap_or_default());
         }
 
+        record.tracking = TrackingRecord::merged(sides);
+        self.attributes.extend(record.tracking.as_ref().map(TrackingRecord::attribute));
+
         for sign_up in theirs.open_sign_ups() {
             record.add_sign_up(sign_up.clone());
         }
@@ -122,6 +126,15 @@ impl Customer {
         }
 
         record.add_newer_evidence(&logged);
+        if let Some(theirs) = &logged.tracking {
+            let ours = record.tracking.as_ref().map(|choice| &choice.evidence);
+            if supersedes_evidence(&theirs.evidence, ours) {
+                record.tracking = Some(theirs.clone());
+                change.attributes.extend([theirs.attribute()]);
+            } else {
+                change.attributes.remove(TRACKING_ATTRIBUTE);
+            }
+        }
         if is_confirmed {
             change.attributes.extend(
                 unconfirmed::form_only_since(self).map(unconfirmed::cleared_form_only_attribute),

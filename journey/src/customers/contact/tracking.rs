@@ -1,0 +1,260 @@
+//! Whose opens and clicks are tracked: the workspace's setting and each reader's choice.
+//!
+//! A choice is *explicit* if the reader, an operator or a signal's type states it. An attribute in a
+//! signal or a list is only a *copy* of an answer that is kept elsewhere, and may be out of date. So
+//! a copy counts only when it differs from the last one, and never lifts an explicit refusal.
+
+mod wording;
+
+pub use wording::checkbox_label;
+
+use super::ContactPolicy;
+use super::consent::{OptOutFlag as Flag, parse_flag};
+use super::state::{ConsentEvidence, ConsentSource, ConsentState};
+use super::statement::{ConsentStatement, SignalWithConsentStatement};
+use crate::customers::customer::{Attribute, Customer, CustomerChange};
+use crate::data::signal::{IMPORTED, Signal};
+use crate::data::time::Time;
+use crate::data::value::Value;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::sync::Arc;
+
+/// The attribute that is true if a reader has agreed to tracking, and false if they have declined.
+pub const TRACKING_ATTRIBUTE: &str = "email_tracking_consent";
+/// The signal type that records a reader's agreement to tracking.
+pub const TRACKING_AGREED_SIGNAL: &str = "email.tracking.agreed";
+/// The signal type that records a reader's refusal of tracking.
+pub const TRACKING_DECLINED_SIGNAL: &str = "email.tracking.declined";
+
+/// Whose opens and clicks a workspace tracks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, JsonSchema, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TrackingMode {
+    /// Everyone who has not declined.
+    Everyone,
+    /// Only the readers who have agreed.
+    Agreed,
+    /// No reader.
+    Nobody,
+    /// Everyone or nobody, as the cluster's `email.tracking` says.
+    Default,
+}
+
+impl TrackingMode {
+    /// Whether a reader with this [choice](Customer::tracking_choice) is tracked.
+    pub fn tracks(self, choice: Option<bool>, is_on_by_default: bool) -> bool {
+        match self {
+            TrackingMode::Everyone => choice != Some(false),
+            TrackingMode::Agreed => choice == Some(true),
+            TrackingMode::Nobody => false,
+            TrackingMode::Default => is_on_by_default && choice != Some(false),
+        }
+    }
+
+    /// Whether any reader can be tracked.
+    pub fn tracks_anyone(self, is_on_by_default: bool) -> bool {
+        self.tracks(Some(true), is_on_by_default)
+    }
+}
+
+impl ContactPolicy {
+    pub fn tracking_mode(&self) -> TrackingMode {
+        self.tracking.unwrap_or(TrackingMode::Default)
+    }
+
+    /// Whether sign-up forms ask their readers to agree to tracking.
+    pub fn asks_about_tracking(&self) -> bool {
+        self.tracking_mode() == TrackingMode::Agreed
+    }
+}
+
+/// What a customer's record keeps about their choice, besides the attribute.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TrackingRecord {
+    /// Its state is `Subscribed` for an agreement and `OptedOut` for a refusal.
+    pub evidence: ConsentEvidence,
+    pub is_explicit: bool,
+    /// The answer that a list or an application last sent as an attribute.
+    pub last_copy: Option<bool>,
+}
+
+impl TrackingRecord {
+    fn has_agreed(&self) -> bool {
+        self.evidence.state == ConsentState::Subscribed
+    }
+
+    fn is_explicit_refusal(&self) -> bool {
+        self.is_explicit && !self.has_agreed()
+    }
+
+    /// The attribute that stands for this choice.
+    pub(super) fn attribute(&self) -> (String, Attribute) {
+        let value = Value::Bool(self.has_agreed());
+        (TRACKING_ATTRIBUTE.to_owned(), Attribute { value, occurred: self.evidence.at })
+    }
+
+    /// The choice of a merged customer. A refusal wins, as an opt-out does.
+    pub(super) fn merged(sides: [&Customer; 2]) -> Option<TrackingRecord> {
+        let choices = sides.into_iter().filter_map(|side| side.consent_record().tracking.as_ref());
+        let strictest =
+            choices.max_by_key(|one| (!one.has_agreed(), one.is_explicit, one.evidence.at));
+        strictest.cloned()
+    }
+}
+
+/// Reads a value of the attribute; `None` if it is blank. An unreadable answer is not permission.
+fn parse_answer(value: &Value) -> Option<bool> {
+    match parse_flag(value) {
+        Flag::Yes => Some(true),
+        Flag::No | Flag::Invalid => Some(false),
+        Flag::Blank => None,
+    }
+}
+
+impl Customer {
+    /// Whether the customer has agreed to tracking; `None` if they have not been asked.
+    pub fn tracking_choice(&self) -> Option<bool> {
+        parse_answer(&self.attributes.get(TRACKING_ATTRIBUTE)?.value)
+    }
+}
+
+/// How a signal states a choice.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum AnswerKind {
+    Explicit,
+    Copy,
+    /// A form's submission, which anyone can send for someone else's address.
+    Unverified,
+}
+
+struct Answer {
+    agrees: bool,
+    kind: AnswerKind,
+    at: Time,
+}
+
+/// The choice that a signal's type states.
+pub fn choice_of_signal_type(kind: &str) -> Option<bool> {
+    match kind {
+        TRACKING_AGREED_SIGNAL => Some(true),
+        TRACKING_DECLINED_SIGNAL => Some(false),
+        _ => None,
+    }
+}
+
+fn find_answer(
+    customer: &Customer,
+    (signal, statement): SignalWithConsentStatement<'_>,
+    occurred: Time,
+    change: &CustomerChange,
+) -> Option<Answer> {
+    let sent = signal.attributes.get(TRACKING_ATTRIBUTE);
+    let (value, kind, at) = match statement {
+        Some(ConsentStatement::Confirmation(confirmation)) => {
+            // The reader answered when they signed up, so a refusal since then stands.
+            let sign_up = customer.find_open_sign_up(confirmation.submitted_at?)?;
+            (sign_up.fields.get(TRACKING_ATTRIBUTE)?, AnswerKind::Explicit, sign_up.submitted_at)
+        }
+        Some(ConsentStatement::Submission(_)) => {
+            let stored = change.attributes.get(TRACKING_ATTRIBUTE).map(|one| &one.value);
+            (stored.or(sent)?, AnswerKind::Unverified, occurred)
+        }
+        _ => match choice_of_signal_type(&signal.kind) {
+            Some(agrees) => (&Value::Bool(agrees), AnswerKind::Explicit, occurred),
+            None => (sent?, AnswerKind::Copy, occurred),
+        },
+    };
+    Some(Answer { agrees: parse_answer(value)?, kind, at })
+}
+
+fn evidence_for(
+    answer: &Answer,
+    (signal, statement): SignalWithConsentStatement<'_>,
+) -> ConsentEvidence {
+    let (source, actor, form) = match statement {
+        Some(ConsentStatement::Submission(own)) => (ConsentSource::Form, "", own.form.as_str()),
+        Some(ConsentStatement::Confirmation(own)) => (ConsentSource::Form, "", own.form.as_str()),
+        Some(ConsentStatement::Answers(own)) => (own.source, own.actor.as_str(), ""),
+        _ if signal.kind == IMPORTED => (ConsentSource::Import, "", ""),
+        _ => (ConsentSource::Signal, signal.source.as_str(), ""),
+    };
+    ConsentEvidence {
+        state: if answer.agrees { ConsentState::Subscribed } else { ConsentState::OptedOut },
+        source,
+        at: answer.at,
+        actor: actor.to_owned(),
+        form: form.to_owned(),
+        ..ConsentEvidence::default()
+    }
+}
+
+/// Whether an answer replaces the `known` choice.
+fn replaces(answer: &Answer, known: &TrackingRecord) -> bool {
+    // A refusal wins a tie.
+    let is_outdated = (answer.at, !answer.agrees) < (known.evidence.at, !known.has_agreed());
+    match answer.kind {
+        _ if is_outdated => false,
+        AnswerKind::Explicit => true,
+        AnswerKind::Unverified => false,
+        AnswerKind::Copy => {
+            answer.agrees != known.has_agreed()
+                && known.last_copy != Some(answer.agrees)
+                && !known.is_explicit_refusal()
+        }
+    }
+}
+
+/// Adds a signal's choice about tracking, and its evidence, to the signal's own `change`.
+pub(crate) fn record_choice(
+    customer: &Customer,
+    stated: SignalWithConsentStatement<'_>,
+    occurred: Time,
+    change: &mut CustomerChange,
+) {
+    let answer = find_answer(customer, stated, occurred, change);
+    change.attributes.remove(TRACKING_ATTRIBUTE);
+    change.left_out.retain(|name| name != TRACKING_ATTRIBUTE);
+    let Some(answer) = answer else { return };
+
+    let known = customer.consent_record().tracking.as_ref();
+    let mut choice = match known {
+        Some(known) if !replaces(&answer, known) => known.clone(),
+        _ => TrackingRecord {
+            evidence: evidence_for(&answer, stated),
+            is_explicit: answer.kind == AnswerKind::Explicit,
+            last_copy: known.and_then(|known| known.last_copy),
+        },
+    };
+    if answer.kind == AnswerKind::Copy && answer.at >= choice.evidence.at {
+        choice.last_copy = Some(answer.agrees);
+    }
+    if known == Some(&choice) {
+        return;
+    }
+
+    change.attributes.extend([choice.attribute()]);
+    let record = change.consent.get_or_insert_with(|| customer.consent.clone().unwrap_or_default());
+    Arc::make_mut(record).tracking = Some(choice);
+}
+
+/// A remark for the receipt of a signal whose attribute will not have the effect that it states.
+pub(super) fn receipt_remark(customer: Option<&Customer>, signal: &Signal) -> Option<String> {
+    let sent = signal.attributes.get(TRACKING_ATTRIBUTE)?;
+    if choice_of_signal_type(&signal.kind).is_some() {
+        return None;
+    }
+
+    let known = customer.and_then(|customer| customer.consent_record().tracking.as_ref());
+    match parse_flag(sent) {
+        Flag::Invalid => Some(format!(
+            "`{TRACKING_ATTRIBUTE}` is {:?}, which counts as a refusal: expected true, yes or 1, or false, no or 0",
+            crate::problem::shorten(&sent.to_text())
+        )),
+        Flag::Yes if known.is_some_and(TrackingRecord::is_explicit_refusal) => Some(format!(
+            "`{TRACKING_ATTRIBUTE}: true` was ignored: the customer has declined tracking, and only a signal of type \
+             `{TRACKING_AGREED_SIGNAL}` changes that"
+        )),
+        Flag::Yes | Flag::No | Flag::Blank => None,
+    }
+}
