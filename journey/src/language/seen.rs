@@ -1,10 +1,15 @@
 //! The signal types and fields that a workspace has received. Lint uses them to find misspelt names
 //! in a journey.
 
+use crate::language::compiled::FactPath;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The levels of nested fields that are recorded and checked.
 pub const MAX_FIELD_DEPTH: usize = 4;
+/// The same for a field inside a list, including the levels that lead to the list.
+pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
+/// Stands for any item of a list in a path, as in `line_items[].title`.
+pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
 const BUILT_IN_TYPES: [&str; 12] = [
@@ -39,6 +44,8 @@ pub struct Fields {
     /// Paths as [`crate::language::compiled::FactPath`] writes them. The parents of a path are
     /// included.
     pub paths: BTreeSet<String>,
+    /// The paths inside lists, which contain [`ANY_ITEM`].
+    pub item_paths: BTreeSet<String>,
     /// The paths whose latest value was text.
     pub texts: BTreeSet<String>,
     /// Whether a size limit kept some paths from being recorded.
@@ -67,4 +74,11 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
 /// Whether Sojourn sends signals of this type itself.
 pub fn is_built_in(kind: &str) -> bool {
     BUILT_IN_TYPES.contains(&kind) || crate::customers::notice::is_internal(kind)
+}
+
+/// The path of the field `name` of the object at `parent`, which is empty for the top level.
+pub fn child_path(parent: &str, name: &str) -> String {
+    let segment = FactPath(vec![name.to_owned()]).to_string();
+    let dot = if parent.is_empty() || segment.starts_with('[') { "" } else { "." };
+    format!("{parent}{dot}{segment}")
 }

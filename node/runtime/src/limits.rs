@@ -49,18 +49,23 @@ pub const MAX_SUPPRESSIONS_PER_REQUEST: usize = 1_000;
 /// Types in one workspace's signal catalogue. At each of the catalogue's limits, the least recently
 /// seen make room.
 pub const MAX_CATALOGUE_TYPES: usize = 1_000;
-/// Data fields of one type in the catalogue, and likewise its identifiers and its attributes.
-pub const MAX_CATALOGUE_FIELDS_PER_TYPE: usize = 200;
+/// Data fields of one type in the catalogue, and likewise its fields inside lists, its identifiers
+/// and its attributes.
+pub const MAX_CATALOGUE_FIELDS_PER_TYPE: usize = 500;
 /// Bytes of one workspace's catalogue, encoded.
-pub const MAX_CATALOGUE_BYTES_PER_WORKSPACE: usize = 1 << 20;
+pub const MAX_CATALOGUE_BYTES_PER_WORKSPACE: usize = 2 << 20;
 /// Bytes of the catalogues of all workspaces, encoded. Every node keeps them in memory.
 pub const MAX_TOTAL_CATALOGUE_BYTES: usize = 16 << 20;
 /// Bytes of a field's path in the catalogue.
 pub const MAX_CATALOGUE_PATH_BYTES: usize = 200;
 /// Bytes kept of a field's example value.
 pub const MAX_CATALOGUE_VALUE_BYTES: usize = 80;
-/// Bytes of data up to which a signal is kept as its type's example.
-pub const MAX_CATALOGUE_EXAMPLE_BYTES: usize = 2 << 10;
+/// Bytes of data up to which a signal is kept whole as its type's example.
+pub const MAX_CATALOGUE_EXAMPLE_BYTES: usize = 32 << 10;
+/// Items kept of each list in a larger example.
+pub const MAX_SHORTENED_EXAMPLE_ITEMS: usize = 3;
+/// Bytes kept of each text in a larger example.
+pub const MAX_SHORTENED_EXAMPLE_TEXT_BYTES: usize = 500;
 /// Signals that each node keeps for the live feed.
 pub const MAX_FEED_SIGNALS: usize = 1_024;
 /// Bytes of data and attributes up to which the live feed shows them.

@@ -170,6 +170,7 @@ impl SignalTypes {
         let mut customer = Fields {
             texts: texts(&listed.attributes),
             paths: paths(listed.identifiers).chain(paths(listed.attributes)).collect(),
+            item_paths: BTreeSet::new(),
             incomplete: listed.types.iter().any(|seen| {
                 seen.incomplete
                     && seen.attributes.len() >= crate::limits::MAX_CATALOGUE_FIELDS_PER_TYPE
@@ -187,6 +188,7 @@ impl SignalTypes {
             let fields = Fields {
                 texts: texts(&seen.data),
                 paths: paths(seen.data).collect(),
+                item_paths: paths(seen.item_fields).collect(),
                 incomplete: seen.incomplete,
             };
             (seen.r#type, fields)
@@ -208,7 +210,8 @@ impl SignalTypes {
             .types(space)
             .types
             .into_iter()
-            .flat_map(|seen| seen.data.into_iter().chain(seen.attributes))
+            .flat_map(|seen| [seen.data, seen.item_fields, seen.attributes])
+            .flatten()
             .filter(is_theirs)
             .map(|field| field.path)
             .collect();
@@ -229,7 +232,8 @@ impl SignalTypes {
         for workspace in &mut all.workspaces {
             workspace.types.retain_mut(|entry| {
                 let seen = entry.seen.get_or_insert_default();
-                (seen.data, seen.identifiers, seen.attributes) = Default::default();
+                (seen.data, seen.item_fields, seen.identifiers, seen.attributes) =
+                    Default::default();
                 seen.last_discarded.is_some()
             });
         }

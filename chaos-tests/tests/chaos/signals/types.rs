@@ -168,11 +168,49 @@ async fn the_catalogue_is_bounded_and_says_when_it_is_incomplete() -> Result<()>
     let listed = client.signal_types(None).await?;
     ensure!(listed.types.len() == 1_000 && listed.incomplete);
     let wide = listed.types.last().context("no types")?;
-    ensure!(wide.r#type == "wide.one" && wide.data.len() == 200 && wide.incomplete);
+    ensure!(wide.r#type == "wide.one" && wide.data.len() == 500 && wide.incomplete);
     ensure!(warnings(&client, CART_JOURNEY).await? == "[]");
     let request = wire::ListRecentSignalsRequest { cursor: start, ..Default::default() };
     let feed = client.recent_signals(request).await?;
     ensure!(feed.skipped && feed.signals.len() == 100 && feed.signals[99].shortened);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn large_examples_are_shortened_and_make_room_before_any_type_does() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let order = json!({ "note": "n".repeat(30_000) });
+    for n in 100..200 {
+        send(
+            &client,
+            signal(&format!("order.{n}"), &customer("ann"), &n.to_string()).data(&order)?,
+        )
+        .await?;
+    }
+    let mut lines = vec![json!({ "title": "t".repeat(100), "taxes": [{ "rate": null }] }); 600];
+    lines.push(json!({ "Gift note": "Enjoy", "taxes": [{ "rate": 0.2 }] }));
+    let huge = signal("order.huge", &customer("ann"), "huge").data(&json!({ "lines": lines }))?;
+    send(&client, huge).await?;
+
+    let listed = client.signal_types(None).await?;
+    ensure!(listed.types.len() == 101 && !listed.incomplete);
+    let show = async |kind: &str| server.commands().json(&["signal", "types", kind]).await;
+    ensure!(show("order.100").await?["example"].is_null());
+    ensure!(show("order.199").await?["example"] == order);
+
+    let huge = show("order.huge").await?;
+    ensure!(huge["example"] == json!({ "lines": lines[..3] }) && huge["example_shortened"] == true);
+    let fields = huge["item_fields"].as_array().context("no fields")?.iter();
+    let fields = Vec::from_iter(fields.map(|field| json!([field["path"], field["kind"]])));
+    let expected = json!([
+        ["lines[].taxes", "list"],
+        ["lines[].taxes[].rate", "number"],
+        ["lines[].title", "text"],
+        ["lines[][\"Gift note\"]", "text"]
+    ]);
+    ensure!(json!(fields) == expected, "{fields:?}");
     Ok(())
 }
 

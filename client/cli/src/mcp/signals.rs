@@ -54,7 +54,7 @@ fn print_field_names(types: &[v1::SignalType], output: &mut Output) {
             (Some(_), false) => "",
         };
         output.data(format!("{}{note}", seen.r#type));
-        for field in &seen.data {
+        for field in seen.data.iter().chain(&seen.item_fields) {
             output.data(format!("  {}", describe("signal.data", field)));
         }
         for field in seen.identifiers.iter().chain(&seen.attributes) {

@@ -117,6 +117,7 @@ fn print_signal_type(seen: &v1::SignalType, output: &mut Output) {
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
     for (root, fields) in [
         ("signal.data", &seen.data),
+        ("signal.data", &seen.item_fields),
         ("customer", &seen.identifiers),
         ("customer", &seen.attributes),
     ] {
@@ -134,7 +135,8 @@ fn print_signal_type(seen: &v1::SignalType, output: &mut Output) {
     }
 
     if let Ok(example) = serde_json::from_str::<Value>(&seen.example) {
-        output.data(format_args!("\nexample: {example}"));
+        let note = if seen.example_shortened { " (shortened)" } else { "" };
+        output.data(format_args!("\nexample{note}: {example}"));
     }
     if seen.incomplete {
         output.talk("this type has more fields than the catalogue keeps");
@@ -155,9 +157,11 @@ fn to_json(seen: &v1::SignalType) -> Value {
         "source": seen.source,
         "journeys": seen.journeys,
         "data": fields(&seen.data),
+        "item_fields": fields(&seen.item_fields),
         "identifiers": fields(&seen.identifiers),
         "attributes": fields(&seen.attributes),
         "example": serde_json::from_str::<Value>(&seen.example).ok(),
+        "example_shortened": seen.example_shortened,
         "incomplete": seen.incomplete,
     })
 }

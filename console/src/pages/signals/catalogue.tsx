@@ -101,8 +101,10 @@ function SignalTypeList({ workspace, catalogue }: { workspace: string; catalogue
   const titles = useSignalTitles(workspace);
   const matchesSearch = (text: string) => text.toLowerCase().includes(search.trim().toLowerCase());
   const types = catalogue.types.filter(
-    ({ type, data }) =>
-      matchesSearch(type) || matchesSearch(titles.of(type)) || data.some(({ path }) => matchesSearch(path)),
+    ({ type, data, itemFields }) =>
+      matchesSearch(type) ||
+      matchesSearch(titles.of(type)) ||
+      [...data, ...itemFields].some(({ path }) => matchesSearch(path)),
   );
   const unused = catalogue.types.filter(({ journeys }) => journeys.length === 0).map(({ type }) => type);
   const columns: Column<SignalType>[] = [
@@ -222,9 +224,10 @@ function SignalTypeDetails({ workspace, type }: { workspace: string; type: strin
                 </Panel>
                 {seen?.incomplete && <Notice tone="warn">This type has more fields than the catalogue keeps.</Notice>}
                 <FieldTable title="Data fields" rows={toFieldRows("signal.data", seen?.data ?? [])} />
+                <FieldTable title="Fields inside lists" rows={toFieldRows("signal.data", seen?.itemFields ?? [])} />
                 <FieldTable title="Customer fields" rows={seen ? customerRows(seen) : []} />
                 {example !== undefined && example !== "{}" && (
-                  <Panel title="Example">
+                  <Panel title={seen?.exampleShortened ? "Example (shortened)" : "Example"}>
                     <pre className={style.json}>{example}</pre>
                   </Panel>
                 )}

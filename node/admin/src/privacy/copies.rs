@@ -141,7 +141,7 @@ pub(super) fn find_remaining_copies(
 
     // Nodes clear their catalogues in the background, and have done so by the time of the sweep.
     for seen in types.iter().filter(|_| erasure.erased_at > 0) {
-        let mut fields = seen.data.iter().chain(&seen.attributes);
+        let mut fields = seen.data.iter().chain(&seen.item_fields).chain(&seen.attributes);
         if fields.any(|field| is_field_named_after_person(person, workspace, field, until)) {
             found.remains += 1;
             found.notes.push(format!("a field name of {} in the signal catalogue", seen.r#type));

@@ -57,6 +57,7 @@ impl SignalTypesService {
             seen.journeys = users.map(|journey| journey.name.clone()).collect();
             if request.r#type.is_empty() {
                 seen.example.clear();
+                seen.example_shortened = false;
             }
         }
         Ok(response)

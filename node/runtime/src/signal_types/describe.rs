@@ -4,7 +4,9 @@ use crate::limits;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::FactPath;
-use sojourn_journey::language::seen::MAX_FIELD_DEPTH;
+use sojourn_journey::language::seen::{
+    ANY_ITEM, MAX_FIELD_DEPTH, MAX_ITEM_FIELD_DEPTH, child_path,
+};
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -22,25 +24,45 @@ pub(super) fn shape_hash(space: &str, signal: &Signal) -> u64 {
         .into_iter()
         .chain(names)
         .fold(u64::from(signal.edit_lists), |hash, name| xxh3_64_with_seed(name.as_bytes(), hash));
-    let hash = hash_object_shape(&signal.data, MAX_FIELD_DEPTH, hash);
+    let hash = hash_object_shape(&signal.data, MAX_ITEM_FIELD_DEPTH, hash);
     hash_object_shape(&signal.attributes, MAX_FIELD_DEPTH, hash)
 }
 
 fn hash_object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
     for (name, value) in object {
         hash = xxh3_64_with_seed(name.as_bytes(), hash);
-        hash = xxh3_64_with_seed(kind_name(value).as_bytes(), hash);
-        if let Value::Map(inner) = value
-            && depth >= 2
-        {
-            hash = hash_object_shape(inner, depth - 1, hash);
-        }
+        hash = hash_value_shape(value, depth - 1, hash);
     }
     xxh3_64_with_seed(b"}", hash)
 }
 
+/// `depth` is the number of levels of names that remain below the value.
+fn hash_value_shape(value: &Value, depth: usize, hash: u64) -> u64 {
+    let mut hash = xxh3_64_with_seed(kind_name(value).as_bytes(), hash);
+    match value {
+        Value::Map(inner) if depth > 0 => hash_object_shape(inner, depth, hash),
+        Value::List(items) if depth > 0 => {
+            // Items that look like the one before add nothing, so the length does not matter.
+            let mut previous = None;
+            for item in items.iter().filter(|item| can_have_fields(item)) {
+                let shape = hash_value_shape(item, depth, 0);
+                if previous.replace(shape) != Some(shape) {
+                    hash = xxh3_64_with_seed(&shape.to_le_bytes(), hash);
+                }
+            }
+            hash
+        }
+        _ => hash,
+    }
+}
+
+fn can_have_fields(value: &Value) -> bool {
+    matches!(value, Value::Map(_) | Value::List(_))
+}
+
 pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::SeenType {
     let (data, all_data) = fields(&signal.data, now);
+    let (item_fields, all_items) = item_fields(&signal.data, now);
     let (attributes, all_attributes) = fields(&convert_list_edits_to_lists(signal), now);
     let identifiers = signal.identifiers.iter().map(|i| v1::SignalField {
         path: i.name.clone(),
@@ -49,9 +71,10 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
         last_seen: now,
     });
     let key = signal.identifiers.first();
+    let is_too_large = sent.data.len() > limits::MAX_CATALOGUE_EXAMPLE_BYTES;
     let example = match sent.data.len() {
         0 => "{}".to_owned(),
-        length if length > limits::MAX_CATALOGUE_EXAMPLE_BYTES => String::new(),
+        _ if is_too_large => shortened_example(&signal.data),
         _ => String::from_utf8_lossy(&sent.data).into_owned(),
     };
 
@@ -64,10 +87,12 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
             data,
             identifiers: identifiers.collect(),
             attributes,
+            item_fields,
+            example_shortened: is_too_large && !example.is_empty(),
             example,
             ..v1::SignalType::default()
         }),
-        overflowed_at: if all_data && all_attributes { 0 } else { now },
+        overflowed_at: if all_data && all_items && all_attributes { 0 } else { now },
     }
 }
 
@@ -96,12 +121,7 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
                 continue;
             }
 
-            fields.push(v1::SignalField {
-                path: text,
-                kind: kind_name(value).to_owned(),
-                example: format_example(value),
-                last_seen: now,
-            });
+            fields.push(describe_field(text, value, now));
             if let Value::Map(inner) = value
                 && path.0.len() < MAX_FIELD_DEPTH
             {
@@ -110,6 +130,106 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
         }
     }
     (fields, complete)
+}
+
+/// The fields inside the lists of an object, outer ones first, and whether these are all of them.
+/// Each field's example is from the first item that has a value for it.
+fn item_fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
+    struct Place<'v> {
+        path: String,
+        value: &'v Value,
+        /// The number of names in the path.
+        depth: usize,
+        is_in_list: bool,
+    }
+
+    let mut found: BTreeMap<String, &Value> = BTreeMap::new();
+    let mut complete = true;
+    let outer = object.iter().filter(|(_, value)| can_have_fields(value));
+    let mut places = VecDeque::from_iter(outer.map(|(name, value)| Place {
+        path: child_path("", name),
+        value,
+        depth: 1,
+        is_in_list: false,
+    }));
+
+    while let Some(Place { path, value, depth, is_in_list }) = places.pop_front() {
+        if path.len() > limits::MAX_CATALOGUE_PATH_BYTES {
+            complete &= !is_in_list;
+            continue;
+        }
+
+        if is_in_list && !path.ends_with(ANY_ITEM) {
+            let has_room = found.len() < limits::MAX_CATALOGUE_FIELDS_PER_TYPE;
+            match found.get_mut(&path) {
+                Some(known) if matches!(known, Value::Null) => *known = value,
+                Some(_) => {}
+                None if has_room => {
+                    found.insert(path.clone(), value);
+                }
+                None => {
+                    complete = false;
+                    break;
+                }
+            }
+        }
+
+        match value {
+            _ if depth == MAX_ITEM_FIELD_DEPTH => {}
+            Value::Map(inner) => places.extend(inner.iter().map(|(name, value)| Place {
+                path: child_path(&path, name),
+                value,
+                depth: depth + 1,
+                is_in_list,
+            })),
+            Value::List(items) => {
+                let items = items.iter().filter(|item| can_have_fields(item));
+                places.extend(items.map(|value| Place {
+                    path: format!("{path}{ANY_ITEM}"),
+                    value,
+                    depth,
+                    is_in_list: true,
+                }));
+            }
+            _ => {}
+        }
+    }
+
+    let fields = found.into_iter().map(|(path, value)| describe_field(path, value, now));
+    (fields.collect(), complete)
+}
+
+fn describe_field(path: String, value: &Value, now: i64) -> v1::SignalField {
+    v1::SignalField {
+        path,
+        kind: kind_name(value).to_owned(),
+        example: format_example(value),
+        last_seen: now,
+    }
+}
+
+/// A large signal's data with its lists and texts cut off, or nothing if that is still too large.
+fn shortened_example(data: &Object) -> String {
+    let json = shorten_object(data).to_json();
+    if json.len() > limits::MAX_CATALOGUE_EXAMPLE_BYTES { String::new() } else { json }
+}
+
+fn shorten_object(object: &Object) -> Value {
+    Value::Map(object.iter().map(|(name, value)| (name.clone(), shorten_value(value))).collect())
+}
+
+fn shorten_value(value: &Value) -> Value {
+    match value {
+        Value::Map(object) => shorten_object(object),
+        Value::List(items) => {
+            let kept = items.iter().take(limits::MAX_SHORTENED_EXAMPLE_ITEMS);
+            Value::List(kept.map(shorten_value).collect())
+        }
+        Value::String(text) => {
+            Value::String(cut_off(text, limits::MAX_SHORTENED_EXAMPLE_TEXT_BYTES))
+        }
+        other => other.clone(),
+    }
 }
 
 fn kind_name(value: &Value) -> &'static str {
@@ -132,7 +252,11 @@ fn format_example(value: &Value) -> String {
 }
 
 fn shorten(text: &str) -> String {
-    let mut end = limits::MAX_CATALOGUE_VALUE_BYTES;
+    cut_off(text, limits::MAX_CATALOGUE_VALUE_BYTES)
+}
+
+fn cut_off(text: &str, most_bytes: usize) -> String {
+    let mut end = most_bytes;
     if text.len() <= end {
         return text.to_owned();
     }

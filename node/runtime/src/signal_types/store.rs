@@ -1,5 +1,5 @@
 //! The catalogue's entries. Merging keeps the newest of each, and at a limit the least recently
-//! seen make room.
+//! seen make room: first their examples of whole signals, and then the entries themselves.
 
 use super::describe::NULL_KIND;
 use crate::limits;
@@ -101,7 +101,7 @@ impl Store {
             drop_examples(&mut seen, *until);
         }
         let at = seen.last_seen();
-        let fields = [&seen.data, &seen.identifiers, &seen.attributes];
+        let fields = [&seen.data, &seen.item_fields, &seen.identifiers, &seen.attributes];
         let times = fields.into_iter().flatten().map(|field| field.last_seen);
         self.oldest = times.fold(self.oldest.min(at), i64::min);
 
@@ -119,6 +119,18 @@ impl Store {
         workspace.last_seen = workspace.last_seen.max(at);
         workspace.make_room();
         self.bytes += workspace.bytes;
+        self.make_room();
+    }
+
+    fn make_room(&mut self) {
+        if self.bytes > limits::MAX_TOTAL_CATALOGUE_BYTES {
+            let mut workspaces = Vec::from_iter(self.workspaces.values_mut());
+            workspaces.sort_by_key(|workspace| workspace.last_seen);
+            for workspace in workspaces {
+                let excess = self.bytes.saturating_sub(limits::MAX_TOTAL_CATALOGUE_BYTES);
+                self.bytes -= workspace.drop_oldest_examples(excess);
+            }
+        }
 
         while self.bytes > limits::MAX_TOTAL_CATALOGUE_BYTES {
             let oldest = self.workspaces.iter().min_by_key(|(_, w)| w.last_seen);
@@ -150,6 +162,7 @@ impl Store {
         if let Some(workspace) = self.workspaces.get_mut(space) {
             for Entry { seen, .. } in workspace.types.values_mut() {
                 seen.data.retain(|field| !paths.contains(&field.path));
+                seen.item_fields.retain(|field| !paths.contains(&field.path));
                 seen.attributes.retain(|field| !paths.contains(&field.path));
             }
             workspace.bytes = workspace.types.values().map(Entry::bytes).sum();
@@ -238,7 +251,26 @@ impl Store {
 }
 
 impl Workspace {
+    /// Drops examples of whole signals until `wanted` bytes are free. Returns the bytes freed.
+    fn drop_oldest_examples(&mut self, wanted: usize) -> usize {
+        let mut freed = 0;
+        while freed < wanted {
+            let with_examples = self.types.values_mut().filter(|e| !e.seen.example.is_empty());
+            let Some(oldest) = with_examples.min_by_key(|e| e.seen.last_seen) else {
+                break;
+            };
+            let before = oldest.bytes();
+            drop_whole_example(&mut oldest.seen);
+            freed += before - oldest.bytes();
+        }
+        self.bytes -= freed;
+        freed
+    }
+
     fn make_room(&mut self) {
+        let excess = self.bytes.saturating_sub(limits::MAX_CATALOGUE_BYTES_PER_WORKSPACE);
+        self.drop_oldest_examples(excess);
+
         while self.types.len() > limits::MAX_CATALOGUE_TYPES
             || self.bytes > limits::MAX_CATALOGUE_BYTES_PER_WORKSPACE
         {
@@ -261,6 +293,7 @@ impl Entry {
     fn name_count(&self) -> usize {
         usize::from(self.seen.last_discarded.is_some())
             + self.seen.data.len()
+            + self.seen.item_fields.len()
             + self.seen.identifiers.len()
             + self.seen.attributes.len()
     }
@@ -297,6 +330,7 @@ impl Entry {
             self.seen.source = new.source;
             self.seen.customer_key = new.customer_key;
             self.seen.example = new.example;
+            self.seen.example_shortened = new.example_shortened;
             changed = true;
         }
         changed
@@ -305,7 +339,7 @@ impl Entry {
 
 fn drop_examples(seen: &mut v1::SignalType, until: i64) {
     if seen.last_seen() <= until {
-        seen.example.clear();
+        drop_whole_example(seen);
     }
     let fields = field_lists(seen).into_iter().flatten();
     for field in fields.filter(|field| field.last_seen <= until) {
@@ -313,8 +347,13 @@ fn drop_examples(seen: &mut v1::SignalType, until: i64) {
     }
 }
 
-fn field_lists(seen: &mut v1::SignalType) -> [&mut Vec<v1::SignalField>; 3] {
-    [&mut seen.data, &mut seen.identifiers, &mut seen.attributes]
+fn drop_whole_example(seen: &mut v1::SignalType) {
+    seen.example = String::new();
+    seen.example_shortened = false;
+}
+
+fn field_lists(seen: &mut v1::SignalType) -> [&mut Vec<v1::SignalField>; 4] {
+    [&mut seen.data, &mut seen.item_fields, &mut seen.identifiers, &mut seen.attributes]
 }
 
 /// A value says more about a field than a later null does.
