@@ -37,6 +37,7 @@ fn policy_to_proto(policy: &SavedText) -> v1::ContactPolicy {
         revision: policy.revision,
         actor: policy.actor.clone(),
         saved_at: policy.at,
+        require_consent: String::new(),
     }
 }
 
