@@ -11,7 +11,11 @@ mod lists_and_topics;
 mod members;
 mod opt_outs;
 mod own_export;
+mod passwords;
+mod personal_details;
 mod profile;
+#[cfg(test)]
+mod proposal_tests;
 mod propose;
 mod repeated_people;
 mod table;
@@ -29,6 +33,7 @@ use crate::number_columns::is_code_heading;
 use crate::table::list::ListFile;
 use bytes::Bytes;
 use lists_and_topics::ListColumnMode;
+use personal_details::PersonalDetailSurvey;
 use profile::ColumnProfile;
 use sojourn_proto::v1::{
     AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn, ListPurpose,
@@ -45,6 +50,7 @@ pub struct AudienceFile {
     table: Table,
     rows: usize,
     profiles: Vec<ColumnProfile>,
+    personal_details: PersonalDetailSurvey,
     /// Whether the decimal separator is a comma; `None` unless the file's numeric columns agree.
     decimal_comma: Option<bool>,
     consent: ConsentReader,
@@ -79,6 +85,8 @@ pub struct ListOptions {
     pub topics: BTreeMap<String, String>,
     /// Whether to propose lists and topics. Otherwise, notes suggest them.
     pub propose_lists_and_topics: bool,
+    /// Whether to propose the attributes of [`AudienceFile::personal_detail_columns`].
+    pub propose_personal_details: bool,
 }
 
 /// The channels on which an audience will be contacted. The default is all of them.
@@ -177,6 +185,7 @@ impl AudienceFile {
 
         let mut consent = consent_reader(&table, &options);
         let mut profiles = Vec::from_iter(table.headings.iter().map(|_| ColumnProfile::default()));
+        let mut personal_details = PersonalDetailSurvey::new(table.headings.len());
         let mut first_error: Option<String> = None;
         let mut has_aligned_row = false;
         let rows = table.for_each_row(|_, row| {
@@ -186,6 +195,7 @@ impl AudienceFile {
             }
             if !row.is_shifted {
                 consent.observe(row.line, |column| row.cell(column));
+                personal_details.observe(|column| row.cell(column));
                 for ((profile, heading), cell) in
                     profiles.iter_mut().zip(&table.headings).zip(&row.cells)
                 {
@@ -216,12 +226,39 @@ impl AudienceFile {
                 !consent.has_column_for(Channel::Email) && !consent.has_column_for(Channel::All);
         }
 
-        Ok(AudienceFile { table, rows, profiles, decimal_comma, consent, options })
+        Ok(AudienceFile { table, rows, profiles, personal_details, decimal_comma, consent, options })
     }
 
     /// The columns that are read as consent, with any questions about them.
     pub fn consent_columns(&self) -> Vec<ConsentColumn> {
         self.consent.columns()
+    }
+
+    /// Whether no column says who agreed to email or refused it, apart from topics and bounces.
+    pub fn lacks_consent_column(&self) -> bool {
+        !self.consent.has_email_consent_column()
+    }
+
+    /// The headings of the columns of yes and no that are not read as consent.
+    pub fn other_flag_headings(&self) -> Vec<String> {
+        let consent = self.consent_columns();
+        let flags = self.profiles.iter().enumerate().filter(|(_, profile)| {
+            !profile.samples.is_empty() && profile.is_flag(true)
+        });
+        flags
+            .map(|(index, _)| self.table.heading(index))
+            .filter(|heading| !consent.iter().any(|column| column.name == *heading))
+            .collect()
+    }
+
+    /// The columns whose values look like people's names or phone numbers, each with the attribute
+    /// under which Sojourn looks for those. Attributes that are already in use keep their names.
+    pub fn personal_detail_columns(
+        &self,
+        columns: &[AudienceColumn],
+        hints: &ColumnHints,
+    ) -> Vec<(usize, &'static str)> {
+        personal_details::find_columns(self, columns, hints)
     }
 
     /// The number of rows, not counting the header and empty rows.
@@ -277,6 +314,9 @@ impl AudienceFile {
         for (index, column) in columns.iter_mut().enumerate() {
             column.heading = self.table.heading(index);
             column.samples.clone_from(&self.profiles[index].samples);
+            if passwords::is_password_column(self, index) {
+                column.samples = vec![passwords::HIDDEN_SAMPLE.to_owned()];
+            }
         }
         columns
     }
@@ -310,6 +350,7 @@ impl AudienceFile {
         for (index, column) in columns.iter().enumerate() {
             let is_value = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Data);
             notes.extend(propose::non_date_values_warning(self, index).filter(|_| is_value));
+            notes.extend(passwords::note(self, index, column));
             notes.extend(propose::list_or_topic_suggestion(self, hints, index, column));
             if ListColumnMode::for_column(column).is_some() {
                 notes.extend(propose::list_attribute_note(hints, column));

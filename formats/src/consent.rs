@@ -161,6 +161,23 @@ impl ConsentReader {
             .any(|column| column.reading.is_some() && !column.is_topic && column.channel == channel)
     }
 
+    /// Whether any column says who agreed to email or refused it. Bounces, complaints and single
+    /// topics say nothing about everyone else.
+    pub fn has_email_consent_column(&self) -> bool {
+        self.columns.iter().any(|column| {
+            let is_about_delivery = matches!(
+                column.reading,
+                Some(ColumnKind::OptOut(reason) | ColumnKind::OptOutDetail(reason))
+                    if reason != SuppressionReason::Unsubscribed
+            );
+            let has_refusals = match column.reading {
+                Some(_) => !is_about_delivery,
+                None => column.partial_reading.is_some_and(PossibleRefusalColumn::applies_statuses),
+            };
+            has_refusals && !column.is_topic && column.channel != Channel::Phone
+        })
+    }
+
     /// Warns if several columns are about phone messages, because a number is suppressed for all of
     /// them at once.
     pub fn multiple_phone_columns_warning(&self) -> Option<String> {

@@ -318,6 +318,8 @@ pub enum Feature {
     /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
     /// incidents and the notes in receipts.
     ReasonCodes,
+    /// What imported lists last said about a customer's consent, which their record keeps.
+    ListAnswers,
 }
 
 impl Feature {
@@ -497,6 +499,7 @@ impl Feature {
             }
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
             Feature::ReasonCodes => (12, "reason codes"),
+            Feature::ListAnswers => (12, "remembering the answers of imported lists"),
         }
     }
 }

@@ -4,6 +4,7 @@ mod files;
 mod forms;
 mod hooks;
 mod opt_outs;
+mod repeated_imports;
 pub mod restores;
 mod sequences;
 mod sign_up;

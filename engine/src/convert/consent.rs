@@ -2,6 +2,7 @@
 
 use super::Unreadable;
 use super::value::{value_from_proto, value_to_proto};
+use sojourn_journey::customers::contact::list_answers::{ListAnswer, RememberedAnswer};
 use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentConfirmationRequest};
 use sojourn_journey::customers::contact::sign_up::SignUp;
 use sojourn_journey::customers::contact::state::{
@@ -46,6 +47,7 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
             source: source_from_proto(answers.source()),
             overall: state_from_proto(answers.overall()),
             topics: topics_from_proto(&answers.topics),
+            listed: answers.listed.iter().filter_map(listed_answer_from_proto).collect(),
             actor: answers.actor,
         }),
     })
@@ -53,6 +55,42 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
 
 fn topics_from_proto(answers: &[TopicAnswer]) -> BTreeMap<String, ConsentState> {
     answers.iter().map(|answer| (answer.topic.clone(), state_from_proto(answer.state()))).collect()
+}
+
+pub fn list_answer_to_proto(answer: ListAnswer) -> v1::ListAnswer {
+    match answer {
+        ListAnswer::Yes => v1::ListAnswer::Yes,
+        ListAnswer::No => v1::ListAnswer::No,
+        ListAnswer::Withdrawn => v1::ListAnswer::Withdrawn,
+    }
+}
+
+fn list_answer_from_proto(answer: v1::ListAnswer) -> Option<ListAnswer> {
+    match answer {
+        v1::ListAnswer::Unspecified => None,
+        v1::ListAnswer::Yes => Some(ListAnswer::Yes),
+        v1::ListAnswer::No => Some(ListAnswer::No),
+        v1::ListAnswer::Withdrawn => Some(ListAnswer::Withdrawn),
+    }
+}
+
+fn listed_answer_from_proto(
+    listed: &v1::consent_statement::ListedAnswer,
+) -> Option<(String, ListAnswer)> {
+    Some((listed.topic.clone(), list_answer_from_proto(listed.answer())?))
+}
+
+fn remembered_to_proto(known: RememberedAnswer) -> stored::RememberedAnswer {
+    stored::RememberedAnswer {
+        topic: known.topic,
+        answer: list_answer_to_proto(known.answer).into(),
+        since: known.since.0,
+    }
+}
+
+fn remembered_from_proto(known: stored::RememberedAnswer) -> Option<RememberedAnswer> {
+    let answer = list_answer_from_proto(known.answer())?;
+    Some(RememberedAnswer { topic: known.topic, answer, since: Time(known.since) })
 }
 
 pub(crate) fn state_to_proto(state: ConsentState) -> v1::ConsentState {
@@ -170,6 +208,7 @@ pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::Consent
             is_explicit: choice.is_explicit,
             last_copy: choice.last_copy,
         }),
+        list_answers: record.list_answers.into_iter().map(remembered_to_proto).collect(),
         sign_ups: record.sign_ups.into_iter().map(sign_up_to_proto).collect(),
         last_request: record.last_request.map(|SentConfirmationRequest { message, form, at }| {
             stored::SentConfirmationRequest { message, form, at: at.0 }
@@ -189,6 +228,7 @@ pub(crate) fn consent_record_from_proto(
             is_explicit: choice.is_explicit,
             last_copy: choice.last_copy,
         }),
+        list_answers: record.list_answers.into_iter().filter_map(remembered_from_proto).collect(),
         sign_ups: record.sign_ups.into_iter().map(sign_up_from_proto).collect::<Result<_, _>>()?,
         last_request: record.last_request.map(|request| SentConfirmationRequest {
             message: request.message,

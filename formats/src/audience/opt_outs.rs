@@ -34,6 +34,7 @@ pub(super) fn from_row(
             at: dates.max().map_or(0, |time| time.as_microsecond()),
             only_if_new: refusal.is_undecided(),
             pending: refusal.is_pending(),
+            withdrawn: refusal.is_explicit(),
         };
         if !all.contains(&opt_out) {
             all.push(opt_out);

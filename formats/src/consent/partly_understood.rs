@@ -90,6 +90,11 @@ impl PossibleRefusalColumn {
         (is_applied || !has_paid_plans).then_some(PossibleRefusalColumn { content, is_applied })
     }
 
+    /// Whether the column is read as the statuses of a mailing list.
+    pub fn applies_statuses(self) -> bool {
+        self.is_applied && matches!(self.content, RefusalColumnKind::Statuses { .. })
+    }
+
     /// The refusal in a cell, if it has one.
     pub fn refusal(self, cell: &str) -> Option<ConsentStatement> {
         let meaning = Meaning::classify(cell);

@@ -4,6 +4,7 @@ pub mod broken_links;
 pub mod class;
 pub mod consent;
 pub mod delivery_report;
+pub mod list_answers;
 mod membership;
 pub mod message;
 pub mod queue;

@@ -4,6 +4,7 @@
 
 use crate::customers::activity::OccurrenceRange;
 use crate::customers::audience::{ChangeCause, is_recent};
+use crate::customers::contact::list_answers::remember_list_answers;
 use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
 use crate::customers::contact::{consent, tracking, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
@@ -170,6 +171,9 @@ pub fn plan_with_entry_caps(
     }
     if Feature::TrackingChoice.is_available_at(level) {
         tracking::record_choice(&customer, stated, time, &mut change);
+    }
+    if Feature::ListAnswers.is_available_at(level) {
+        remember_list_answers(&customer, stated.1, time, &mut change);
     }
     let seen = catalog.watchers().activity_from_signal(signal, time, level);
     change.activity = seen.without_known_times(&customer.activity);

@@ -3,8 +3,8 @@
 //!
 //! `SOJOURN_SEEDS=2..50` runs other seeds in the slow test.
 
-mod model;
-mod publisher;
+pub mod model;
+pub mod publisher;
 
 use anyhow::{Context, Result, ensure};
 use model::{Consent, ConsentCell, Step};

@@ -31,6 +31,12 @@ pub(super) fn headings_in_flags(flags: &[String]) -> Vec<String> {
     flags.iter().filter_map(|text| Some(text.rsplit_once('=')?.0.to_owned())).collect()
 }
 
+/// A flag that refers to a heading, as it is typed in a shell.
+pub(super) fn flag_for_heading(flag: &str, heading: &str, usage: &str) -> String {
+    let quoted = heading.replace(char::is_control, " ").replace('\'', r"'\''");
+    format!("--{flag} '{quoted}={usage}'")
+}
+
 pub(super) fn has_lists_or_topics(columns: &[v1::AudienceColumn]) -> bool {
     columns.iter().any(|column| match column.role() {
         ColumnRole::Attribute | ColumnRole::Data => {

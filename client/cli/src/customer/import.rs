@@ -1,6 +1,8 @@
 //! `customer import`: creates or updates the customers in a contact list. The file is read here and
 //! sent in batches, so it can be much larger than an upload.
 
+mod missing_consent;
+mod personal_details;
 mod summary;
 
 use super::columns;
@@ -9,6 +11,7 @@ use crate::exit::{CliError, Exit};
 use crate::import::progress::Progress;
 use crate::mapping::ConsentArgs;
 use futures_util::StreamExt as _;
+use missing_consent::MissingConsent;
 use prost::Message;
 use sojourn_formats::{AudienceFile, ColumnHints, DateOrder, ListOptions};
 use sojourn_journey::feature::Feature;
@@ -100,10 +103,16 @@ pub(super) async fn run(
         .map_err(CliError::from_query)?;
     let list = Arc::new(open_customer_file(client, args, output).await?);
 
+    let missing_consent = MissingConsent::detect(&list.file, &list.columns);
+    let report = |summary: &CustomerImportSummary, is_preview| match &missing_consent {
+        Some(missing) => format!("{}\n{}", summary.text(is_preview), missing.text(&summary.reach)),
+        None => summary.text(is_preview),
+    };
+
     let mut is_preview = args.dry_run || !args.yes;
     let mut summary = import_rows(client, &list, args, is_preview, output).await?;
     if is_preview && !args.dry_run && summary.has_changes() {
-        output.talk(summary.text(true));
+        output.talk(report(&summary, true));
         match output.confirm("Import them?") {
             Some(true) => is_preview = false,
             Some(false) => return Err(CliError::failure("nothing was imported")),
@@ -121,9 +130,13 @@ pub(super) async fn run(
             value["columns"][index]["consent"] =
                 columns::is_consent_column(column, &consent).into();
         }
+        value["without_consent_column"] = summary.reach.to_json(missing_consent.is_some());
+        if let Some(missing) = &missing_consent {
+            output.talk(missing.text(&summary.reach));
+        }
         output.value(&value);
     } else {
-        output.data(summary.text(is_preview));
+        output.data(report(&summary, is_preview));
     }
     Ok(if summary.rejected.count == 0 { Exit::Done } else { Exit::No })
 }
@@ -164,6 +177,8 @@ async fn open_customer_file(
 
     let mut columns = file.propose(&hints);
     columns::apply_column_flags(&mut columns, &args.column)?;
+    let found = file.personal_detail_columns(&columns, &hints);
+    let suggestion = personal_details::offer(found, &mut columns, args, output);
     if !args.tag.is_empty() || columns::has_lists_or_topics(&columns) {
         client
             .require_feature(Feature::ListOptions, "import lists, tags or topics")
@@ -174,7 +189,7 @@ async fn open_customer_file(
 
     let consent = file.consent_columns();
     output.talk(columns::columns_table(&columns, &consent));
-    for note in file.notes(&columns, &hints) {
+    for note in file.notes(&columns, &hints).into_iter().chain(suggestion) {
         output.talk(format_args!("note: {note}"));
     }
 

@@ -6,6 +6,7 @@
 mod combine;
 
 use super::consent::{displayed_consent_time, resubscribed_at, unsubscribed_at};
+use super::list_answers::RememberedAnswer;
 use super::request::SentConfirmationRequest;
 use super::sign_up::SignUp;
 use super::tracking::TrackingRecord;
@@ -72,6 +73,8 @@ pub struct ConsentRecord {
     pub topics: BTreeMap<String, ConsentEvidence>,
     /// The latest choice about the tracking of opens and clicks.
     pub tracking: Option<TrackingRecord>,
+    /// The latest answers of imported lists, sorted by topic.
+    pub list_answers: Vec<RememberedAnswer>,
     /// The unconfirmed submissions, oldest first.
     pub sign_ups: Vec<SignUp>,
     pub last_request: Option<SentConfirmationRequest>,
@@ -82,6 +85,7 @@ static EMPTY_RECORD: ConsentRecord = ConsentRecord {
     earlier_consent: None,
     topics: BTreeMap::new(),
     tracking: None,
+    list_answers: Vec::new(),
     sign_ups: Vec::new(),
     last_request: None,
 };
@@ -108,6 +112,9 @@ impl ConsentRecord {
         self.sign_ups.retain(|sign_up| sign_up.submitted_at <= now);
         for evidence in self.all_evidence_mut() {
             evidence.at = evidence.at.min(now);
+        }
+        for answer in &mut self.list_answers {
+            answer.since = answer.since.min(now);
         }
         if let Some(request) = &mut self.last_request {
             request.at = request.at.min(now);

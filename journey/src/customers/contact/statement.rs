@@ -4,6 +4,7 @@
 //! one.
 
 use super::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, opts_out, resubscribed_at, unsubscribed_at};
+use super::list_answers::ListAnswer;
 use super::request::ConfirmationRequest;
 use super::sign_up::{SignUp, explicit_consent_change};
 use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
@@ -53,6 +54,8 @@ pub struct ConsentAnswers {
     pub actor: String,
     /// A list's answer, if it has one.
     pub overall: ConsentState,
+    /// What a list says about each topic and overall, even where that changes nothing.
+    pub listed: Vec<(String, ListAnswer)>,
     pub topics: BTreeMap<String, ConsentState>,
 }
 

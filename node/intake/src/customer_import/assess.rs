@@ -1,14 +1,18 @@
 //! Works out, without changing anything, what importing one customer would do. The preview and the
 //! import both use it.
 
+use sojourn_engine::actions::gate::Refusal;
+use sojourn_engine::catalog::consent::{ConsentQuery, consented_at};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::{ValidatedSignal, signal_from_stored, validate_signal};
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::old_rows::ERASED_ROW_REASON;
+use sojourn_engine::messages::recipients::email_address;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::list_answers::{ListAnswer, OVERALL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::import::predict_effect;
 use sojourn_journey::customers::plan::Catalog;
@@ -23,6 +27,7 @@ use sojourn_node_journeys::lists::values::{
     add_list_items_to_signal, overwritten_list_items, parse_json_object,
 };
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1::consent_statement::ListedAnswer;
 use sojourn_proto::v1::{self, ConsentState, ImportStatus, SuppressionReason};
 use tonic::Status;
 
@@ -56,12 +61,45 @@ fn overall_consent(row: &v1::ImportedCustomer) -> ConsentState {
     }
 }
 
+/// A row's answer about all messages, unless it is blank or pending.
+pub(super) fn overall_answer(row: &v1::ImportedCustomer) -> Option<ListAnswer> {
+    let refusals = row.opt_outs.iter().filter(|one| one.address.is_empty() && !one.only_if_new);
+    let strongest = refusals.map(|refusal| refusal.withdrawn).max();
+    match strongest {
+        Some(true) => Some(ListAnswer::Withdrawn),
+        Some(false) => Some(ListAnswer::No),
+        None => row.subscribed.then_some(ListAnswer::Yes),
+    }
+}
+
+/// When an import first had this opt-out, if it is undated and the list's answer has not changed.
+fn first_imported_at(
+    opt_out: &v1::ImportedOptOut,
+    row: &v1::ImportedCustomer,
+    known: Option<&Customer>,
+) -> Option<Time> {
+    let is_about_email = opt_out.address.is_empty() || opt_out.address.contains('@');
+    if opt_out.at > 0 || opt_out.only_if_new || !is_about_email {
+        return None;
+    }
+    let refusal = overall_answer(row).filter(|answer| *answer != ListAnswer::Yes)?;
+    known?.consent_record().listed_since(OVERALL, refusal)
+}
+
+/// When the customer gave explicit consent, if they are still subscribed.
+fn standing_consent(api: &ApiContext, space: &str, customer: &Customer) -> Option<Time> {
+    let at = consented_at(customer)?;
+    let state = api.catalog.state().describe_consent(space, customer).state();
+    (state == ConsentState::Subscribed).then_some(Time(at))
+}
+
 /// The signal that carries out a result. For a rejected customer, it has only their opt-out.
 pub(super) fn import_signal(
     id: &str,
     uploader: &str,
     row: &v1::ImportedCustomer,
     result: &v1::ImportResult,
+    listed: Vec<ListedAnswer>,
 ) -> Result<v1::Signal, String> {
     let mut signal = v1::Signal {
         id: id.to_owned(),
@@ -83,7 +121,7 @@ pub(super) fn import_signal(
         signal.attributes = Value::Map(attributes).to_json().into();
     }
 
-    attach_consent_answers(&mut signal, uploader, overall_consent(row), topic_answers);
+    attach_consent_answers(&mut signal, uploader, overall_consent(row), topic_answers, listed);
     Ok(signal)
 }
 
@@ -97,6 +135,7 @@ pub(super) fn assess_opt_outs(
 ) -> v1::ImportResult {
     let mut result = v1::ImportResult::default();
     let consent = known.and_then(consent::resubscribed_at);
+    let standing = known.and_then(|customer| standing_consent(api, space, customer));
     for opt_out in row.opt_outs.iter().filter(|opt_out| is_new || !opt_out.only_if_new) {
         let reason = match opt_out.reason() {
             SuppressionReason::Unspecified => SuppressionReason::Unsubscribed,
@@ -104,7 +143,14 @@ pub(super) fn assess_opt_outs(
         };
 
         // Consent lifts only opt-outs, not bounces or complaints.
-        let consent = consent.filter(|_| reason == SuppressionReason::Unsubscribed);
+        let can_be_lifted = reason == SuppressionReason::Unsubscribed;
+        let consent = consent.filter(|_| can_be_lifted);
+        let first_imported = first_imported_at(opt_out, row, known).filter(|_| can_be_lifted);
+        if first_imported.is_some() && standing > first_imported {
+            result.keeps_consent = true;
+            continue;
+        }
+
         if opt_out.address.is_empty() {
             let is_outdated =
                 opt_out.at > 0 && consent > Some(Time(opt_out.at).plus(OPT_OUT_DATE_MARGIN));
@@ -114,6 +160,7 @@ pub(super) fn assess_opt_outs(
                 known.and_then(Customer::opted_out_at)
             };
             result.unsubscribed |= !is_outdated && recorded_at.is_none();
+            result.keeps_consent |= is_outdated && standing.is_some();
             continue;
         }
 
@@ -126,10 +173,12 @@ pub(super) fn assess_opt_outs(
             }
         };
 
+        // The date also protects later consent that is on a record with another key.
+        let at = first_imported.map_or(opt_out.at, |at| at.0);
         let is_same = |entry: &v1::Suppression| entry.reason() == reason && entry.topic.is_empty();
         let covers = |entry: &v1::Suppression| {
             is_same(entry)
-                && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&opt_out.at))
+                && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&at))
         };
         let is_repeated =
             result.suppressed.iter().any(|entry| entry.address == address && is_same(entry));
@@ -137,11 +186,14 @@ pub(super) fn assess_opt_outs(
             result.suppressed.push(v1::Suppression {
                 address,
                 reason: reason.into(),
-                at: opt_out.at,
+                at,
                 ..v1::Suppression::default()
             });
         }
     }
+
+    result.keeps_consent &= !result.unsubscribed;
+    result.overrides_consent = result.unsubscribed && standing.is_some();
     result
 }
 
@@ -224,7 +276,7 @@ fn predict_import(
 
     let mut result = assess_opt_outs(api, workspace, row, known, record.is_new_or_unconfirmed());
     let ValidatedSignal { mut signal, consent: statement, .. } =
-        validate_signal(import_signal("preview", "", row, &result)?)
+        validate_signal(import_signal("preview", "", row, &result, Vec::new())?)
             .map_err(|wrong| Vec::from_iter(wrong.into_iter().map(|v| v.description)).join("; "))?;
     if let Some(settings) = space.identity() {
         settings.route_and_rewrite_identifiers(&mut signal)?;
@@ -263,6 +315,9 @@ fn predict_import(
         let consent = api.catalog.state().describe_consent(workspace, &effect.customer);
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
+    if overall_answer(row).is_none() {
+        result.broadcast_exclusion = broadcast_exclusion(api, workspace, &effect.customer, &result);
+    }
     result.date_entries = effect
         .date_entries
         .into_iter()
@@ -270,4 +325,25 @@ fn predict_import(
         .collect();
     result.running_journeys = effect.running_journeys.into_iter().collect();
     Ok(result)
+}
+
+/// Why an imported customer would get no broadcasts; empty if they would get them.
+fn broadcast_exclusion(
+    api: &ApiContext,
+    workspace: &str,
+    customer: &Customer,
+    result: &v1::ImportResult,
+) -> String {
+    let Some(address) = email_address(customer) else {
+        return "no_address".to_owned();
+    };
+    // The row's own entries are not on the suppression list yet.
+    if result.suppressed.iter().any(|entry| entry.address == address) {
+        return "suppressed".to_owned();
+    }
+
+    let policy = api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default();
+    let inquiry = ConsentQuery::new(customer, Some(address), None);
+    let objection = api.catalog.state().objection(workspace, &policy, &inquiry);
+    objection.map(|objection| Refusal::from(objection).code.to_owned()).unwrap_or_default()
 }

@@ -263,8 +263,10 @@ impl ImportService {
         for (row, result) in rows.iter().zip(results) {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
                 let id = format!("{request_id:x}-{}", sent.len());
-                let mut signal =
-                    assess::import_signal(&id, uploader, row, result).map_err(Status::internal)?;
+                let overall = assess::overall_answer(row);
+                let listed = evidence::listed_answers(&self.api, overall, &row.topics);
+                let mut signal = assess::import_signal(&id, uploader, row, result, listed)
+                    .map_err(Status::internal)?;
                 signal.unless_erased_since = Some(started);
                 signals.push(signal);
                 sent.push(result);

@@ -101,7 +101,7 @@ impl EnrolmentSettings {
         } else {
             topics::implied_overall_consent(&member.topics)
         };
-        evidence::attach_consent_answers(&mut sent, "", overall_answer, Vec::new());
+        evidence::attach_consent_answers(&mut sent, "", overall_answer, Vec::new(), Vec::new());
 
         let checked = validate_signal(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {

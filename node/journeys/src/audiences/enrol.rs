@@ -20,6 +20,7 @@ use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
+use sojourn_journey::customers::contact::list_answers::ListAnswer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -143,11 +144,14 @@ impl AudiencesService {
             }
             if result.status() == Enrolled {
                 let answers = topics::effective_answers(&candidate.topics, result.topics.as_ref());
+                let says_yes = candidate.overall_answer == v1::ConsentState::Subscribed;
+                let overall = says_yes.then_some(ListAnswer::Yes);
                 evidence::attach_consent_answers(
                     &mut signal,
                     &uploader,
                     candidate.overall_answer,
                     answers,
+                    evidence::listed_answers(&self.api, overall, &candidate.topics),
                 );
                 signals.push(signal);
                 predicted.push(result);

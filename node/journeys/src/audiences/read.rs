@@ -89,6 +89,7 @@ fn read_page(
     options.tags = request.tags;
     options.topics.clone_from(&topics);
     options.propose_lists_and_topics = request.propose_lists_and_topics;
+    options.propose_personal_details = request.propose_personal_details;
     let mut file = AudienceFile::from_upload(request.file, options)
         .map_err(|why| errors::invalid_field("file", why))?;
 
@@ -104,6 +105,7 @@ fn read_page(
         total: file.row_count() as u32,
         notes: file.notes(&columns, hints),
         consent_columns: file.consent_columns(),
+        lacks_consent_column: file.lacks_consent_column(),
         journey_fields: hints.data.keys().cloned().collect(),
         ..v1::ReadAudienceResponse::default()
     };

@@ -1,12 +1,14 @@
 //! Attaches a row's answers about consent to its signal, so that the customer's record keeps them
 //! as evidence.
 
-use sojourn_engine::convert::consent::consent_statement_for_signal;
+use sojourn_engine::convert::consent::{consent_statement_for_signal, list_answer_to_proto};
+use sojourn_journey::customers::contact::list_answers::{ListAnswer, OVERALL};
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::v1::consent_statement::{Answers, Kind, TopicAnswer};
+use sojourn_proto::v1::consent_statement::{Answers, Kind, ListedAnswer, TopicAnswer};
 use sojourn_proto::v1::{self, ConsentSource, ConsentState};
 use tonic::Status;
 
@@ -31,19 +33,47 @@ pub fn uploader_name(api: &ApiContext, call: &CallContext) -> String {
     call.caller.name(&api.catalog.access()).unwrap_or_default()
 }
 
+/// What a row says overall and about its topics, for the record to remember.
+pub fn listed_answers(
+    api: &ApiContext,
+    overall: Option<ListAnswer>,
+    topics: &[v1::ImportedTopic],
+) -> Vec<ListedAnswer> {
+    if api.require_feature(Feature::ListAnswers).is_err() {
+        return Vec::new();
+    }
+
+    let mut answers = Vec::from_iter(overall.map(|answer| (OVERALL, answer)));
+    for (topic, answer) in super::topics::answers_by_topic(topics) {
+        match answer {
+            v1::ImportedAnswer::Yes => answers.push((topic, ListAnswer::Yes)),
+            v1::ImportedAnswer::No => answers.push((topic, ListAnswer::No)),
+            _ => {}
+        }
+    }
+
+    let listed = answers.into_iter().map(|(topic, answer)| ListedAnswer {
+        topic: topic.to_owned(),
+        answer: list_answer_to_proto(answer).into(),
+    });
+    listed.collect()
+}
+
 /// States a row's answers on its signal, if it has any.
 pub fn attach_consent_answers(
     signal: &mut v1::Signal,
     uploader: &str,
     overall: ConsentState,
     topics: Vec<TopicAnswer>,
+    listed: Vec<ListedAnswer>,
 ) {
-    if overall != ConsentState::Unspecified || !topics.is_empty() {
+    if overall != ConsentState::Unspecified || !topics.is_empty() || !listed.is_empty() {
         signal.consent = consent_statement_for_signal(Kind::Answers(Answers {
             source: ConsentSource::Import.into(),
             actor: uploader.to_owned(),
             overall: overall.into(),
             topics,
+            listed,
         }));
     }
 }

@@ -7,6 +7,7 @@ use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
 use sojourn_engine::record_id::RecordId;
+use sojourn_journey::customers::contact::list_answers::ListAnswer;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -26,7 +27,7 @@ pub(super) fn contact_policy(api: &ApiContext, workspace: &str) -> Arc<ContactPo
 }
 
 /// A row's answer for each topic. Of several, a refusal wins.
-fn answers_by_topic(given: &[ImportedTopic]) -> BTreeMap<&str, ImportedAnswer> {
+pub(super) fn answers_by_topic(given: &[ImportedTopic]) -> BTreeMap<&str, ImportedAnswer> {
     let mut answers = BTreeMap::new();
     for one in given {
         let answer = answers.entry(one.topic.as_str()).or_insert(one.answer());
@@ -35,7 +36,8 @@ fn answers_by_topic(given: &[ImportedTopic]) -> BTreeMap<&str, ImportedAnswer> {
     answers
 }
 
-/// What a row's answers would change. A blank or pending answer counts only for a new customer.
+/// What a row's answers would change. A blank or pending answer counts only for a new customer, and
+/// a repeated no does not undo a later subscription.
 pub fn predict_changes(
     api: &ApiContext,
     workspace: &str,
@@ -55,8 +57,16 @@ pub fn predict_changes(
         let state = choice.map_or(ConsentState::NotAsked, v1::TopicChoice::state);
         let has_left = choice.is_some_and(|choice| choice.unsubscribed_at.is_some());
         let has_no_choice = !has_left && state != ConsentState::Subscribed;
+        let is_subscribed = state == ConsentState::Subscribed;
+        let is_repeated = customer.consent_record().listed_since(topic, ListAnswer::No).is_some();
+        let source = choice.and_then(|choice| choice.evidence.as_deref()).map(|e| e.source());
 
         let affected = match answer {
+            ImportedAnswer::No if is_subscribed && is_repeated => &mut changes.stay_subscribed,
+            ImportedAnswer::No if is_subscribed && source != Some(v1::ConsentSource::Import) => {
+                changes.overridden.push(topic.to_owned());
+                &mut changes.unsubscribed
+            }
             ImportedAnswer::No if state != ConsentState::OptedOut => &mut changes.unsubscribed,
             ImportedAnswer::Yes if has_left => &mut changes.stay_unsubscribed,
             ImportedAnswer::Yes if has_no_choice => &mut changes.subscribed,
@@ -82,7 +92,12 @@ pub fn implied_overall_consent(given: &[ImportedTopic]) -> ConsentState {
 
 /// The changes that still apply if their row is rejected or skipped.
 pub fn keep_only_opt_outs(changes: ImportedTopicChanges) -> ImportedTopicChanges {
-    ImportedTopicChanges { unsubscribed: changes.unsubscribed, ..ImportedTopicChanges::default() }
+    ImportedTopicChanges {
+        unsubscribed: changes.unsubscribed,
+        stay_subscribed: changes.stay_subscribed,
+        overridden: changes.overridden,
+        ..ImportedTopicChanges::default()
+    }
 }
 
 /// Those of a row's answers that hold once its changes are stored.
@@ -95,7 +110,7 @@ pub fn effective_answers(
         let topic = topic.to_owned();
         let lacks_consent = changes.without_consent.contains(&topic);
         let state = match answer {
-            ImportedAnswer::No => ConsentState::OptedOut,
+            ImportedAnswer::No if !changes.stay_subscribed.contains(&topic) => ConsentState::OptedOut,
             ImportedAnswer::Yes if !changes.stay_unsubscribed.contains(&topic) => {
                 ConsentState::Subscribed
             }

@@ -79,6 +79,8 @@ pub struct Consent {
     link: Option<Link>,
     was_asked_today: bool,
     is_blocked: bool,
+    /// The latest yes or no that a list gave for them was a no.
+    is_refused_by_list: bool,
     /// They were erased and have not come back, so no list may restore them.
     is_erased: bool,
     /// How many requests to confirm they should have received.
@@ -163,11 +165,14 @@ impl Consent {
         use State::{NotAsked, PendingFromForm, Unknown};
 
         // An opt-out counts even if its row is rejected.
-        if cell == No && self.state != State::OptedOut {
+        if cell == No && !self.is_refused_by_list && self.state != State::OptedOut {
             self.opt_out();
         }
         if self.is_erased {
             return;
+        }
+        if matches!(cell, Yes | No) {
+            self.is_refused_by_list = cell == No;
         }
 
         self.create_record();
@@ -206,6 +211,7 @@ impl Consent {
         self.wants_topic.take_if(|is_subscribed| *is_subscribed);
         self.link = self.link.and(Some(Link::Revoked));
         self.was_asked_today = false;
+        self.is_refused_by_list = false;
         self.is_erased = true;
     }
 

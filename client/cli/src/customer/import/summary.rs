@@ -1,5 +1,6 @@
 //! Adds up and prints the results of a customer import, in bounded memory.
 
+use super::missing_consent::EmailReach;
 use crate::customer::columns;
 use crate::exit::CliError;
 use crate::show::count;
@@ -17,6 +18,9 @@ use std::path::Path;
 const MAX_ROWS_IN_TEXT: usize = 20;
 const MAX_ROWS_IN_JSON: usize = 1_000;
 
+const STAY_SUBSCRIBED_LABEL: &str =
+    "still subscribed, because their consent is newer than the file's refusal";
+
 #[derive(Default)]
 pub(super) struct CustomerImportSummary {
     new: u64,
@@ -29,6 +33,11 @@ pub(super) struct CustomerImportSummary {
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
+    /// Customers whose explicit consent is newer than their row's refusal.
+    stay_subscribed: u64,
+    /// Those of `unsubscribed` who had given explicit consent.
+    overridden: u64,
+    pub reach: EmailReach,
     topics: BTreeMap<String, TopicCounts>,
     /// For each list attribute, the number of customers who lose items because a row replaces it.
     losing_items: BTreeMap<String, u64>,
@@ -47,6 +56,8 @@ struct TopicCounts {
     unsubscribed: u64,
     without_consent: u64,
     stay_unsubscribed: u64,
+    stay_subscribed: u64,
+    overridden: u64,
 }
 
 impl TopicCounts {
@@ -59,6 +70,8 @@ impl TopicCounts {
         let counts = [
             (self.subscribed, subscribed),
             (self.unsubscribed, unsubscribed),
+            (self.overridden, "of them after confirming or subscribing"),
+            (self.stay_subscribed, STAY_SUBSCRIBED_LABEL),
             (self.without_consent, "blank or pending"),
             (
                 self.stay_unsubscribed,
@@ -131,6 +144,9 @@ impl CustomerImportSummary {
         result: v1::ImportResult,
     ) -> Result<(), CliError> {
         let status = if row.error.is_empty() { result.status() } else { ImportStatus::Rejected };
+        if matches!(status, ImportStatus::New | ImportStatus::Changed | ImportStatus::Unchanged) {
+            self.reach.add(&result);
+        }
         if row.error.is_empty() {
             row.error = result.reason;
         }
@@ -138,6 +154,8 @@ impl CustomerImportSummary {
         self.unsubscribed += u64::from(result.unsubscribed);
         self.suppressed += result.suppressed.len() as u64;
         self.stay_unsubscribed += u64::from(result.stays_unsubscribed);
+        self.stay_subscribed += u64::from(result.keeps_consent);
+        self.overridden += u64::from(result.overrides_consent);
         for entry in result.date_entries {
             let (count, first) = self.date_entries.entry(entry.journey).or_insert((0, entry.at));
             *count += 1;
@@ -186,6 +204,12 @@ impl CustomerImportSummary {
         for topic in changes.without_consent {
             self.topics.entry(topic).or_default().without_consent += 1;
         }
+        for topic in changes.stay_subscribed {
+            self.topics.entry(topic).or_default().stay_subscribed += 1;
+        }
+        for topic in changes.overridden {
+            self.topics.entry(topic).or_default().overridden += 1;
+        }
         for topic in changes.stay_unsubscribed {
             self.topics.entry(topic).or_default().stay_unsubscribed += 1;
         }
@@ -216,6 +240,8 @@ impl CustomerImportSummary {
         for (label, number) in [
             ("rows combined with the same person's first row", self.combined),
             (unsubscribed, self.unsubscribed),
+            ("of those, had confirmed or subscribed before the file said no", self.overridden),
+            (STAY_SUBSCRIBED_LABEL, self.stay_subscribed),
             (suppressed, self.suppressed),
             (
                 "still unsubscribed, because an import never lifts an opt-out",
@@ -270,6 +296,8 @@ impl CustomerImportSummary {
             "unsubscribed": self.unsubscribed,
             "suppressed": self.suppressed,
             "stay_unsubscribed": self.stay_unsubscribed,
+            "stay_subscribed": self.stay_subscribed,
+            "overridden": self.overridden,
             "combined": self.combined,
             "topics": self.topics,
             "losing_items": self.losing_items,

@@ -33,6 +33,7 @@ impl ConsentRecord {
         {
             self.set_overall_evidence(theirs);
         }
+        self.combine_list_answers(other);
         if let Some(theirs) = &other.earlier_consent
             && supersedes_evidence(theirs, self.earlier_consent.as_ref())
         {
