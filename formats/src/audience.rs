@@ -226,7 +226,15 @@ impl AudienceFile {
                 !consent.has_column_for(Channel::Email) && !consent.has_column_for(Channel::All);
         }
 
-        Ok(AudienceFile { table, rows, profiles, personal_details, decimal_comma, consent, options })
+        Ok(AudienceFile {
+            table,
+            rows,
+            profiles,
+            personal_details,
+            decimal_comma,
+            consent,
+            options,
+        })
     }
 
     /// The columns that are read as consent, with any questions about them.
@@ -242,9 +250,11 @@ impl AudienceFile {
     /// The headings of the columns of yes and no that are not read as consent.
     pub fn other_flag_headings(&self) -> Vec<String> {
         let consent = self.consent_columns();
-        let flags = self.profiles.iter().enumerate().filter(|(_, profile)| {
-            !profile.samples.is_empty() && profile.is_flag(true)
-        });
+        let flags = self
+            .profiles
+            .iter()
+            .enumerate()
+            .filter(|(_, profile)| !profile.samples.is_empty() && profile.is_flag(true));
         flags
             .map(|(index, _)| self.table.heading(index))
             .filter(|heading| !consent.iter().any(|column| column.name == *heading))

@@ -6,6 +6,7 @@ mod erasure_from_file;
 mod erasure_marker;
 mod erasure_matching;
 pub mod growth;
+mod households;
 mod inactive_customers;
 mod requests;
 mod retention;

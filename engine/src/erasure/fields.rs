@@ -1,5 +1,8 @@
 //! Flattens a customer's identifiers and attributes into named text fields, and guesses from a
 //! field's name whose address it holds.
+//!
+//! The word lists are English and will never be complete, so do not extend them. A name that they
+//! lack must lead to a question, never to an erasure.
 
 use crate::catalog::address::Recipients;
 use sojourn_journey::customers::customer::Customer;
@@ -18,6 +21,9 @@ const STAFF_WORDS: &str = "owner manager agent assignee assigned rep staff csm a
                      salesperson support team supervisor colleague";
 const THIRD_PARTY_WORDS: &str = "by referrer referral inviter invitee friend spouse partner parent guardian emergency gift \
                            payer cardholder seller cc bcc";
+const OBJECT_WORDS: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
+                      appointment ticket case claim loan application quote deal lead subscription contract policy \
+                      visit visitor session device cookie anonymous";
 
 /// Whose address a field holds, judging by its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,10 +144,12 @@ pub(super) fn refers_to_other_person(name: &str) -> bool {
 
 /// Whether an identifier names something of which one person can have several, such as an order.
 pub(super) fn is_object_identifier(name: &str) -> bool {
-    const OBJECT_WORDS: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
-                         appointment ticket case claim loan application quote deal lead subscription contract policy \
-                         visit visitor session device cookie anonymous";
     split_into_words(name).iter().any(|word| is_in_word_list(word, &[OBJECT_WORDS]))
+}
+
+/// Whether a field is nothing but the number of such a thing, like `invoice` or `order_id`.
+pub(super) fn is_object_number(name: &str) -> bool {
+    field_name_stem(name).is_some_and(|stem| is_in_word_list(&stem, &[OBJECT_WORDS]))
 }
 
 /// Which personal detail a field holds, if any.

@@ -11,6 +11,7 @@ mod content;
 mod details;
 mod households;
 mod records;
+mod unknown_fields;
 
 pub use content::{SearchableContent, has_address};
 pub use details::PersonalDetails;

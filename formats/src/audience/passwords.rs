@@ -29,7 +29,8 @@ fn is_password_hash(value: &str) -> bool {
 fn is_password_heading(heading: &str) -> bool {
     let name = snake_case(heading);
     let mut words = name.rsplit('_').skip_while(|word| ["hash", "digest", "salt"].contains(word));
-    name == "user_pass" || words.next().is_some_and(|word| word.starts_with("passw") || word == "pwd")
+    name == "user_pass"
+        || words.next().is_some_and(|word| word.starts_with("passw") || word == "pwd")
 }
 
 pub(super) fn is_password_column(file: &AudienceFile, index: usize) -> bool {

@@ -101,8 +101,9 @@ impl ColumnEvidence {
         self.with_several_words += usize::from(cell.contains(' '));
         self.distinct_names.insert(words.concat());
 
-        let is_in_mailbox =
-            |word: &&String| word.len() >= MIN_MATCHED_WORD_BYTES && mailbox.contains(word.as_str());
+        let is_in_mailbox = |word: &&String| {
+            word.len() >= MIN_MATCHED_WORD_BYTES && mailbox.contains(word.as_str())
+        };
         if let Some(word) = words.iter().find(is_in_mailbox) {
             self.in_address += 1;
             self.leading += isize::from(mailbox.starts_with(word.as_str()));

@@ -47,7 +47,10 @@ async fn only_a_changed_refusal_undoes_a_later_confirmation() -> Result<()> {
     let later = "same,no left,unsubscribed turned,no harder,unsubscribed wavered,no first,no";
     for overridden in [4, 0] {
         let summary = import(&publisher, "Consent", later, &[]).await?;
-        ensure!(summary["stay_subscribed"] == 2 && summary["overridden"] == overridden, "{summary}");
+        ensure!(
+            summary["stay_subscribed"] == 2 && summary["overridden"] == overridden,
+            "{summary}"
+        );
         ensure!(summary["without_consent_column"].is_null(), "{summary}");
     }
     publisher.broadcast(0).await?;

@@ -1,8 +1,9 @@
 //! Recognises the records that carry an identifier, and judges whether each is that person's own.
 
 use super::details::{PersonalDetails, SEARCHED_ADDRESS_PLACEHOLDER};
+use super::unknown_fields::{self, STABLE_PHONE_DIGITS};
 use super::{PersonMatcher, SearchableContent, address_of};
-use crate::catalog::address::normalize;
+use crate::catalog::address::{Recipients, normalize};
 use crate::convert::value::identifier_to_proto;
 use crate::erasure::addresses::{AddressBook, Definitions};
 use crate::erasure::fields::{self, AddressHolder, Field};
@@ -12,16 +13,13 @@ use crate::shard::replica::customer::CustomerState;
 use regex::bytes::Regex;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::signal::{IMPORTED, Identifier};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::linking::Settings;
 use sojourn_proto::cluster::{Carrier, CarrierIdentity};
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::{self, RecordMatch};
 use std::collections::BTreeSet;
-
-/// However a phone number is formatted, this many trailing digits stay the same.
-const STABLE_PHONE_DIGITS: usize = 7;
 
 type ExplainedMatch = (RecordMatch, String);
 
@@ -84,9 +82,11 @@ impl<'a> IdentifierSearch<'a> {
 
         let mut book = AddressBook::new(self.definitions, customer);
         let mut since = record.last_at;
+        let mut is_imported = customer.activity.signals.contains_key(IMPORTED);
         if verdict.as_ref().is_none_or(|(how, _)| *how != RecordMatch::Key) {
             for_each_decision(replica, hash, record, |decision| {
                 since = since.min(decision.at);
+                is_imported |= matches!(&decision.cause, Cause::Signal(s) if s.r#type == IMPORTED);
                 book.add(decision);
             })?;
         }
@@ -117,8 +117,8 @@ impl<'a> IdentifierSearch<'a> {
             }),
             is_pointer: record.pointer().is_some(),
             since: since.0,
-            details: self.details(customer),
-            identity: Some(self.identity_of(customer)),
+            details: self.details(customer, is_imported),
+            identity: Some(self.identity_of(customer, is_imported)),
         }))
     }
 
@@ -132,7 +132,7 @@ impl<'a> IdentifierSearch<'a> {
         self.person.find_in(&content).is_some()
     }
 
-    fn identity_of(&self, customer: &Customer) -> CarrierIdentity {
+    fn identity_of(&self, customer: &Customer, is_imported: bool) -> CarrierIdentity {
         let is_stronger = |one: &&Identifier| {
             self.identity().is_some_and(|settings| {
                 let wanted = settings.rank(&self.identifier.name);
@@ -152,9 +152,11 @@ impl<'a> IdentifierSearch<'a> {
         let is_keyed_by_address = address_of(&customer.key).is_some();
         // An identifier such as a member ID distinguishes people even if the workspace does not
         // link it.
+        let has_contact_key = unknown_fields::has_contact_key(customer, is_imported);
         let is_personal = |one: &Identifier| {
             !is_keyed_by_address
-                && fields::is_person_identifier(&one.name)
+                && (fields::is_person_identifier(&one.name)
+                    || (has_contact_key && *one == customer.key))
                 && !self.is_linked(&one.name)
                 && address_of(one).is_none()
         };
@@ -222,9 +224,24 @@ impl<'a> IdentifierSearch<'a> {
         field.addresses().iter().filter_map(|one| self.compare(one)).min()
     }
 
+    /// Whether a field has the digits of the phone number, whatever the field is called.
+    fn has_same_digits(&self, field: &Field) -> bool {
+        let is_phone_search = self.address.as_ref().is_some_and(|one| !one.contains('@'));
+        let may_match =
+            |hint: &Regex| !field.text.is_ascii() || hint.is_match(field.text.as_bytes());
+        is_phone_search
+            && self.hint.as_ref().is_some_and(may_match)
+            && !fields::is_object_number(&field.name)
+            && Recipients::read(&field.text).addresses.iter().any(|one| self.compare(one).is_some())
+    }
+
     fn match_field(&self, customer: &Customer, field: &Field) -> Option<ExplainedMatch> {
         use RecordMatch::{Mention, Own, Possible};
-        let likeness = self.find_in(field)?;
+        let likeness = self.find_in(field);
+        if likeness.is_none() && !self.has_same_digits(field) {
+            return None;
+        }
+
         let name = field.name.as_str();
         let holder = fields::address_holder_of(&field.name);
         let is_owned =
@@ -248,7 +265,9 @@ impl<'a> IdentifierSearch<'a> {
             && (is_free_text || matches!(holder, AddressHolder::Staff | AddressHolder::ThirdParty))
         {
             (Mention, "")
-        } else if likeness == AddressLikeness::SameNationally {
+        } else if likeness.is_none() {
+            (Possible, ", if it is their phone number")
+        } else if likeness == Some(AddressLikeness::SameNationally) {
             (Possible, ", if it is a number in the same country")
         } else if is_shared {
             (Possible, ", which several people may use")
@@ -318,7 +337,7 @@ impl<'a> IdentifierSearch<'a> {
 
     /// The personal details that can show whether two records with the same identifier belong to
     /// different people.
-    fn details(&self, customer: &Customer) -> Vec<v1::Identifier> {
+    fn details(&self, customer: &Customer, is_imported: bool) -> Vec<v1::Identifier> {
         let mut details = PersonalDetails::default();
         let mut addresses = Vec::new();
         for name in ADDRESS_NAMES {
@@ -349,6 +368,7 @@ impl<'a> IdentifierSearch<'a> {
         if self.is_linked(&customer.key.name) && address_of(&customer.key).is_none() {
             details.add(&customer.key.name, &customer.key.value);
         }
+        unknown_fields::add_details(customer, is_imported, &mut details);
         details.to_wire()
     }
 }

@@ -177,8 +177,7 @@ pub(super) fn assess_opt_outs(
         let at = first_imported.map_or(opt_out.at, |at| at.0);
         let is_same = |entry: &v1::Suppression| entry.reason() == reason && entry.topic.is_empty();
         let covers = |entry: &v1::Suppression| {
-            is_same(entry)
-                && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&at))
+            is_same(entry) && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&at))
         };
         let is_repeated =
             result.suppressed.iter().any(|entry| entry.address == address && is_same(entry));

@@ -15,12 +15,12 @@ use sojourn_engine::owner::Shard;
 use sojourn_journey::customers::contact::consent::{
     CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
 };
+use sojourn_journey::customers::contact::list_answers::ListAnswer;
 use sojourn_journey::customers::contact::unconfirmed::ENROLMENT_SOURCE;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
-use sojourn_journey::customers::contact::list_answers::ListAnswer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;

@@ -110,7 +110,9 @@ pub fn effective_answers(
         let topic = topic.to_owned();
         let lacks_consent = changes.without_consent.contains(&topic);
         let state = match answer {
-            ImportedAnswer::No if !changes.stay_subscribed.contains(&topic) => ConsentState::OptedOut,
+            ImportedAnswer::No if !changes.stay_subscribed.contains(&topic) => {
+                ConsentState::OptedOut
+            }
             ImportedAnswer::Yes if !changes.stay_unsubscribed.contains(&topic) => {
                 ConsentState::Subscribed
             }
