@@ -315,6 +315,8 @@ pub enum Feature {
     AssistantProfile,
     /// `tracking` in the contact policy, and each reader's choice about it.
     TrackingChoice,
+    /// Single opt-in, topic checkboxes and translations in forms, and the brand's privacy link.
+    FormChoices,
     /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
     /// incidents and the notes in receipts.
     ReasonCodes,
@@ -498,6 +500,9 @@ impl Feature {
                 (11, "first times, lifetime value, or this funnel or attribution option")
             }
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
+            Feature::FormChoices => {
+                (12, "single opt-in, optional topics, a form's language or a privacy link")
+            }
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
         }

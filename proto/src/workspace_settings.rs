@@ -161,7 +161,13 @@ impl StoredAs<Option<Brand>> for Brand {
 impl WorkspaceSettings {
     /// Whether the settings have a brand that is not empty.
     pub fn sets_brand(&self) -> bool {
-        self.brand.as_ref().is_some_and(|brand| *brand != Brand::default())
+        let cleared = Brand { privacy_url: Some(String::new()), ..Brand::default() };
+        self.brand.as_ref().is_some_and(|brand| *brand != Brand::default() && *brand != cleared)
+    }
+
+    /// Whether the update gives the brand a privacy link, which needs a later feature level.
+    pub fn sets_privacy_url(&self) -> bool {
+        self.brand.as_ref().is_some_and(|brand| !brand.privacy_url().trim().is_empty())
     }
 }
 

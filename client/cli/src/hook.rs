@@ -329,7 +329,7 @@ fn print_hook(found: &GetHookResponse, output: &mut Output) {
     };
     output.talk(format_args!("{mapping}; accepted from: {}", accepted_senders_text(&hook)));
     if let Some(details) = &found.form {
-        form::print_details(&hook.name, details, output);
+        form::print_details(&hook, details, output);
     }
     for warning in &found.warnings {
         output.talk(format_args!("warning: {warning}"));

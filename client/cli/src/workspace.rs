@@ -228,9 +228,10 @@ pub(super) async fn run(
                 ..args.settings.into_settings_update(Workspace::default())
             };
             let sets_brand = settings.sets_brand();
+            let sets_privacy_url = settings.sets_privacy_url();
             let created = client.create_workspace(&args.name, settings, args.actor.name()).await?;
             if sets_brand {
-                brand::check_brand_was_saved(&client, &created, output).await?;
+                brand::check_brand_was_saved(&client, &created, sets_privacy_url, output).await?;
             }
 
             let result = if args.sandbox {
@@ -313,9 +314,10 @@ async fn update(
     }
 
     let sets_brand = settings.sets_brand();
+    let sets_privacy_url = settings.sets_privacy_url();
     let updated = client.update_workspace(name, settings, args.actor.name()).await?;
     if sets_brand {
-        brand::check_brand_was_saved(client, &updated, output).await?;
+        brand::check_brand_was_saved(client, &updated, sets_privacy_url, output).await?;
     }
     Ok(updated)
 }

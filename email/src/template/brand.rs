@@ -6,9 +6,11 @@ mod illustrations;
 mod markup;
 #[cfg(test)]
 mod tests;
+mod texts;
 mod validate;
 
 pub use illustrations::tinted_illustration;
+pub use texts::BrandTexts;
 pub use validate::{InvalidBrand, validate};
 
 use super::colour::Colour;
@@ -18,9 +20,11 @@ use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use texts::TRANSLATIONS;
 
 pub const BRAND_LAYOUT: &str = "@brand";
-/// Prints the variables `heading`, `text` and `button`.
+/// Prints the variables `heading`, `text` and `button`, which have defaults in the language of each
+/// variant, such as `@confirmation.de`.
 pub const CONFIRMATION_TEMPLATE: &str = "@confirmation";
 
 /// A logo without a chosen width is scaled down to fit these limits.
@@ -29,22 +33,6 @@ const DEFAULT_MAX_LOGO_HEIGHT_PIXELS: usize = 64;
 /// Requests can name workspaces that do not exist, so the cache needs a limit of its own.
 const MAX_CACHED_WORKSPACES: usize = 1_024;
 const DEFAULT_FONT: &str = "Helvetica, Arial, sans-serif";
-
-/// The text of the footer's link, by the suffix of the layout's language variant.
-const UNSUBSCRIBE_LABELS: [(&str, &str); 12] = [
-    ("", "Unsubscribe"),
-    (".ar", "إلغاء الاشتراك"),
-    (".de", "Abmelden"),
-    (".es", "Darme de baja"),
-    (".fr", "Se désabonner"),
-    (".it", "Annulla l’iscrizione"),
-    (".ja", "配信を停止する"),
-    (".nl", "Afmelden"),
-    (".pl", "Zrezygnuj"),
-    (".pt", "Cancelar inscrição"),
-    (".sv", "Avsluta prenumerationen"),
-    (".zh", "退订"),
-];
 
 /// The settings from which the built-in texts derive.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -60,6 +48,15 @@ impl BrandSettings {
     pub(super) fn name(&self) -> Option<&str> {
         let names = [self.company.name.as_str(), self.brand.sender_name.as_str()];
         names.into_iter().find(|name| !name.is_empty())
+    }
+
+    pub fn privacy_url(&self) -> Option<&str> {
+        self.brand.privacy_url.as_deref().filter(|url| !url.is_empty())
+    }
+
+    /// Whether the brand says how emails look or who sends them.
+    pub(super) fn has_design(&self) -> bool {
+        v1::Brand { privacy_url: None, ..self.brand.clone() } != v1::Brand::default()
     }
 
     pub(super) fn colour(&self) -> Colour {
@@ -115,13 +112,25 @@ impl BuiltInBrandTemplates {
         settings: BrandSettings,
         logo_width: Option<usize>,
     ) -> BuiltInBrandTemplates {
-        let layouts = UNSUBSCRIBE_LABELS.map(|(suffix, label)| {
-            (format!("{BRAND_LAYOUT}{suffix}"), markup::layout(&settings, logo_width, label))
+        let english = BrandTexts::english();
+        let defaults = [
+            (BRAND_LAYOUT.to_owned(), markup::layout(&settings, logo_width, english)),
+            (
+                CONFIRMATION_TEMPLATE.to_owned(),
+                markup::confirmation(&settings, logo_width, english),
+            ),
+        ];
+        let layouts =
+            TRANSLATIONS.iter().filter(|texts| texts.language != english.language).map(|texts| {
+                let name = format!("{BRAND_LAYOUT}.{}", texts.language);
+                (name, markup::layout(&settings, logo_width, texts))
+            });
+        let confirmations = TRANSLATIONS.iter().map(|texts| {
+            let name = format!("{CONFIRMATION_TEMPLATE}.{}", texts.language);
+            (name, markup::confirmation(&settings, logo_width, texts))
         });
-        let confirmation =
-            (CONFIRMATION_TEMPLATE.to_owned(), markup::confirmation(&settings, logo_width));
 
-        let texts = layouts.into_iter().chain([confirmation]).map(|(name, text)| {
+        let texts = defaults.into_iter().chain(layouts).chain(confirmations).map(|(name, text)| {
             let built_in = SavedText {
                 workspace: workspace.to_owned(),
                 name: name.clone(),
@@ -132,16 +141,11 @@ impl BuiltInBrandTemplates {
             };
             (name, Arc::new(built_in))
         });
+        let by_name = texts.collect();
         let illustrations = illustrations::as_uploaded_pictures(workspace, settings.colour());
         let lacks_sender_name = settings.brand.sender_name.is_empty()
             && !validate::is_valid_sender_name(&settings.company.name);
-        BuiltInBrandTemplates {
-            settings,
-            lacks_sender_name,
-            illustrations,
-            logo_width,
-            by_name: texts.collect(),
-        }
+        BuiltInBrandTemplates { settings, lacks_sender_name, illustrations, logo_width, by_name }
     }
 
     pub fn get(&self, name: &str) -> Option<&Arc<SavedText>> {

@@ -370,6 +370,11 @@ impl Library {
         })
     }
 
+    /// The workspace's privacy policy, if its brand names one.
+    pub fn privacy_url(&self) -> Option<&str> {
+        self.built_in.settings.privacy_url()
+    }
+
     /// The branding of a template with a layout or a sender of its own, and otherwise the
     /// workspace's. Until a brand is set, the only layout stands in for a missing template.
     pub fn page_brand(&self, name: &str, language: Option<&str>) -> PageBrand {
@@ -385,11 +390,11 @@ impl Library {
         let settings = &self.built_in.settings;
         let layout = match template {
             Some(template) => template.layout.as_deref(),
-            None => self.sole_layout_name().filter(|_| settings.brand == v1::Brand::default()),
+            None => self.sole_layout_name().filter(|_| !settings.has_design()),
         };
         let uses_brand = match layout {
             Some(layout) => layout == BRAND_LAYOUT,
-            None => own_name.is_none() || name == CONFIRMATION_TEMPLATE,
+            None => own_name.is_none() || split_name(name).0 == CONFIRMATION_TEMPLATE,
         };
         if uses_brand {
             let colour = own_colour.unwrap_or_else(|| settings.colour());

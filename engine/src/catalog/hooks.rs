@@ -51,8 +51,8 @@ impl Hooks {
     /// The name of a form that subscribes people to this topic.
     pub fn form_offering_topic(&self, workspace: &str, topic: &str) -> Option<&str> {
         self.public_forms().find_map(|(hook, form)| {
-            let offers_it =
-                hook.workspace == workspace && form.topics.iter().any(|name| name == topic);
+            let mut topics = form.topics.iter().chain(&form.optional_topics);
+            let offers_it = hook.workspace == workspace && topics.any(|name| name == topic);
             offers_it.then_some(hook.name.as_str())
         })
     }

@@ -42,6 +42,7 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
             form: confirmation.form,
             ip: confirmation.ip,
             topics: topics_from_proto(&confirmation.topics),
+            single_opt_in: confirmation.single_opt_in,
         }),
         Kind::Answers(answers) => ConsentStatement::Answers(ConsentAnswers {
             source: source_from_proto(answers.source()),
@@ -148,6 +149,7 @@ pub fn evidence_to_proto(evidence: ConsentEvidence) -> v1::ConsentEvidence {
         submitted_at: evidence.submitted_at.map(|at| at.0),
         submitted_ip: evidence.submitted_ip,
         confirmed_ip: evidence.confirmed_ip,
+        single_opt_in: evidence.single_opt_in,
     }
 }
 
@@ -162,6 +164,7 @@ fn evidence_from_proto(evidence: v1::ConsentEvidence) -> ConsentEvidence {
         submitted_at: evidence.submitted_at.map(Time),
         submitted_ip: evidence.submitted_ip,
         confirmed_ip: evidence.confirmed_ip,
+        single_opt_in: evidence.single_opt_in,
     }
 }
 

@@ -12,6 +12,7 @@ pub mod reader;
 pub mod request;
 pub mod screen;
 pub mod sign_up;
+mod single_opt_in;
 pub mod state;
 pub mod statement;
 pub mod topic;

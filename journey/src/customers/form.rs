@@ -6,6 +6,11 @@ pub const HOOK_SOURCE_PREFIX: &str = "hook-";
 /// The start of a generated journey's name. A published journey's name cannot contain a dot.
 const JOURNEY_NAME_PREFIX: &str = "form.";
 
+/// The key in a submission's data with the language of the built-in confirmation email.
+pub const LANGUAGE_KEY: &str = "_language";
+/// The key in a submission's data that is true if single opt-in cannot subscribe the address.
+pub const MUST_CONFIRM_KEY: &str = "_must_confirm";
+
 /// The source of a form's submissions.
 pub fn submission_source(form: &str) -> String {
     format!("{HOOK_SOURCE_PREFIX}{form}")

@@ -62,6 +62,10 @@ impl History {
             "submit_as_stranger" => self.submit("news", "Mallory"),
             "submit_other_form" => self.submit("events", "Ann"),
             "confirm" => self.confirm_first_submission(),
+            "join" => self.join_at_once(r#"{"name":"Ann"}"#),
+            "join_as_stranger" => {
+                self.join_at_once(r#"{"name":"Mallory","email_tracking_consent":true}"#)
+            }
             "blank" => self.import(NoConsent),
             "pending" => self.import(Pending),
             "no" => self.import(OptedOut),
@@ -77,6 +81,23 @@ impl History {
     }
 
     fn submit(&mut self, form: &str, name: &str) {
+        self.submit_data(form, &format!(r#"{{"name":"{name}"}}"#));
+    }
+
+    /// Submits a form with single opt-in.
+    fn join_at_once(&mut self, data: &str) {
+        self.submit_data("news", data);
+        let confirmation = ConsentStatement::Confirmation(Confirmation {
+            submitted_at: Some(self.now),
+            form: "news".to_owned(),
+            single_opt_in: true,
+            ..Confirmation::default()
+        });
+        self.now = self.now.plus(parse_span("1s"));
+        self.send("email.subscription.confirmed", Some(&confirmation));
+    }
+
+    fn submit_data(&mut self, form: &str, data: &str) {
         self.first_submission.get_or_insert(self.now);
         let submission = Submission {
             form: form.to_owned(),
@@ -85,7 +106,7 @@ impl History {
             topics: Vec::new(),
             double_opt_in: true,
         };
-        let text = format!(r#"form.sent {{"name":"{name}"}}"#);
+        let text = format!("form.sent {data}");
         self.send(&text, Some(&ConsentStatement::Submission(submission)));
     }
 
@@ -155,6 +176,56 @@ fn each_sign_up_scenario_gives_the_documented_consent_state_and_emails() {
 }
 
 #[test]
+fn single_opt_in_subscribes_everyone_who_has_not_refused() {
+    for (steps, state, subjects) in [
+        ("join", Subscribed, "Welcome"),
+        ("submit join", Subscribed, "Welcome"),
+        ("shop.ordered join", Subscribed, "Thanks Welcome"),
+        ("blank join shop.ordered", Subscribed, "Welcome Thanks"),
+        ("pending join", Subscribed, "Welcome"),
+        ("join blank", Subscribed, "Welcome"),
+        ("no join shop.ordered", OptedOut, ""),
+        ("blank no join shop.ordered", OptedOut, ""),
+        ("join email.unsubscribed join shop.ordered", OptedOut, "Welcome"),
+    ] {
+        let history = History::from_steps(&[THANK_YOU_JOURNEY, WELCOME_JOURNEY], steps);
+        let customer = history.customer();
+        assert_eq!(customer.consent_state(), state, "{steps}");
+        assert_eq!(history.subjects(), subjects, "{steps}");
+        // This attribute would override the opt-outs on the suppression list.
+        assert!(!customer.attributes.contains_key("resubscribed_at"), "{steps}");
+    }
+}
+
+#[test]
+fn a_strangers_single_opt_in_changes_nothing_that_the_customer_has_stated() {
+    let after = |steps| History::from_steps(&[THANK_YOU_JOURNEY], steps).customer();
+    let name = |steps| after(steps).attributes.get("name").map(|name| name.value.to_text());
+    assert_eq!(name("join join_as_stranger").as_deref(), Some("Ann"));
+    assert_eq!(name("shop.ordered join_as_stranger"), None);
+
+    let is_single = |steps| after(steps).consent_evidence().expect("evidence").single_opt_in;
+    assert!(is_single("join"));
+    assert!(!is_single("submit confirm join_as_stranger"));
+
+    assert_eq!(after("join").tracking_choice(), None);
+    assert_eq!(after("join_as_stranger").tracking_choice(), Some(true));
+    assert_eq!(after("email.tracking.declined join_as_stranger").tracking_choice(), Some(false));
+}
+
+#[test]
+fn a_restore_keeps_a_single_opt_in_that_followed_a_blank_answer() {
+    let joined = History::from_steps(&[THANK_YOU_JOURNEY], "blank join").customer();
+    let logged = joined.consent_record().without_personal_data();
+
+    for (backup, expected) in [("blank", Subscribed), ("blank no", OptedOut)] {
+        let mut restored = History::from_steps(&[THANK_YOU_JOURNEY], backup).customer();
+        restored.apply(&restored.change_to_restore_logged_evidence(&logged, false));
+        assert_eq!(restored.consent_state(), expected, "{backup}");
+    }
+}
+
+#[test]
 fn a_form_submission_after_an_opt_out_sends_one_confirmation_request_and_no_marketing() {
     assert_eq!(
         History::from_steps(&[CONFIRMATION_JOURNEY, MARKETING_JOURNEY], "no submit wait")
@@ -195,6 +266,7 @@ fn a_merge_keeps_the_stricter_consent_state_unless_the_address_was_confirmed() {
         ("no", "wait blank", OptedOut),
         ("blank", "wait yes", NoConsent),
         ("wait blank", "submit confirm", Subscribed),
+        ("no", "wait join", OptedOut),
     ] {
         for sides in [[one, other], [other, one]] {
             let [mut into, from] =

@@ -7,6 +7,7 @@ pub mod limits;
 pub mod links;
 mod pictures;
 mod sending;
+pub mod sign_ups;
 pub mod suppressions;
 mod templates;
 

@@ -11,7 +11,8 @@ pub(super) fn read_form(node: Node) -> Parsed<PublicForm> {
     Fields::read(node, |fields| {
         let hosted: bool = fields.or_default("hosted", parse_boolean)?;
         let confirmation = fields.optional("confirmation", read_confirmation_settings)?.flatten();
-        let redirect = if hosted || confirmation.is_some() {
+        let single_opt_in: bool = fields.or_default("single_opt_in", parse_boolean)?;
+        let redirect = if hosted || single_opt_in || confirmation.is_some() {
             fields.or_default("redirect", parse_text)?
         } else {
             fields.required("redirect", parse_text)?
@@ -34,6 +35,9 @@ pub(super) fn read_form(node: Node) -> Parsed<PublicForm> {
             trap: fields.or_default("trap", parse_boolean)?,
             per_day: fields.or_default("per_day", parse_positive_number)?,
             remove_after_days: fields.or_default("remove_after_days", parse_positive_number)?,
+            single_opt_in,
+            optional_topics: fields.or_default("optional_topics", parse_text_list)?,
+            language: fields.or_default("language", parse_text)?,
         })
     })
 }
@@ -73,10 +77,14 @@ pub(super) fn write_form(form: &PublicForm) -> Yaml {
         trap,
         per_day,
         remove_after_days,
+        single_opt_in,
+        optional_topics,
+        language,
     } = form;
 
     Yaml::map()
         .with_unless_default("hosted", *hosted)
+        .with("language", language)
         .with("title", title)
         .with("description", description)
         .with("fields", fields)
@@ -84,8 +92,10 @@ pub(super) fn write_form(form: &PublicForm) -> Yaml {
         .with("wording", wording)
         .with("button", button)
         .with("redirect", redirect)
+        .with_unless_default("single_opt_in", *single_opt_in)
         .with_some("confirmation", confirmation.as_ref().map(write_confirmation_settings))
         .with("topics", topics)
+        .with("optional_topics", optional_topics)
         .with_unless_default("record_ip", *record_ip)
         .with_unless_default("trap", *trap)
         .with_unless_default("per_day", *per_day)
@@ -116,6 +126,7 @@ mod tests {
     fn a_form_definition_round_trips_through_yaml() {
         for text in [
             "confirmation: true\n",
+            "language: de\nsingle_opt_in: true\noptional_topics:\n  - news\n  - offers\n",
             "hosted: true\ntitle: News\nlabels:\n  email: Adresse\nconfirmation:\n  subject: Hallo\n\
              topics:\n  - news\nrecord_ip: true\ntrap: true\nper_day: 5\nremove_after_days: 7\n",
         ] {

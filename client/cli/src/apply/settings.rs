@@ -77,6 +77,7 @@ fn read_brand(node: Node) -> Parsed<v1::Brand> {
         }
 
         let logo_width = fields.optional("logo_width", pixels)?;
+        let privacy_url = fields.optional("privacy_url", parse_text)?;
         let mut line = |key: &'static str| -> Parsed<String> {
             let given = fields.optional(key, parse_text)?;
             Ok(given.unwrap_or_else(|| OMITTED_PLACEHOLDER.to_owned()))
@@ -90,6 +91,7 @@ fn read_brand(node: Node) -> Parsed<v1::Brand> {
             sender_name: line("sender_name")?,
             sender_address: line("sender_address")?,
             reply_to: line("reply_to")?,
+            privacy_url,
         })
     })
 }
@@ -123,6 +125,10 @@ pub(super) fn fill_omitted_workspace_settings(
     let new = given.brand.get_or_insert_with(|| old.clone());
     if new.logo_width == OMITTED_LOGO_WIDTH {
         new.logo_width = old.logo_width;
+    }
+    // An empty URL is sent only to remove a saved one.
+    if new.privacy_url.is_none() || (new.privacy_url().is_empty() && old.privacy_url.is_none()) {
+        new.privacy_url = old.privacy_url;
     }
     fill_omitted_fields([
         (&mut new.logo, old.logo),
@@ -197,6 +203,7 @@ fn write_brand(brand: &v1::Brand) -> Option<Yaml> {
             .with_some("sender_name", Some(&brand.sender_name))
             .with_some("sender_address", Some(&brand.sender_address))
             .with_some("reply_to", Some(&brand.reply_to))
+            .with_some("privacy_url", brand.privacy_url.as_ref())
     })
 }
 

@@ -180,10 +180,16 @@ impl StepBuilder<'_> {
 
     fn save_workspace(&self, settings: v1::WorkspaceSettings) -> Step {
         let sets_brand = settings.sets_brand();
+        let sets_privacy_url = settings.sets_privacy_url();
         let request = request!(self, UpdateWorkspaceRequest { settings: Some(settings) });
         rpc_step(rpc::workspaces::Update, request, move |saved| {
             if sets_brand && saved.brand.is_none() {
                 let problem = error_at(0, 0, crate::workspace::brand::BRAND_UNSUPPORTED_ERROR);
+                return Reply::from_problems(vec![problem]);
+            }
+            if sets_privacy_url && saved.brand.as_ref().is_some_and(|b| b.privacy_url.is_none()) {
+                let problem =
+                    error_at(0, 0, crate::workspace::brand::PRIVACY_URL_UNSUPPORTED_ERROR);
                 return Reply::from_problems(vec![problem]);
             }
             let settings = settings::workspace_settings(saved);

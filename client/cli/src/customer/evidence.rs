@@ -49,7 +49,9 @@ fn describe_form_evidence(evidence: &ConsentEvidence) -> String {
         format!("form {}", evidence.form),
         step("submitted", evidence.submitted_at, &evidence.submitted_ip),
     ];
-    if evidence.submitted_at != Some(evidence.at) {
+    if evidence.single_opt_in {
+        parts.push("single opt-in".to_owned());
+    } else if evidence.submitted_at != Some(evidence.at) {
         parts.push(step("confirmed", Some(evidence.at), &evidence.confirmed_ip));
     }
     parts.join(", ")

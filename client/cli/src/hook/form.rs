@@ -2,27 +2,31 @@
 
 use crate::Output;
 use serde_json::{Value, json};
-use sojourn_sdk::wire::{FormConfirmation, FormDetails, PublicForm};
+use sojourn_sdk::wire::{FormConfirmation, FormDetails, Hook, PublicForm};
 use std::num::NonZeroU32;
 
 /// The error for a server that has dropped the settings that it does not know.
-pub(crate) const FORM_SETTINGS_UNSUPPORTED_ERROR: &str = "the server runs an earlier release, which keeps only a form's fields, \
-    redirect and limits per address and source; upgrade it and run this command again";
+pub(crate) const FORM_SETTINGS_UNSUPPORTED_ERROR: &str = "the server runs an earlier release, which does not keep all of \
+    this form's settings; upgrade it and run this command again";
 
 // A doc comment would replace the description of `hook put`.
 #[derive(Debug, clap::Args)]
 #[group(conflicts_with_all = ["customer", "file", "segment"])]
 #[command(group(clap::ArgGroup::new("next_page").multiple(true)))]
+#[command(group(clap::ArgGroup::new("opt_in").multiple(true)))]
 pub(super) struct FormArgs {
     /// Field of the form that becomes signal data; other fields are ignored
     #[arg(long, value_name = "NAME")]
     field: Vec<String>,
-    /// Page that visitors see after submitting the form; optional with --hosted or --confirm
+    /// Page that visitors see after submitting the form; optional with --hosted, --confirm or --single-opt-in
     #[arg(long, value_name = "URL", group = "next_page")]
     redirect: Option<String>,
     /// Serve the form as a page at its URL
     #[arg(long, group = "next_page")]
     hosted: bool,
+    /// Language of the default texts, such as de [default: the visitor's, or else the workspace's]
+    #[arg(long, value_name = "TAG")]
+    language: Option<String>,
     /// Name of the subscription, on the form's pages and in its email
     #[arg(long, value_name = "TEXT")]
     title: Option<String>,
@@ -42,11 +46,17 @@ pub(super) struct FormArgs {
     #[arg(long)]
     record_ip: bool,
     /// Email a request to confirm, and store the fields as attributes on confirmation
-    #[arg(long, group = "next_page")]
+    #[arg(long, groups = ["next_page", "opt_in"])]
     confirm: bool,
-    /// Topic that confirming subscribes to
-    #[arg(long, value_name = "TOPIC", requires = "confirm")]
+    /// Subscribe visitors at once, except people who have opted out; with --confirm, only they get its email
+    #[arg(long, groups = ["next_page", "opt_in"])]
+    single_opt_in: bool,
+    /// Topic that everyone who subscribes joins
+    #[arg(long, value_name = "TOPIC", requires = "opt_in")]
     topic: Vec<String>,
+    /// Topic that visitors can choose with a checkbox
+    #[arg(long, value_name = "TOPIC", requires = "opt_in")]
+    optional_topic: Vec<String>,
     /// Subject of the confirmation email
     #[arg(long, value_name = "TEXT", requires = "confirm")]
     confirm_subject: Option<String>,
@@ -111,6 +121,9 @@ impl FormArgs {
             trap: self.trap,
             per_day: number(self.per_day),
             remove_after_days: number(self.remove_after_days),
+            single_opt_in: self.single_opt_in,
+            optional_topics: self.optional_topic.clone(),
+            language: text(&self.language),
         }
     }
 }
@@ -142,6 +155,9 @@ pub(super) fn settings_json(form: &PublicForm) -> Value {
         "trap": form.trap,
         "per_day": form.per_day,
         "remove_after_days": form.remove_after_days,
+        "single_opt_in": form.single_opt_in,
+        "optional_topics": form.optional_topics,
+        "language": form.language,
     })
 }
 
@@ -155,9 +171,12 @@ pub(super) fn details_json(details: &FormDetails) -> Value {
     })
 }
 
-pub(super) fn print_details(name: &str, details: &FormDetails, output: &mut Output) {
+pub(super) fn print_details(hook: &Hook, details: &FormDetails, output: &mut Output) {
+    let name = &hook.name;
+    let is_single = hook.form.as_ref().is_some_and(|form| form.single_opt_in);
+    let state = if is_single { "subscribed" } else { "confirmed" };
     if let Some((waiting, confirmed)) = details.waiting.zip(details.confirmed) {
-        output.talk(format_args!("people: {confirmed} confirmed, {waiting} waiting to confirm"));
+        output.talk(format_args!("people: {confirmed} {state}, {waiting} waiting to confirm"));
     }
     output.talk(format_args!("`sojourn hook show {name} --snippet` prints the form's HTML"));
     if !details.confirmed_type.is_empty() {

@@ -79,6 +79,7 @@ pub(crate) fn consent_evidence_to_json(evidence: &v1::ConsentEvidence) -> Value 
         "submitted_at": time_to_json(evidence.submitted_at),
         "submitted_ip": evidence.submitted_ip,
         "confirmed_ip": evidence.confirmed_ip,
+        "single_opt_in": evidence.single_opt_in,
     })
 }
 

@@ -7,6 +7,8 @@ use sojourn_sdk::wire::{Brand, Workspace};
 
 pub(crate) const BRAND_UNSUPPORTED_ERROR: &str =
     "the server is too old to store a brand; upgrade it to 0.5.0 or later";
+pub(crate) const PRIVACY_URL_UNSUPPORTED_ERROR: &str =
+    "the server is too old to store a privacy link; upgrade it to 0.6.0 or later";
 
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
 pub(super) struct BrandArgs {
@@ -34,6 +36,9 @@ pub(super) struct BrandArgs {
     /// Address that replies to branded emails go to
     #[arg(long, value_name = "ADDRESS")]
     reply_to: Option<String>,
+    /// Privacy policy that forms, public pages and branded emails link to
+    #[arg(long, value_name = "URL")]
+    privacy_url: Option<String>,
 }
 
 impl BrandArgs {
@@ -51,6 +56,7 @@ impl BrandArgs {
             sender_name: self.sender_name.unwrap_or(current.sender_name),
             sender_address: self.sender_address.unwrap_or(current.sender_address),
             reply_to: self.reply_to.unwrap_or(current.reply_to),
+            privacy_url: self.privacy_url,
         })
     }
 }
@@ -59,11 +65,15 @@ impl BrandArgs {
 pub(super) async fn check_brand_was_saved(
     client: &Client,
     saved: &Workspace,
+    sets_privacy_url: bool,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let Some(Brand { logo, .. }) = &saved.brand else {
+    let Some(Brand { logo, privacy_url, .. }) = &saved.brand else {
         return Err(CliError::failure(BRAND_UNSUPPORTED_ERROR));
     };
+    if sets_privacy_url && privacy_url.is_none() {
+        return Err(CliError::failure(PRIVACY_URL_UNSUPPORTED_ERROR));
+    }
     if logo.is_empty() {
         return Ok(());
     }

@@ -1,31 +1,51 @@
 //! Writes a brand's layout and confirmation email as MJML.
 
 use super::validate::is_valid_sender_name;
-use super::{BrandSettings, DEFAULT_FONT};
+use super::{BrandSettings, BrandTexts, DEFAULT_FONT};
 use crate::pictures::SCHEME;
-
-const CONFIRMATION_CONTENT: &str = r#"<mj-section><mj-column>
-      <mj-text align="center"><h2 dir="auto">{{ vars.heading }}</h2></mj-text>
-      <mj-text align="center"><p dir="auto">{{ vars.text | newline_to_br }}</p></mj-text>
-      <mj-button href="subscribe:">{{ vars.button }}</mj-button>
-    </mj-column></mj-section>"#;
 
 pub(super) fn layout(
     settings: &BrandSettings,
     logo_width: Option<usize>,
-    unsubscribe: &str,
+    texts: &BrandTexts,
 ) -> String {
     let header = colour_and_sender_headers(settings);
-    let colour = settings.background().small_print_colour();
-    let link = format!(r#"<p><a href="unsubscribe:" style="color:{colour}">{unsubscribe}</a></p>"#);
-    format!("{header}\n{}", branded_mjml_document(settings, logo_width, "{{ content }}", &link))
+    let mut links = vec![footer_link(settings, "unsubscribe:", texts.unsubscribe)];
+    links.extend(privacy_link(settings, texts));
+    let links = format!("<p>{}</p>", links.join(" · "));
+    format!("{header}\n{}", branded_mjml_document(settings, logo_width, "{{ content }}", &links))
 }
 
 /// Its reader has not subscribed, so it has no unsubscribe link.
-pub(super) fn confirmation(settings: &BrandSettings, logo_width: Option<usize>) -> String {
+pub(super) fn confirmation(
+    settings: &BrandSettings,
+    logo_width: Option<usize>,
+    texts: &BrandTexts,
+) -> String {
+    let subject = texts.confirmation_subject;
+    let text = texts.confirmation_text;
+    let button = texts.confirmation_button;
+    let content = format!(
+        r#"<mj-section><mj-column>
+      <mj-text align="center"><h2 dir="auto">{{{{ vars.heading | default: '{subject}' }}}}</h2></mj-text>
+      <mj-text align="center"><p dir="auto">{{{{ vars.text | default: '{text}' | newline_to_br }}}}</p></mj-text>
+      <mj-button href="subscribe:">{{{{ vars.button | default: '{button}' }}}}</mj-button>
+    </mj-column></mj-section>"#
+    );
+    let links = privacy_link(settings, texts).map(|link| format!("<p>{link}</p>"));
+
     let header = colour_and_sender_headers(settings);
-    let body = branded_mjml_document(settings, logo_width, CONFIRMATION_CONTENT, "");
-    [header.as_str(), "Subject: {{ vars.heading }}\n\n", body.as_str()].concat()
+    let body = branded_mjml_document(settings, logo_width, &content, &links.unwrap_or_default());
+    format!("{header}Subject: {subject}\n\n{body}")
+}
+
+fn privacy_link(settings: &BrandSettings, texts: &BrandTexts) -> Option<String> {
+    Some(footer_link(settings, &escape_markup(settings.privacy_url()?), texts.privacy))
+}
+
+fn footer_link(settings: &BrandSettings, href: &str, label: &str) -> String {
+    let colour = settings.background().small_print_colour();
+    format!(r#"<a href="{href}" style="color:{colour}">{label}</a>"#)
 }
 
 fn colour_and_sender_headers(settings: &BrandSettings) -> String {

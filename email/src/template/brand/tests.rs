@@ -42,6 +42,8 @@ fn an_invalid_brand_is_refused_with_the_name_of_the_invalid_field() {
         ("font", v1::Brand { font: "Arial; color: red".into(), ..empty() }),
         ("sender_name", v1::Brand { sender_name: "Ann\nSubject: x".into(), ..empty() }),
         ("sender_address", v1::Brand { sender_address: "a@x.test, b@x.test".into(), ..empty() }),
+        ("privacy_url", v1::Brand { privacy_url: Some("x.test/privacy".into()), ..empty() }),
+        ("privacy_url", v1::Brand { privacy_url: Some("javascript:alert(1)".into()), ..empty() }),
     ] {
         assert_eq!(validate(&brand).expect_err(field).field, field);
     }

@@ -7,6 +7,7 @@ use sojourn_journey::language::template::{Syntax, Template};
 use sojourn_proto::v1::Brand;
 
 const MAX_BRAND_FIELD_BYTES: usize = 200;
+const MAX_PRIVACY_URL_BYTES: usize = 2_000;
 
 #[derive(Debug)]
 pub struct InvalidBrand {
@@ -37,6 +38,7 @@ pub fn validate(brand: &Brand) -> Result<Brand, InvalidBrand> {
             parse_address,
         )?,
         reply_to: parse_optional_field("reply_to", &brand.reply_to, parse_address)?,
+        privacy_url: brand.privacy_url.as_deref().map(parse_privacy_url).transpose()?.flatten(),
     })
 }
 
@@ -56,6 +58,25 @@ fn parse_optional_field(
         text => parse(text).map_err(|expected| format!("expected {expected}")),
     };
     parsed.map_err(|why| InvalidBrand { field, why })
+}
+
+/// Returns `None` for a blank text.
+fn parse_privacy_url(text: &str) -> Result<Option<String>, InvalidBrand> {
+    let url = text.trim();
+    if url.is_empty() {
+        return Ok(None);
+    }
+
+    let rest = ["https://", "http://"].iter().find_map(|scheme| url.strip_prefix(scheme));
+    let has_host = rest.is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+    let is_one_word = !url.contains(|c: char| c.is_whitespace() || c.is_control());
+    if has_host && is_one_word && url.len() <= MAX_PRIVACY_URL_BYTES {
+        return Ok(Some(url.to_owned()));
+    }
+    let why = format!(
+        "expected a full URL of at most {MAX_PRIVACY_URL_BYTES} bytes, such as https://example.com/privacy"
+    );
+    Err(InvalidBrand { field: "privacy_url", why })
 }
 
 fn parse_logo(text: &str) -> ParsedField {

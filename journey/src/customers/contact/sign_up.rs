@@ -6,6 +6,7 @@ use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
 use super::statement::Submission;
 use super::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use crate::customers::customer::{Customer, CustomerChange};
+use crate::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -20,9 +21,10 @@ pub struct SignUp {
     pub form: String,
     pub wording: String,
     pub ip: String,
-    /// The form's topics, or else those in the request to confirm.
+    /// The form's topics and those that the visitor ticked, or else those in the request to confirm.
     pub topics: Vec<String>,
-    /// Whether the form asks for confirmation itself, and makes audience entries wait for it.
+    /// Whether the form completes the sign-up itself, on confirmation or at once, and makes audience
+    /// entries wait for that.
     pub double_opt_in: bool,
     pub signal_type: String,
     /// Also identifies the sign-up in the link that confirms it.
@@ -36,7 +38,8 @@ pub struct SignUp {
 impl SignUp {
     pub(super) fn new(submission: &Submission, signal: &Signal, submitted_at: Time) -> SignUp {
         let is_storable = |name: &str| {
-            !is_opt_out_attribute(name) && ![EMAIL_CHANNEL, FORM_ONLY_ATTRIBUTE].contains(&name)
+            let reserved = [EMAIL_CHANNEL, FORM_ONLY_ATTRIBUTE, LANGUAGE_KEY, MUST_CONFIRM_KEY];
+            !is_opt_out_attribute(name) && !reserved.contains(&name)
         };
         let mut fields = signal.data.clone();
         fields.retain(|name, _| submission.double_opt_in && is_storable(name));

@@ -60,6 +60,8 @@ pub struct ConsentEvidence {
     pub submitted_at: Option<Time>,
     pub submitted_ip: String,
     pub confirmed_ip: String,
+    /// Whether a submission gave the consent, without a confirmation by the owner of the address.
+    pub single_opt_in: bool,
 }
 
 /// What a customer's record keeps about consent, besides its attributes.

@@ -7,6 +7,7 @@ use super::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, opts_out, resubscribed_at, u
 use super::list_answers::ListAnswer;
 use super::request::ConfirmationRequest;
 use super::sign_up::{SignUp, explicit_consent_change};
+use super::single_opt_in;
 use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
 use super::unconfirmed;
 use crate::customers::customer::{Customer, CustomerChange};
@@ -36,7 +37,7 @@ pub struct Submission {
     pub double_opt_in: bool,
 }
 
-/// The customer has pressed the button behind a `subscribe:` link.
+/// The customer has pressed the button behind a `subscribe:` link, or a form needs no such proof.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Confirmation {
     /// The sign-up that the link was sent for, if any.
@@ -44,6 +45,8 @@ pub struct Confirmation {
     pub form: String,
     pub ip: String,
     pub topics: BTreeMap<String, ConsentState>,
+    /// Whether the form has completed the sign-up by itself.
+    pub single_opt_in: bool,
 }
 
 /// A list, an operator or a reader has stated choices. The signal's type or attributes carry out an
@@ -134,10 +137,17 @@ impl ConsentUpdate<'_> {
         if sign_up.is_none() && customer.opted_out_at().is_some() {
             return;
         }
+        let is_single = confirmation.single_opt_in;
+        if is_single && (sign_up.is_none() || customer.opted_out_at().is_some()) {
+            return;
+        }
 
         // A blank answer may have been imported while the button's request was on its way.
         let at = unsubscribed_at(customer).map_or(self.occurred, |since| since.max(self.occurred));
-        *self.change = explicit_consent_change(customer, sign_up, at);
+        *self.change = match sign_up {
+            Some(sign_up) if is_single => single_opt_in::completion_change(customer, sign_up, at),
+            _ => explicit_consent_change(customer, sign_up, at),
+        };
         if unconfirmed::form_only_since(customer).is_some() {
             self.change.attributes.extend([unconfirmed::cleared_form_only_attribute(at)]);
         }
@@ -150,17 +160,25 @@ impl ConsentUpdate<'_> {
             form: confirmation.form.clone(),
             submitted_at: confirmation.submitted_at,
             confirmed_ip: confirmation.ip.clone(),
+            single_opt_in: is_single,
             ..sign_up.map(SignUp::evidence).unwrap_or_default()
         };
         for (topic, state) in &confirmation.topics {
-            // The topics that stay off rest on the opt-out that is being lifted.
+            // A topic stays off because its box was not ticked, or rests on the opt-out that is
+            // being lifted.
             let reason = match state {
                 ConsentState::Subscribed => Some(evidence.clone()),
+                ConsentState::NoConsent => {
+                    Some(ConsentEvidence { state: *state, ..evidence.clone() })
+                }
                 _ => customer.consent_evidence().filter(|earlier| earlier.state == *state),
             };
             self.record.topics.extend(reason.map(|reason| (topic.clone(), reason)));
         }
-        self.record.set_overall_evidence(evidence);
+        // A stranger must not replace the evidence of someone's consent.
+        if !(is_single && customer.consent_state() == ConsentState::Subscribed) {
+            self.record.set_overall_evidence(evidence);
+        }
         self.record.close_sign_ups(&confirmation.form);
     }
 

@@ -154,7 +154,12 @@ fn find_answer(
         Some(ConsentStatement::Confirmation(confirmation)) => {
             // The reader answered when they signed up, so a refusal since then stands.
             let sign_up = customer.find_open_sign_up(confirmation.submitted_at?)?;
-            (sign_up.fields.get(TRACKING_ATTRIBUTE)?, AnswerKind::Explicit, sign_up.submitted_at)
+            let kind = if confirmation.single_opt_in {
+                AnswerKind::Unverified
+            } else {
+                AnswerKind::Explicit
+            };
+            (sign_up.fields.get(TRACKING_ATTRIBUTE)?, kind, sign_up.submitted_at)
         }
         Some(ConsentStatement::Submission(_)) => {
             let stored = change.attributes.get(TRACKING_ATTRIBUTE).map(|one| &one.value);

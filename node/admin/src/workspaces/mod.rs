@@ -140,6 +140,9 @@ impl WorkspacesService {
         if settings.is_some_and(v1::WorkspaceSettings::sets_brand) {
             self.api.require_feature(Feature::Brand)?;
         }
+        if settings.is_some_and(v1::WorkspaceSettings::sets_privacy_url) {
+            self.api.require_feature(Feature::FormChoices)?;
+        }
         Ok(())
     }
 

@@ -148,9 +148,13 @@ fn validate_company(details: &v1::Company) -> Result<v1::Company, Status> {
 }
 
 fn validate_brand(given: &v1::Brand, current: &v1::Workspace) -> Result<v1::Brand, Status> {
-    let valid = brand::validate(given).map_err(|invalid| {
+    let mut valid = brand::validate(given).map_err(|invalid| {
         invalid_field(&format!("settings.brand.{}", invalid.field), invalid.why)
     })?;
+    // Clients from before the privacy link send a whole brand without it.
+    if given.privacy_url.is_none() {
+        valid.privacy_url = current.brand.as_ref().and_then(|old| old.privacy_url.clone());
+    }
 
     let sender = &valid.sender_address;
     let is_changed = current.brand.as_ref().is_none_or(|old| old.sender_address != *sender);

@@ -1,19 +1,22 @@
 //! `/forms/…`: serves public forms and accepts their submissions.
 //!
 //! A form with a confirmation email has a generated [`journey`] that sends it. The page behind the
-//! email's link belongs to messaging, and the engine removes unconfirmed sign-ups.
+//! email's link and single opt-in belong to messaging, and the engine removes unconfirmed sign-ups.
 
 mod allowance;
 pub(super) mod journey;
+mod language;
 mod markup;
 mod page;
 pub(super) mod report;
 mod submit;
+mod texts;
 pub(super) mod validate;
 
 pub(super) use allowance::SubmissionCounters;
 
 use super::deliver::{self, HookIntake, Refusal};
+use super::receive::sender_headers;
 use super::{HooksService, hook_settings};
 use crate::signals::answer;
 use axum::body::Bytes;
@@ -23,11 +26,13 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use language::FormLanguage;
 use page::FormPage;
 use serde_json::json;
 use sojourn_engine::clock;
-use sojourn_journey::language::template::{escape_html, url};
-use sojourn_node_messaging::links::notice_page;
+use sojourn_formats::hook::{Request, public_form};
+use sojourn_journey::language::template::url;
+use sojourn_node_messaging::links::translated_notice_page;
 use sojourn_node_runtime::access::Connection;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::PublicForm;
@@ -50,8 +55,16 @@ pub(super) fn routes(api: HooksService) -> Router {
 
 /// The URL that the API reports. A form without pages has the same base URL as any other hook.
 pub(super) fn form_url(api: &ApiContext, form: &PublicForm, token: &str) -> String {
-    let has_pages = form.hosted || form.confirmation.is_some();
-    if has_pages { visitor_url(api, token) } else { format!("{}/forms/{token}", api.public_url) }
+    if has_pages(form) {
+        visitor_url(api, token)
+    } else {
+        format!("{}/forms/{token}", api.public_url)
+    }
+}
+
+/// Whether a form has a thank-you page of its own, so that it needs no `redirect`.
+fn has_pages(form: &PublicForm) -> bool {
+    form.hosted || public_form::subscribes(form)
 }
 
 /// Visitors reach a form where they reach the links in emails.
@@ -77,28 +90,53 @@ fn find_form(api: &HooksService, token: &str) -> Result<(HookIntake, PublicForm)
     })
 }
 
-fn refusal_page(title: &str, refusal: &Refusal) -> Response {
-    let why = format!("<p>Sorry, {}.</p>", escape_html(refusal.message()));
-    notice_page(refusal.status, title, &why)
+/// The page for a form that does not exist, or that this node cannot look up.
+fn unknown_form_page(headers: &HeaderMap, refusal: &Refusal) -> Response {
+    let language = FormLanguage::of_browser(headers);
+    let why = match refusal.status {
+        StatusCode::NOT_FOUND => String::new(),
+        _ => format!("<p>{}</p>", language.explain(refusal)),
+    };
+    translated_notice_page(language.words, refusal.status, language.texts.unavailable, &why)
 }
 
-async fn show_form(State(api): State<HooksService>, Path(token): Path<String>) -> Response {
-    match find_form(&api, &token) {
-        Ok((intake, form)) if form.hosted => FormPage::new(&intake, &form).render_blank_form(),
-        Ok(_) => {
-            let why = "<p>This address only receives submissions from another site.</p>";
-            let page = notice_page(StatusCode::METHOD_NOT_ALLOWED, "This form has no page", why);
-            ([(header::ALLOW, "POST,OPTIONS")], page).into_response()
-        }
-        Err(refusal) => refusal_page("The form is not available", &refusal),
-    }
+/// A refusal for a script, which can compare `error` and show `message` to the visitor.
+fn refusal_json(language: &FormLanguage, refusal: &Refusal) -> Response {
+    let body = json!({ "error": refusal.message(), "message": language.explain(refusal) });
+    answer::respond(refusal.status, refusal.retry_after, body)
 }
 
-async fn show_thanks(State(api): State<HooksService>, Path(token): Path<String>) -> Response {
-    match find_form(&api, &token) {
-        Ok((intake, form)) => FormPage::new(&intake, &form).render_thanks(),
-        Err(refusal) => refusal_page("The form is not available", &refusal),
+async fn show_form(
+    State(api): State<HooksService>,
+    Path(token): Path<String>,
+    headers: HeaderMap,
+) -> Response {
+    let (intake, form) = match find_form(&api, &token) {
+        Ok(found) => found,
+        Err(refusal) => return unknown_form_page(&headers, &refusal),
+    };
+    let language = FormLanguage::choose(&api, &intake.hook.workspace, &form, &headers);
+    if form.hosted {
+        return FormPage::new(&intake, &form, &language).render_blank_form();
     }
+
+    let why = format!("<p>{}</p>", language.texts.no_page);
+    let status = StatusCode::METHOD_NOT_ALLOWED;
+    let page = translated_notice_page(language.words, status, language.texts.unavailable, &why);
+    ([(header::ALLOW, "POST,OPTIONS")], page).into_response()
+}
+
+async fn show_thanks(
+    State(api): State<HooksService>,
+    Path(token): Path<String>,
+    headers: HeaderMap,
+) -> Response {
+    let (intake, form) = match find_form(&api, &token) {
+        Ok(found) => found,
+        Err(refusal) => return unknown_form_page(&headers, &refusal),
+    };
+    let language = FormLanguage::choose(&api, &intake.hook.workspace, &form, &headers);
+    FormPage::new(&intake, &form, &language).render_thanks()
 }
 
 async fn receive(
@@ -110,27 +148,44 @@ async fn receive(
 ) -> Response {
     let accept = headers.get(header::ACCEPT);
     let wants_json = accept.is_some_and(|types| types.as_bytes().starts_with(b"application/json"));
-    let refuse = |refusal: &Refusal| {
-        if wants_json { refusal.response() } else { refusal_page("The form was not sent", refusal) }
-    };
     let (intake, form) = match find_form(&api, &token) {
         Ok(found) => found,
-        Err(refusal) => return (CORS_HEADERS, refuse(&refusal)).into_response(),
+        Err(refusal) if wants_json => {
+            let response = refusal_json(&FormLanguage::of_browser(&headers), &refusal);
+            return (CORS_HEADERS, response).into_response();
+        }
+        Err(refusal) => {
+            return (CORS_HEADERS, unknown_form_page(&headers, &refusal)).into_response();
+        }
     };
 
-    let source = connection.address.map(|from| from.ip().to_canonical());
-    let submission = Submission { intake: &intake, form: &form, source, headers: &headers };
-    let response = match submission.process(body).await {
+    let language = FormLanguage::choose(&api, &intake.hook.workspace, &form, &headers);
+    let request = body.map(|body| Request {
+        headers: sender_headers(&headers),
+        body: body.to_vec(),
+        ..Request::default()
+    });
+    let request = request.map_err(|rejection| rejection.status());
+    let submission = Submission {
+        intake: &intake,
+        form: &form,
+        language: language.words.language,
+        source: connection.address.map(|from| from.ip().to_canonical()),
+        headers: &headers,
+    };
+
+    let response = match Box::pin(submission.process(&request)).await {
         Ok(()) if wants_json => {
             let page = url_after_submission(&form, &visitor_url(&api, &token));
             answer::respond(StatusCode::OK, None, json!({ "redirect": page }))
         }
         // A relative URL keeps the host and the path prefix that the visitor used.
         Ok(()) => Redirect::to(&url_after_submission(&form, &token)).into_response(),
-        Err(refusal) if form.hosted && !wants_json => {
-            FormPage::new(&intake, &form).render_refusal(&refusal)
+        Err(refusal) if wants_json => refusal_json(&language, &refusal),
+        Err(refusal) => {
+            let entered = request.as_ref().map(public_form::entered_values).unwrap_or_default();
+            FormPage::new(&intake, &form, &language).render_refusal(&refusal, entered)
         }
-        Err(refusal) => refuse(&refusal),
     };
     (CORS_HEADERS, response).into_response()
 }

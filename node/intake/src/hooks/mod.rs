@@ -179,9 +179,10 @@ impl HooksService {
         let state = self.api.catalog.state();
         let stored = state.hooks.get(space, &hook.name).map(|stored| hook_settings(stored));
 
-        let journey = forms::journey::confirmation_journey_text(hook);
-        let sets_email = journey.is_some()
-            && journey != stored.as_ref().and_then(forms::journey::confirmation_journey_text);
+        let journey_of =
+            |hook: &v1::Hook| forms::journey::confirmation_journey_text(&self.api, hook);
+        let journey = journey_of(hook);
+        let sets_email = journey.is_some() && journey != stored.as_ref().and_then(journey_of);
         if sets_email || forms::validate::sets_unconfirmed_removal_period(stored.as_ref(), hook) {
             call.caller.require(&state.access, Permission::JourneysPublish, space)?;
         }
@@ -314,6 +315,8 @@ impl HooksService {
         let first_generation = random_first_generation()?;
         sojourn_node_runtime::cluster_key::ensure_cluster_key(&self.api, call).await?;
 
+        let journey = forms::journey::confirmation_journey_text(&self.api, &hook);
+        let form_journey = self.form_journey_change(&hook, journey);
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
@@ -334,8 +337,7 @@ impl HooksService {
                 old_until: known.map_or(0, |known| known.old_until),
             };
             Ok(Some(HookChange {
-                form_journey: self
-                    .form_journey_change(&hook, forms::journey::confirmation_journey_text(&hook)),
+                form_journey: form_journey.clone(),
                 ..hook_change(space, &hook.name, Some(saved))
             }))
         };
@@ -347,7 +349,7 @@ impl HooksService {
             .map(|one| self.credentials(&all, one, one.generation))
             .unwrap_or_default();
         warnings.extend(forms::report::setup_warnings(&self.api, space, &hook));
-        let form = forms::report::form_details(&self.api, &hook, &address);
+        let form = forms::report::form_details(&self.api, space, &hook, &address);
         Ok(v1::PutHookResponse { hook: Some(hook), address, warnings, write_key, form })
     }
 
@@ -499,7 +501,7 @@ impl HooksService {
         let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
 
-        let mut form = forms::report::form_details(&self.api, &definition, &address);
+        let mut form = forms::report::form_details(&self.api, space, &definition, &address);
         if let Some(form) = form.as_mut().filter(|_| request.count_people && !call.forwarded) {
             // The settings and deliveries are useful even without the counts.
             let counts =

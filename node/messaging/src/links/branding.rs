@@ -1,5 +1,6 @@
 //! The sender's logo, name, colours and font on the pages that the public sees.
 
+use sojourn_email::template::brand::BrandTexts;
 use sojourn_journey::language::template::escape_html;
 use sojourn_node_runtime::context::ApiContext;
 
@@ -12,6 +13,7 @@ pub(super) const PREFERENCE_PAGE_PATH_DEPTH: usize = 2;
 pub struct Branding {
     name: String,
     logo: Option<String>,
+    privacy_url: Option<String>,
     /// A CSS rule that sets the variables of a page's style sheet.
     pub variables: String,
 }
@@ -24,7 +26,8 @@ impl Branding {
         template: &str,
         language: Option<&str>,
     ) -> Branding {
-        let brand = api.actions.templates(workspace).page_brand(template, language);
+        let library = api.actions.templates(workspace);
+        let brand = library.page_brand(template, language);
         let colour = brand.colour.as_deref().unwrap_or(DEFAULT_COLOUR);
         let background = brand.background.as_deref().unwrap_or(DEFAULT_BACKGROUND);
         let [button, label] = brand.button.unwrap_or_else(|| [colour, "#fff"].map(str::to_owned));
@@ -33,10 +36,21 @@ impl Branding {
         Branding {
             name: name.unwrap_or_default(),
             logo: brand.logo,
+            privacy_url: library.privacy_url().map(str::to_owned),
             variables: format!(
                 ":root {{ --background: {background}; --font: {font}; --button: {button}; --label: {label}; --brand: {colour} }}"
             ),
         }
+    }
+
+    /// A paragraph with the link to the privacy policy, if the brand has one. It opens a new tab, so
+    /// that a form keeps what was typed into it.
+    pub fn privacy_link_html(&self, language: &str) -> Option<String> {
+        let url = escape_html(self.privacy_url.as_deref()?);
+        let label = BrandTexts::for_language(language).privacy;
+        Some(format!(
+            r#"<p><small><a href="{url}" target="_blank" rel="noopener noreferrer">{label}</a></small></p>"#
+        ))
     }
 
     /// The logo or name, for a page that is `depth` directories below the public URL.

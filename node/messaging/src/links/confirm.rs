@@ -11,7 +11,8 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use sojourn_engine::actions::email::links::LinkKind;
-use sojourn_journey::language::template::url;
+use sojourn_journey::customers::contact::tracking::{TRACKING_ATTRIBUTE, checkbox_label};
+use sojourn_journey::language::template::{language, url};
 use sojourn_node_runtime::access::Connection;
 use sojourn_node_runtime::context::ApiContext;
 use std::collections::HashMap;
@@ -44,7 +45,7 @@ pub(super) async fn page(
         Some(offer.predict_state().await.unwrap_or(SubscriptionState::Unconfirmed))
     };
 
-    let mut page = Page::new(&visit, &headers);
+    let mut page = Page::in_language(&visit, &headers, language::normalize(&offer.form.language));
     page.depth += if path.contains_key("topic") { 2 } else { 1 };
     let mut response = render(page, &offer, state);
     let next_page = offer.form.confirmation.as_ref().map(|settings| settings.redirect.as_str());
@@ -76,8 +77,15 @@ fn render(
         Some(SubscriptionState::Subscribed) => (StatusCode::OK, words.joined_topic),
         Some(SubscriptionState::Refused) => (StatusCode::CONFLICT, words.unchanged),
         Some(SubscriptionState::Unconfirmed) => {
+            // The visitor chose the topics, and may not have been this reader.
+            if !offer.form.optional_topics.is_empty() && !offer.form.title.is_empty() {
+                page.add_paragraph(&titles.join(", "));
+            }
             if let Some(sign_up) = offer.sign_up.filter(|sign_up| !sign_up.wording.is_empty()) {
                 page.add_paragraph(&sign_up.wording);
+            }
+            if offer.sign_up.is_some_and(|own| own.fields.contains_key(TRACKING_ATTRIBUTE)) {
+                page.add_paragraph(checkbox_label(words.language));
             }
             page.add_button(words.confirm, &fields);
             (StatusCode::OK, if title.is_empty() { words.confirm } else { words.ask_join })

@@ -15,6 +15,7 @@ mod wording;
 
 pub use branding::Branding;
 pub(crate) use register::register;
+pub use wording::{Wording, accepted_languages};
 
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
@@ -171,9 +172,20 @@ fn user_agent(headers: &HeaderMap) -> String {
 
 /// A plain page for a visitor who is not known. `body` is HTML.
 pub fn notice_page(status: StatusCode, title: &str, body: &str) -> Response {
+    translated_notice_page(Wording::choose(&[]), status, title, body)
+}
+
+/// A [`notice_page`] whose texts are in the language of `words`.
+pub fn translated_notice_page(
+    words: &Wording,
+    status: StatusCode,
+    title: &str,
+    body: &str,
+) -> Response {
+    let Wording { language, direction, .. } = words;
     let title = escape_html(title);
     let html = format!(
-        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
+        "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
          <title>{title}</title><style>body{{font:18px/1.5 system-ui,sans-serif;max-width:32rem;margin:20vh auto;padding:0 1rem}}\
          button{{font:inherit;padding:.5rem 1.5rem}}</style></head><body><h1>{title}</h1>{body}</body></html>\n"
     );

@@ -29,9 +29,18 @@ pub(super) struct Page<'a> {
 
 impl<'a> Page<'a> {
     pub fn new(visit: &'a LinkVisit, headers: &HeaderMap) -> Page<'a> {
+        Page::in_language(visit, headers, None)
+    }
+
+    /// A page whose `fixed` language, if it has one, comes before the reader's.
+    pub fn in_language(
+        visit: &'a LinkVisit,
+        headers: &HeaderMap,
+        fixed: Option<String>,
+    ) -> Page<'a> {
         let own = visit.customer().and_then(language::customer_language);
         let browser = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
-        let mut tags = Vec::from_iter(own);
+        let mut tags = Vec::from_iter(fixed.into_iter().chain(own));
         tags.extend(accepted_languages(browser.unwrap_or_default()));
         tags.extend(default_language(visit));
         Page {
@@ -107,6 +116,7 @@ impl<'a> Page<'a> {
         let Wording { language, direction, required, .. } = self.words;
         let footnote =
             if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };
+        let privacy = branding.privacy_link_html(language).unwrap_or_default();
         let heading = escape_html(heading);
         let introduction = &self.introduction;
         let forms = &self.forms;
@@ -114,7 +124,7 @@ impl<'a> Page<'a> {
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
              <title>{heading}</title><style>{variables}\n{STYLE}</style></head>\n\
-             <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{forms}{footnote}</main></body></html>\n"
+             <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{forms}{footnote}{privacy}</main></body></html>\n"
         );
         (status, RESPONSE_HEADERS, Html(html)).into_response()
     }

@@ -4,7 +4,8 @@
 //! repeated, and the reader is asked to try again if one fails.
 
 use super::visit::LinkVisit;
-use crate::suppressions::topics::{self, topic_answers};
+use crate::sign_ups::{answers_with_unticked, unticked_topics_to_turn_off};
+use crate::suppressions::topics;
 use crate::suppressions::{READER_ACTOR, listing};
 use sojourn_engine::catalog::consent::refused_all_messages_at;
 use sojourn_engine::catalog::topics::Subscriber;
@@ -159,16 +160,20 @@ impl<'a> SubscriptionOffer<'a> {
         };
 
         let mut choices = Vec::new();
+        let mut unticked = Vec::new();
         if !self.topics.is_empty() {
             if opted_out_at.is_some() {
                 request.unsubscribe = self.allowed_topics_outside_offer().await?;
+            } else {
+                unticked = self.unticked_topics().await?;
+                request.unsubscribe.clone_from(&unticked);
             }
             let who = visit.subscriber_for_opt_in();
             choices = topics::set(&visit.api, &CallContext::internal(), &who, &request).await?;
         }
 
         if !self.is_confirmed_already() {
-            self.send_confirmed_signal(&request, ip).await?;
+            self.send_confirmed_signal(&request, &unticked, ip).await?;
         }
         if opted_out_at.is_some() {
             let removal = v1::RemoveSuppressionRequest {
@@ -196,6 +201,13 @@ impl<'a> SubscriptionOffer<'a> {
         Ok(choices.into_iter().map(|(topic, _)| topic.topic.clone()).collect())
     }
 
+    async fn unticked_topics(&self) -> Result<Vec<String>, Status> {
+        let LinkVisit { api, link, .. } = self.visit;
+        let open = self.visit.customer().zip(self.sign_up);
+        let Some((customer, sign_up)) = open else { return Ok(Vec::new()) };
+        unticked_topics_to_turn_off(api, &link.workspace, &self.form, customer, sign_up).await
+    }
+
     /// Whether the link's sign-up was confirmed earlier, possibly through another email.
     fn is_confirmed_already(&self) -> bool {
         let consented_at = self.visit.customer().and_then(resubscribed_at);
@@ -206,6 +218,7 @@ impl<'a> SubscriptionOffer<'a> {
     async fn send_confirmed_signal(
         &self,
         topics: &v1::SetTopicsRequest,
+        unticked: &[String],
         ip: Option<IpAddr>,
     ) -> Result<(), Status> {
         let LinkVisit { api, link, recipient, .. } = self.visit;
@@ -216,7 +229,8 @@ impl<'a> SubscriptionOffer<'a> {
             submitted_at: linked.as_ref().map(|linked| linked.submitted_at.0),
             form: linked.map(|linked| linked.form).unwrap_or_default(),
             ip: ip.unwrap_or_default(),
-            topics: topic_answers(&topics.subscribe, &topics.unsubscribe),
+            topics: answers_with_unticked(topics, unticked),
+            single_opt_in: false,
         };
 
         let data = serde_json::json!({ "form": confirmation.form, "topics": topics.subscribe });

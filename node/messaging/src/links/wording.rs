@@ -1,7 +1,7 @@
 //! The text of the preference page, in each language that it has.
 
 /// The page's text in one language. `{}` stands for the title of a topic.
-pub(super) struct Wording {
+pub struct Wording {
     pub language: &'static str,
     pub direction: &'static str,
     pub preferences: &'static str,
@@ -28,11 +28,17 @@ pub(super) struct Wording {
 impl Wording {
     /// The wording for the first of these language tags that has one, or else English.
     pub fn choose(tags: &[String]) -> &'static Wording {
-        let found = tags.iter().find_map(|tag| {
-            let language = tag.split('-').next()?;
-            TRANSLATIONS.iter().find(|wording| wording.language.eq_ignore_ascii_case(language))
-        });
-        found.unwrap_or(&TRANSLATIONS[0])
+        tags.iter().find_map(|tag| Wording::for_language(tag)).unwrap_or(&TRANSLATIONS[0])
+    }
+
+    pub fn for_language(tag: &str) -> Option<&'static Wording> {
+        let language = tag.split('-').next()?;
+        TRANSLATIONS.iter().find(|wording| wording.language.eq_ignore_ascii_case(language))
+    }
+
+    /// The languages that public pages have.
+    pub fn languages() -> impl Iterator<Item = &'static str> {
+        TRANSLATIONS.iter().map(|wording| wording.language)
     }
 }
 
@@ -40,7 +46,7 @@ impl Wording {
 const MAX_ACCEPTED_LANGUAGES: usize = 16;
 
 /// The tags of an `Accept-Language` header, best first.
-pub(super) fn accepted_languages(header: &str) -> Vec<String> {
+pub fn accepted_languages(header: &str) -> Vec<String> {
     let mut ranges: Vec<(f32, String)> = header
         .split(',')
         .take(MAX_ACCEPTED_LANGUAGES)

@@ -90,6 +90,10 @@ pub(crate) async fn set(
     who: &Subscriber,
     request: &v1::SetTopicsRequest,
 ) -> Result<Vec<TopicChoice>, Status> {
+    // An older owner would ignore the field, and lift the opt-outs.
+    if request.keep_opt_outs {
+        api.require_feature(Feature::FormChoices)?;
+    }
     let named = who.to_topics_request(&request.workspace);
     let request = v1::SetTopicsRequest {
         customer: None,
@@ -202,7 +206,8 @@ async fn set_locally(
         }
 
         let is_lifted = |entry: &Suppression| {
-            entry.reason != REASON_JOINED
+            !request.keep_opt_outs
+                && entry.reason != REASON_JOINED
                 && request.subscribe.contains(&entry.topic)
                 && request.undo_at.is_none_or(|at| at == entry.at)
         };

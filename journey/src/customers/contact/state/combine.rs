@@ -6,7 +6,7 @@ use crate::customers::contact::consent::{
 };
 use crate::customers::contact::sign_up::explicit_consent_change;
 use crate::customers::contact::tracking::{TRACKING_ATTRIBUTE, TrackingRecord};
-use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
+use crate::customers::contact::{EMAIL_CHANNEL, single_opt_in, unconfirmed};
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::value::Value;
 use std::sync::Arc;
@@ -121,12 +121,20 @@ impl Customer {
                 continue;
             };
             evidence.submitted_ip.clone_from(&sign_up.ip);
-            let stored = explicit_consent_change(self, Some(sign_up), evidence.at).attributes;
+            let completion = if evidence.single_opt_in {
+                single_opt_in::completion_change(self, sign_up, evidence.at)
+            } else {
+                explicit_consent_change(self, Some(sign_up), evidence.at)
+            };
+            let stored = completion.attributes;
             change.attributes.extend(stored.into_iter().filter(|(n, _)| !is_consent_attribute(n)));
             record.close_sign_ups(&sign_up.form);
         }
 
         record.add_newer_evidence(&logged);
+        if let Some(evidence) = record.overall.as_ref().filter(|e| e.single_opt_in) {
+            change.attributes.extend(single_opt_in::answered_flag(self, evidence.at));
+        }
         if let Some(theirs) = &logged.tracking {
             let ours = record.tracking.as_ref().map(|choice| &choice.evidence);
             if supersedes_evidence(&theirs.evidence, ours) {

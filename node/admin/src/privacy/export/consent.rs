@@ -45,6 +45,7 @@ fn evidence_to_json(evidence: &v1::ConsentEvidence) -> Json {
         "submitted_at": evidence.submitted_at.map(|at| Time(at).to_string()),
         "submitted_ip": evidence.submitted_ip,
         "confirmed_ip": evidence.confirmed_ip,
+        "single_opt_in": evidence.single_opt_in,
     })
 }
 

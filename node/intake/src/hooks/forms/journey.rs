@@ -2,41 +2,76 @@
 //! as any other and has a message record. It contains nothing that the visitor typed.
 
 use super::text_or_default;
-use serde_json::{Value, json};
-use sojourn_email::template::brand::CONFIRMATION_TEMPLATE;
-use sojourn_journey::customers::form::submission_source;
+use serde_json::{Map, Value, json};
+use sojourn_email::template::brand::{BrandTexts, CONFIRMATION_TEMPLATE};
+use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY, submission_source};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::template::language::normalize;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{FormConfirmation, Hook};
 
-const DEFAULT_SUBJECT: &str = "Please confirm your subscription";
-const DEFAULT_TEXT: &str = "Someone signed up with this email address. If that was you, please confirm. If not, you can \
-    ignore this email.";
-const DEFAULT_BUTTON: &str = "Confirm subscription";
-
 /// The journey's text, with a placeholder name; `None` if the hook sends no confirmation email.
-pub fn confirmation_journey_text(hook: &Hook) -> Option<String> {
+pub fn confirmation_journey_text(api: &ApiContext, hook: &Hook) -> Option<String> {
+    journey_text(hook, api.catalog.level().has(Feature::FormChoices))
+}
+
+/// `can_translate` says that every node has the built-in email in all of its languages.
+pub(super) fn journey_text(hook: &Hook, can_translate: bool) -> Option<String> {
     let form = hook.form.as_ref()?;
     let confirmation = form.confirmation.as_ref()?;
     let mut email = match confirmation.template.as_str() {
-        "" => built_in_email(&form.title, confirmation),
+        "" if can_translate => translated_email(&form.title, confirmation),
+        "" => english_email(&form.title, confirmation),
         template => json!({ "template": template }),
     };
     email["to"] = "{{ customer.email }}".into();
 
-    let is_own_submission = format!("signal.source == {:?}", submission_source(&hook.name));
-    let journey = json!({
+    let mut needs_email = format!("signal.source == {:?}", submission_source(&hook.name));
+    if form.single_opt_in {
+        needs_email = format!("{needs_email} && has(signal.data.{MUST_CONFIRM_KEY})");
+    }
+    let mut journey = json!({
         "journey": "form",
         "title": format!("Form {}", hook.name),
-        "entry": [{ "on": hook.r#type, "where": is_own_submission }],
+        "entry": [{ "on": hook.r#type, "where": needs_email }],
         "stages": [{ "stage": "asked", "end": "asked", "enter": [{ "email": email }] }],
     });
+    if let Some(language) = normalize(&form.language) {
+        journey["language"] = language.into();
+    }
     Some(format!("{journey:#}\n"))
 }
 
-fn built_in_email(title: &str, confirmation: &FormConfirmation) -> Value {
-    let subject = text_or_default(&confirmation.subject, DEFAULT_SUBJECT);
+/// The built-in email in the language in which the visitor saw the form. Its template has the
+/// defaults.
+fn translated_email(title: &str, confirmation: &FormConfirmation) -> Value {
+    let is_given = |text: &str| !text.trim().is_empty();
+    let parts = [
+        ("heading", text_or_default(title, &confirmation.subject)),
+        ("text", confirmation.text.trim()),
+        ("button", confirmation.button.as_str()),
+    ];
+    let given = parts.into_iter().filter(|(_, text)| is_given(text));
+    let values =
+        Map::from_iter(given.map(|(name, text)| (name.to_owned(), liquid_literal(text).into())));
+
+    let language = format!("{{{{ signal.data.{LANGUAGE_KEY} | default: 'en' }}}}");
+    let mut email = json!({ "template": format!("{CONFIRMATION_TEMPLATE}.{language}") });
+    if is_given(&confirmation.subject) {
+        email["subject"] = liquid_literal(&confirmation.subject).into();
+    }
+    if !values.is_empty() {
+        email["with"] = Value::Object(values);
+    }
+    email
+}
+
+fn english_email(title: &str, confirmation: &FormConfirmation) -> Value {
+    let defaults = BrandTexts::english();
+    let subject = text_or_default(&confirmation.subject, defaults.confirmation_subject);
     let heading = text_or_default(title, subject);
-    let text = text_or_default(&confirmation.text, DEFAULT_TEXT).trim();
-    let button = text_or_default(&confirmation.button, DEFAULT_BUTTON);
+    let text = text_or_default(&confirmation.text, defaults.confirmation_text).trim();
+    let button = text_or_default(&confirmation.button, defaults.confirmation_button);
 
     json!({
         "template": CONFIRMATION_TEMPLATE,

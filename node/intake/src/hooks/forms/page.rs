@@ -1,14 +1,15 @@
-//! Renders a form's pages in the sender's brand. They have no scripts.
+//! Renders a form's pages in the sender's brand and the form's language. They have no scripts.
 
-use super::markup::{escape_html_with_line_breaks, form_element};
+use super::language::FormLanguage;
+use super::markup::{FormMarkup, escape_html_with_line_breaks};
 use super::text_or_default;
 use crate::hooks::deliver::{HookIntake, Refusal};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use sojourn_email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::language::template::escape_html;
-use sojourn_node_messaging::links::Branding;
+use sojourn_node_messaging::links::Wording;
 use sojourn_proto::v1::PublicForm;
+use std::collections::BTreeMap;
 
 const STYLE: &str = include_str!("page.css");
 /// How many directories below the public URL each page is.
@@ -16,7 +17,8 @@ const FORM_PAGE_URL_DEPTH: usize = 1;
 const THANKS_PAGE_URL_DEPTH: usize = 2;
 /// The policy has no `form-action`, which would block the redirect to another site, and any site
 /// may show the page in a frame.
-const RESPONSE_HEADERS: [(HeaderName, &str); 3] = [
+const RESPONSE_HEADERS: [(HeaderName, &str); 4] = [
+    (header::VARY, "accept-language"),
     (header::CACHE_CONTROL, "no-cache"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (
@@ -26,63 +28,73 @@ const RESPONSE_HEADERS: [(HeaderName, &str); 3] = [
 ];
 
 pub(super) struct FormPage<'a> {
-    form: &'a PublicForm,
-    branding: Branding,
+    markup: FormMarkup<'a>,
 }
 
 impl<'a> FormPage<'a> {
-    pub fn new(intake: &HookIntake, form: &'a PublicForm) -> FormPage<'a> {
-        let template = form.confirmation.as_ref().map_or("", |email| email.template.as_str());
-        let template = text_or_default(template, CONFIRMATION_TEMPLATE);
-        let branding = Branding::new(&intake.api, &intake.hook.workspace, template, None);
-        FormPage { form, branding }
+    pub fn new(
+        intake: &HookIntake,
+        form: &'a PublicForm,
+        language: &'a FormLanguage,
+    ) -> FormPage<'a> {
+        FormPage { markup: FormMarkup::new(&intake.api, &intake.hook.workspace, form, language) }
     }
 
     pub fn render_blank_form(&self) -> Response {
-        let description = format!(
-            r#"<p dir="auto">{}</p>"#,
-            escape_html_with_line_breaks(&self.form.description)
-        );
-        self.respond_with_form(StatusCode::OK, &description)
+        let description = escape_html_with_line_breaks(&self.markup.form.description);
+        self.respond_with_form(StatusCode::OK, &format!(r#"<p dir="auto">{description}</p>"#))
     }
 
-    pub fn render_refusal(&self, refusal: &Refusal) -> Response {
-        let why = escape_html(refusal.message());
-        self.respond_with_form(
-            refusal.status,
-            &format!(r#"<p role="alert">The form was not sent: {why}.</p>"#),
-        )
+    /// A hosted form is shown again, with what the visitor has `entered`.
+    pub fn render_refusal(
+        mut self,
+        refusal: &Refusal,
+        entered: BTreeMap<String, Vec<String>>,
+    ) -> Response {
+        let language = self.markup.language;
+        let heading = language.texts.not_sent;
+        let why = language.explain(refusal);
+        if !self.markup.form.hosted {
+            let content = format!(r#"<p role="alert">{why}</p>"#);
+            return self.respond(refusal.status, FORM_PAGE_URL_DEPTH, heading, &content);
+        }
+
+        self.markup.entered = entered;
+        let alert = format!(r#"<p role="alert"><b>{heading}</b><br>{why}</p>"#);
+        self.respond_with_form(refusal.status, &alert)
     }
 
-    /// The page is the same whether or not an email was sent.
+    /// The page is the same for everyone, so that it does not reveal who has opted out.
     pub fn render_thanks(&self) -> Response {
-        let (heading, content) = match self.form.confirmation {
-            None => ("Thank you", "<p>We have received your details.</p>"),
-            Some(_) => (
-                "Check your inbox",
-                "<p>To finish signing up, open our email and confirm your subscription.</p>\
-                 <p><small>If you can’t find it, look in your spam folder. We send at most one such email a day.</small></p>",
-            ),
+        let form = self.markup.form;
+        let texts = self.markup.language.texts;
+        let (heading, text, note) = match (form.single_opt_in, form.confirmation.is_some()) {
+            (false, false) => (texts.thanks, texts.received, None),
+            (false, true) => (texts.check_inbox, texts.open_email, Some(texts.look_in_spam)),
+            (true, false) => (texts.thanks, texts.subscribed, Some(texts.returning_contact)),
+            (true, true) => (texts.thanks, texts.subscribed, Some(texts.returning_confirm)),
         };
-        self.respond(StatusCode::OK, THANKS_PAGE_URL_DEPTH, heading, content)
+
+        let mut paragraphs = vec![format!("<p>{text}</p>")];
+        paragraphs.extend(note.map(|note| format!("<p><small>{note}</small></p>")));
+        paragraphs.extend(self.markup.privacy_link());
+        self.respond(StatusCode::OK, THANKS_PAGE_URL_DEPTH, heading, &paragraphs.concat())
     }
 
     fn respond_with_form(&self, status: StatusCode, introduction: &str) -> Response {
-        let content = format!("{introduction}\n{}", form_element(self.form, None));
-        self.respond(
-            status,
-            FORM_PAGE_URL_DEPTH,
-            text_or_default(&self.form.title, "Sign up"),
-            &content,
-        )
+        let markup = &self.markup;
+        let heading = text_or_default(&markup.form.title, markup.language.texts.sign_up);
+        let content = format!("{introduction}\n{}", markup.form_element(None));
+        self.respond(status, FORM_PAGE_URL_DEPTH, heading, &content)
     }
 
     fn respond(&self, status: StatusCode, depth: usize, heading: &str, content: &str) -> Response {
-        let sender = self.branding.logo_or_name_html(depth);
-        let variables = &self.branding.variables;
+        let Wording { language, direction, .. } = self.markup.language.words;
+        let sender = self.markup.branding.logo_or_name_html(depth);
+        let variables = &self.markup.branding.variables;
         let heading = escape_html(heading);
         let html = format!(
-            "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
+            "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
              <title>{heading}</title><style>{variables}\n{STYLE}</style></head>\n\
              <body><main><header>{sender}</header><h1 dir=\"auto\">{heading}</h1>\n{content}</main></body></html>\n"

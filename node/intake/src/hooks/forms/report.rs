@@ -1,10 +1,13 @@
 //! Tells a form's owner how to use it, what keeps it from working, and how many people have signed
 //! up.
 
-use super::markup::form_element;
+use super::language::FormLanguage;
+use super::markup::FormMarkup;
 use super::validate::check_against_workspace;
+use axum::http::HeaderMap;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read_links;
+use sojourn_formats::hook::public_form::subscribes;
 use sojourn_journey::customers::contact::consent::CONFIRMED_SIGNAL;
 use sojourn_journey::customers::contact::state::ConsentState;
 use sojourn_journey::customers::contact::unconfirmed::is_unconfirmed;
@@ -23,14 +26,21 @@ use std::time::Instant;
 use tonic::Status;
 
 /// The details of the form at `url`, without the counts; `None` for any other hook.
-pub fn form_details(api: &ApiContext, hook: &Hook, url: &str) -> Option<FormDetails> {
+pub fn form_details(
+    api: &ApiContext,
+    workspace: &str,
+    hook: &Hook,
+    url: &str,
+) -> Option<FormDetails> {
     let form = hook.form.as_ref()?;
     let (_, token) = url.rsplit_once('/')?;
     let action = super::visitor_url(api, token);
 
-    let mut details =
-        FormDetails { snippet: form_element(form, Some(&action)), ..Default::default() };
-    if form.confirmation.is_some() {
+    let language = FormLanguage::choose(api, workspace, form, &HeaderMap::new());
+    let snippet = FormMarkup::new(api, workspace, form, &language).form_element(Some(&action));
+
+    let mut details = FormDetails { snippet, ..Default::default() };
+    if subscribes(form) {
         details.confirmed_type = CONFIRMED_SIGNAL.to_owned();
         details.confirmed_where = format!("signal.data.form == {:?}", hook.name);
     }

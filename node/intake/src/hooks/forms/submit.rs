@@ -3,39 +3,48 @@
 use super::allowance::{LimitKind, SubmissionLimit};
 use crate::hooks::deliver::{HookIntake, Refusal};
 use crate::hooks::deliveries::DeliveryOutcome;
-use crate::hooks::receive::sender_headers;
-use axum::body::Bytes;
-use axum::extract::rejection::BytesRejection;
+use crate::hooks::results::DeliveryResults;
 use axum::http::{HeaderMap, StatusCode};
 use sojourn_engine::convert::consent;
-use sojourn_formats::hook::{Items, Request, public_form};
+use sojourn_formats::hook::public_form::{self, SubmittedForm};
+use sojourn_formats::hook::{Items, Request};
+use sojourn_journey::customers::contact::tracking::TRACKING_ATTRIBUTE;
+use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::feature::Feature;
+use sojourn_node_messaging::sign_ups::SingleOptIn;
 use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_node_runtime::listeners::is_from_untrusted_proxy;
 use sojourn_proto::v1::{PublicForm, consent_statement};
 use std::net::IpAddr;
+use tonic::Status;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// Identical submissions within one period of this many microseconds count once.
 const DEDUP_PERIOD_MICROS: i64 = 600_000_000;
+const NOT_SUBSCRIBED_REASON: &str = "not subscribed, because only the owner of this address can subscribe it, for example \
+    after an opt-out; give the form a confirmation email to ask them";
 
 /// One request to a form.
 pub(super) struct Submission<'a> {
     pub intake: &'a HookIntake,
     pub form: &'a PublicForm,
+    /// The language of the form's pages, without a region.
+    pub language: &'a str,
     pub source: Option<IpAddr>,
     pub headers: &'a HeaderMap,
 }
 
 impl Submission<'_> {
     /// Sends the submission's signal, and records the result. The visitor learns nothing about the
-    /// customer, the trap or which limit was reached.
-    pub async fn process(&self, body: Result<Bytes, BytesRejection>) -> Result<(), Refusal> {
+    /// customer, the trap or which limit was reached. `request` is an error if its body was not read.
+    pub async fn process(&self, request: &Result<Request, StatusCode>) -> Result<(), Refusal> {
         let flood = SubmissionLimit::flood_threshold(&self.intake.hook, self.form);
         if self.intake.api.allowances.take(&[flood]).is_err() {
             self.report_problem(FormProblem::Flood);
         }
 
-        let Err(refusal) = self.validate_and_deliver(body).await else { return Ok(()) };
+        let Err(refusal) = self.validate_and_deliver(request).await else { return Ok(()) };
         let refusal = self.intake.record_refusal(refusal);
         if refusal.status != StatusCode::TOO_MANY_REQUESTS {
             return Err(refusal);
@@ -47,69 +56,136 @@ impl Submission<'_> {
 
     async fn validate_and_deliver(
         &self,
-        body: Result<Bytes, BytesRejection>,
+        request: &Result<Request, StatusCode>,
     ) -> Result<(), Refusal> {
         let intake = self.intake;
         intake.require_restore_decision()?;
-        let body = body.map_err(|rejection| {
+        let request = request.as_ref().map_err(|status| {
             let why = "the submission is too large or incomplete";
-            Refusal::new(rejection.status(), DeliveryOutcome::Unreadable, why)
+            Refusal::new(*status, DeliveryOutcome::Unreadable, why)
         })?;
 
-        let headers = sender_headers(self.headers);
-        let request = Request { headers, body: body.to_vec(), ..Request::default() };
-        let id = format!("{:032x}-{}", xxh3_128(&body), intake.arrived_at / DEDUP_PERIOD_MICROS);
-        let mut items = public_form::map_submission(&intake.settings, &request, &id)?;
-        if public_form::is_honeypot_filled(self.form, &request) {
+        let submitted = SubmittedForm::read(self.form, request)?;
+        if public_form::is_honeypot_filled(self.form, request) {
             let why = "discarded, because the trap for bots was filled in";
             intake.record_request(StatusCode::SEE_OTHER, DeliveryOutcome::Ignored, why);
             return Ok(());
         }
 
-        let mut limits = vec![SubmissionLimit::for_source(&intake.hook, self.form, self.source)];
-        if let Some(event) = items.items.first_mut().and_then(|item| item.event.as_mut().ok()) {
-            event.signal.consent = consent::consent_statement_for_signal(self.consent_evidence());
-            let address = &event.signal.identifiers[0].value;
-            limits.push(SubmissionLimit::for_address(&intake.hook, self.form, address));
-        }
+        let mut limits = vec![
+            SubmissionLimit::for_source(&intake.hook, self.form, self.source),
+            SubmissionLimit::for_address(&intake.hook, self.form, &submitted.address.value),
+        ];
         limits.extend(SubmissionLimit::for_day(&intake.hook, self.form));
-        self.deliver_within_limits(&limits, items).await
+        let allowances = &intake.api.allowances;
+        allowances.take(&limits).map_err(|reached| self.refuse_over_limit(reached))?;
+
+        // Only a submission that has an effect counts towards the limits.
+        let delivered = Box::pin(self.deliver(request, submitted)).await;
+        let delivered = delivered.inspect_err(|_| allowances.refund(&limits))?;
+        if delivered.counts().contains_key(&DeliveryOutcome::Duplicate) {
+            allowances.refund(&limits);
+        }
+        intake.record_results(&delivered, StatusCode::SEE_OTHER);
+        Ok(())
     }
 
-    fn consent_evidence(&self) -> consent_statement::Kind {
+    /// Sends the signal, and completes its sign-up if the form has single opt-in.
+    async fn deliver(
+        &self,
+        request: &Request,
+        submitted: SubmittedForm,
+    ) -> Result<DeliveryResults, Refusal> {
+        let intake = self.intake;
+        let address = submitted.address.clone();
+        let topics = submitted.topics.clone();
+        let single_opt_in = SingleOptIn {
+            api: &intake.api,
+            workspace: &intake.hook.workspace,
+            form_name: &intake.hook.name,
+            form: self.form,
+            address: &address,
+            topics: &topics,
+        };
+        let unavailable = |status: Status| Refusal::unavailable(status.message());
+        let must_confirm = self.form.single_opt_in
+            && single_opt_in.needs_confirmation().await.map_err(unavailable)?;
+
+        let items = self.to_items(request, submitted, must_confirm)?;
+        let mut delivered = Box::pin(intake.deliver(items, false)).await?;
+        if let Some((_, _, why)) = delivered.required_retry() {
+            return Err(Refusal::unavailable(why));
+        }
+
+        if self.form.single_opt_in && !must_confirm {
+            single_opt_in.subscribe().await.map_err(unavailable)?;
+        } else if self.has_no_way_to_subscribe(must_confirm) {
+            for result in &mut delivered.results {
+                result.outcome = DeliveryOutcome::Ignored;
+                NOT_SUBSCRIBED_REASON.clone_into(&mut result.message);
+            }
+        }
+        Ok(delivered)
+    }
+
+    fn has_no_way_to_subscribe(&self, must_confirm: bool) -> bool {
+        must_confirm && self.form.confirmation.is_none()
+    }
+
+    /// Builds the signal. Its data also tells the form's own journey whether and how to write.
+    fn to_items(
+        &self,
+        request: &Request,
+        mut submitted: SubmittedForm,
+        must_confirm: bool,
+    ) -> Result<Items, Refusal> {
+        let intake = self.intake;
+        let period = intake.arrived_at / DEDUP_PERIOD_MICROS;
+        let mut id = format!("{:032x}-{period}", xxh3_128(&request.body));
+
+        if submitted.agrees_to_tracking && self.asks_about_tracking() {
+            submitted.data.insert(TRACKING_ATTRIBUTE.to_owned(), Value::Bool(true));
+        }
+        let has_built_in_email =
+            self.form.confirmation.as_ref().is_some_and(|email| email.template.is_empty());
+        if has_built_in_email && intake.api.catalog.level().has(Feature::FormChoices) {
+            submitted.data.insert(LANGUAGE_KEY.to_owned(), Value::String(self.language.to_owned()));
+            id = format!("{id}-{}", self.language);
+        }
+        if must_confirm {
+            submitted.data.insert(MUST_CONFIRM_KEY.to_owned(), Value::Bool(true));
+            id.push_str("-confirm");
+        }
+
+        let statement = self.consent_evidence(&submitted, must_confirm);
+        let mut items = submitted.into_items(&intake.settings, &id)?;
+        if let Some(event) = items.items.first_mut().and_then(|item| item.event.as_mut().ok()) {
+            event.signal.consent = consent::consent_statement_for_signal(statement);
+        }
+        Ok(items)
+    }
+
+    fn asks_about_tracking(&self) -> bool {
+        let actions = &self.intake.api.actions;
+        let policy = actions.contacts.policy(actions, &self.intake.hook.workspace);
+        public_form::subscribes(self.form) && policy.unwrap_or_default().asks_about_tracking()
+    }
+
+    fn consent_evidence(
+        &self,
+        submitted: &SubmittedForm,
+        must_confirm: bool,
+    ) -> consent_statement::Kind {
         let ip = self.source.filter(|_| self.form.record_ip);
+        let can_be_completed =
+            public_form::subscribes(self.form) && !self.has_no_way_to_subscribe(must_confirm);
         consent_statement::Kind::Submission(consent_statement::Submission {
             form: self.intake.hook.name.clone(),
             wording: self.form.wording.clone(),
             ip: ip.map(|ip| ip.to_string()).unwrap_or_default(),
-            topics: self.form.topics.clone(),
-            double_opt_in: self.form.confirmation.is_some(),
+            topics: if can_be_completed { submitted.topics.clone() } else { Vec::new() },
+            double_opt_in: can_be_completed,
         })
-    }
-
-    /// Only a submission that has an effect counts towards the limits.
-    async fn deliver_within_limits(
-        &self,
-        limits: &[SubmissionLimit],
-        items: Items,
-    ) -> Result<(), Refusal> {
-        let intake = self.intake;
-        let allowances = &intake.api.allowances;
-        allowances.take(limits).map_err(|reached| self.refuse_over_limit(reached))?;
-
-        let delivered = Box::pin(intake.deliver(items, false))
-            .await
-            .inspect_err(|_| allowances.refund(limits))?;
-        if let Some((_, _, why)) = delivered.required_retry() {
-            allowances.refund(limits);
-            return Err(Refusal::unavailable(why));
-        }
-        if delivered.counts().contains_key(&DeliveryOutcome::Duplicate) {
-            allowances.refund(limits);
-        }
-
-        intake.record_results(&delivered, StatusCode::SEE_OTHER);
-        Ok(())
     }
 
     /// Explains a limit to the form's owner, and reports it if it may turn real visitors away.

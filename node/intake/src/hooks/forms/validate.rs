@@ -1,19 +1,25 @@
 //! Checks a form's settings before it is saved.
 
-use super::journey::confirmation_journey_text;
+use super::has_pages;
+use super::journey::journey_text;
 use crate::hooks::validate::ensure;
 use sojourn_email::template::is_layout;
-use sojourn_formats::hook::public_form::{EMAIL_FIELD, HONEYPOT_FIELD};
+use sojourn_formats::hook::public_form::{
+    EMAIL_FIELD, HONEYPOT_FIELD, TOPIC_FIELD, TRACKING_FIELD, subscribes,
+};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::message::has_subscribe_link;
 use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
+use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::list::TAGS_ATTRIBUTE;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Syntax;
+use sojourn_journey::language::template::language::normalize;
 use sojourn_journey::limits::MAX_TOPICS_PER_POLICY;
+use sojourn_node_messaging::links::Wording;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1::{FormConfirmation, Hook, PublicForm};
@@ -30,6 +36,9 @@ const MAX_DAYS_TO_CONFIRM: u32 = 365;
 
 /// The feature that a form's settings need.
 pub fn required_feature(form: &PublicForm) -> Feature {
+    if form.single_opt_in || !form.optional_topics.is_empty() || !form.language.is_empty() {
+        return Feature::FormChoices;
+    }
     let basic = PublicForm {
         fields: form.fields.clone(),
         redirect: form.redirect.clone(),
@@ -48,7 +57,7 @@ pub fn sets_unconfirmed_removal_period(before: Option<&Hook>, after: &Hook) -> b
 
 /// A warning if an update makes a form remove people whom it may never have asked to confirm.
 pub fn unconfirmed_removal_warning(before: Option<&Hook>, after: &Hook) -> Option<String> {
-    let asks = |hook: &Hook| hook.form.as_ref().is_some_and(|form| form.confirmation.is_some());
+    let asks = |hook: &Hook| hook.form.as_ref().is_some_and(subscribes);
     let days = after.form.as_ref()?.remove_after_days;
     let has_always_asked = asks(after) && before.is_none_or(asks);
     (days > 0 && !has_always_asked).then(|| {
@@ -67,8 +76,9 @@ pub fn check_settings(hook: &Hook, form: &PublicForm) -> Result<(), Status> {
     check_text("description", &form.description, MAX_LONG_TEXT_FIELD_CHARS)?;
     check_text("wording", &form.wording, MAX_LONG_TEXT_FIELD_CHARS)?;
 
-    let has_own_page = form.hosted || form.confirmation.is_some();
-    if !(has_own_page && form.redirect.is_empty()) {
+    check_language(&form.language)?;
+
+    if !(has_pages(form) && form.redirect.is_empty()) {
         check_redirect("hook.form.redirect", &form.redirect)?;
     }
     ensure(
@@ -76,20 +86,33 @@ pub fn check_settings(hook: &Hook, form: &PublicForm) -> Result<(), Status> {
         "hook.form.remove_after_days",
         "expected at most 365 days",
     )?;
+    check_topics(form, "hook.form.topics", &form.topics)?;
+    check_topics(form, "hook.form.optional_topics", &form.optional_topics)?;
+    if let Some(topic) = form.optional_topics.iter().find(|topic| form.topics.contains(topic)) {
+        let why = format!("everyone joins `{topic}`, because it is also in `topics`");
+        return Err(invalid_field("hook.form.optional_topics", why));
+    }
+
+    form.confirmation.as_ref().map_or(Ok(()), |email| check_confirmation(hook, email))
+}
+
+fn check_topics(form: &PublicForm, setting: &str, topics: &[String]) -> Result<(), Status> {
     ensure(
-        form.topics.len() <= MAX_TOPICS_PER_POLICY && are_distinct(&form.topics),
-        "hook.form.topics",
+        topics.len() <= MAX_TOPICS_PER_POLICY && are_distinct(topics),
+        setting,
         "expected topics of the contact policy, each once",
     )?;
+    ensure(
+        topics.is_empty() || subscribes(form),
+        setting,
+        "people join these topics when they subscribe, so the form needs `confirmation` or `single_opt_in`",
+    )
+}
 
-    match &form.confirmation {
-        Some(confirmation) => check_confirmation(hook, confirmation),
-        None => ensure(
-            form.topics.is_empty(),
-            "hook.form.topics",
-            "people join these topics when they confirm, so the form needs `confirmation`",
-        ),
-    }
+fn check_language(tag: &str) -> Result<(), Status> {
+    let is_translated = normalize(tag).is_some_and(|tag| Wording::for_language(&tag).is_some());
+    let all = Vec::from_iter(Wording::languages()).join(", ");
+    ensure(tag.is_empty() || is_translated, "hook.form.language", &format!("expected one of {all}"))
 }
 
 fn are_distinct(names: &[String]) -> bool {
@@ -112,6 +135,13 @@ fn check_fields(form: &PublicForm) -> Result<(), Status> {
         "hook.form.fields",
         "`_gotcha` is the trap for bots, so it cannot be a field",
     )?;
+
+    let reserved = [TOPIC_FIELD, TRACKING_FIELD, LANGUAGE_KEY, MUST_CONFIRM_KEY];
+    let taken = form.fields.iter().find(|name| reserved.contains(&name.as_str()));
+    if let Some(name) = taken.filter(|_| required_feature(form) == Feature::FormChoices) {
+        let why = format!("the form itself uses `{name}`, so it cannot be a field");
+        return Err(invalid_field("hook.form.fields", why));
+    }
 
     for (field, label) in &form.labels {
         let why = format!("{field:?} is neither `email` nor one of the form's fields");
@@ -155,7 +185,7 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
     }
 
     let context = CompileContext { syntax: Syntax::Liquid, ..CompileContext::default() };
-    let compiled = Journey::compile(&confirmation_journey_text(hook).unwrap_or_default(), &context);
+    let compiled = Journey::compile(&journey_text(hook, true).unwrap_or_default(), &context);
     compiled.map(drop).map_err(|problems| {
         let messages = Vec::from_iter(problems.into_iter().map(|problem| problem.message));
         invalid_field("hook.form.confirmation", messages.join("; "))
@@ -179,11 +209,13 @@ pub fn check_against_workspace(
     workspace: &str,
     form: &PublicForm,
 ) -> Result<(), (&'static str, String)> {
-    let Some(confirmation) = &form.confirmation else { return Ok(()) };
+    if !subscribes(form) {
+        return Ok(());
+    }
     if let Some(name) = form.fields.iter().find(|name| is_protected_attribute(api, workspace, name))
     {
         let why =
-            format!("confirming would let visitors set the attribute `{name}`; rename the field");
+            format!("subscribing would let visitors set the attribute `{name}`; rename the field");
         return Err(("hook.form.fields", why));
     }
 
@@ -191,8 +223,11 @@ pub fn check_against_workspace(
     for topic in &form.topics {
         policy.require_topic(topic).map_err(|why| ("hook.form.topics", why))?;
     }
+    for topic in &form.optional_topics {
+        policy.require_topic(topic).map_err(|why| ("hook.form.optional_topics", why))?;
+    }
 
-    let name = &confirmation.template;
+    let name = form.confirmation.as_ref().map_or("", |email| email.template.as_str());
     if name.is_empty() {
         return Ok(());
     }

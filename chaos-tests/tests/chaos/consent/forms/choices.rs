@@ -1,0 +1,184 @@
+//! Single opt-in, checkboxes for topics and tracking, translations and the privacy link.
+
+use super::{PUBLIC_URL, Site, WELCOME_JOURNEY, key};
+use crate::cluster::handovers::wait_until_all_settled;
+use crate::support::mailing::{Shop, eventually};
+use crate::support::senders::{FORM, Response, put_hook, request};
+use crate::support::{ensure_contains, publish, send, signal};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::process::Setup;
+
+const POLICY: &str = "
+tracking: agreed
+topics:
+  - { topic: news, title: News, default: unsubscribed, translations: { de: { title: Neuigkeiten } } }
+  - { topic: offers, title: Offers }
+";
+const PRIVACY_URL: &str = "https://shop.test/privacy";
+const REQUEST_SUBJECT: &str = "Please confirm your subscription";
+
+impl Site {
+    /// A form with a checkbox for each topic.
+    async fn with_checkboxes(flags: &str) -> Result<Site> {
+        let setup = Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
+        let shop = Shop::open(setup).await?;
+        let policy = shop.server.scratch().join("contact.yaml");
+        std::fs::write(&policy, POLICY)?;
+        shop.run(&["contact", "put", &policy.display().to_string()]).await?;
+        shop.run(&["workspace", "update", "--privacy-url", PRIVACY_URL]).await?;
+        publish(&shop.client, WELCOME_JOURNEY).await?;
+
+        let mut site = Site { shop, url: String::new() };
+        site.url = site.put_form(flags).await?;
+        Ok(site)
+    }
+
+    async fn put_form(&self, flags: &str) -> Result<String> {
+        let words = format!(
+            "news --form --type news.submitted --hosted --field first_name --per-source 99 \
+             --optional-topic news --optional-topic offers {flags}"
+        );
+        put_hook(&self.shop.server.commands(), &words).await
+    }
+
+    async fn browse_in(&self, language: &str, url: &str, body: &str) -> Result<Response> {
+        let url = url.replace(PUBLIC_URL, &format!("http://{}", self.shop.server.http_address()));
+        let method = if body.is_empty() { "GET" } else { "POST" };
+        request(method, &url, &[FORM, ("accept-language", language)], body.as_bytes()).await
+    }
+
+    /// The topics that a customer gets, separated by spaces.
+    async fn topics(&self, who: &str) -> Result<String> {
+        let all = self.shop.client.topics(&key(who)).await?;
+        let subscribed = all.into_iter().filter(|choice| choice.subscribed);
+        Ok(Vec::from_iter(subscribed.map(|choice| choice.topic)).join(" "))
+    }
+
+    async fn show(&self, who: &str) -> Result<String> {
+        self.run(&format!("customer show email={who}@example.org")).await
+    }
+
+    fn subjects(&self, who: &str) -> Vec<String> {
+        self.shop.subjects(&format!("{who}@example.org"))
+    }
+
+    /// The text of the first email to someone, and its link to confirm.
+    async fn request_to_confirm(&self, who: &str) -> Result<(String, String)> {
+        let address = format!("{who}@example.org");
+        let find = || self.shop.relay.received().into_iter().find(|mail| mail.to == address);
+        eventually("the request to confirm", || find().is_some()).await?;
+
+        let text = find().context("no email")?.part("text/plain");
+        let link = text.split(['(', ')']).find(|part| part.ends_with("/subscribe"));
+        let link = link.context(text.clone())?.to_owned();
+        Ok((text, link))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn single_opt_in_subscribes_to_the_ticked_topics_but_asks_someone_who_opted_out() -> Result<()>
+{
+    let site = Site::with_checkboxes("--single-opt-in --confirm").await?;
+    let page = site.browse_in("de-AT,en;q=0.5", &site.url, "").await?.with_status(200)?;
+    for expected in ["Vorname", "Neuigkeiten", "Datenschutzerklärung", PRIVACY_URL, "_tracking"] {
+        ensure_contains(&page.body, expected)?;
+    }
+    ensure!(!page.body.contains(" checked"));
+
+    site.submit("ann", "&first_name=Ann&_topic=news&_tracking=yes").await?.with_status(303)?;
+    eventually("the welcome", || site.subjects("ann") == ["Welcome, Ann"]).await?;
+    ensure!(site.topics("ann").await? == "news");
+    for expected in ["single opt-in", "email_tracking_consent"] {
+        ensure_contains(&site.show("ann").await?, expected)?;
+    }
+
+    site.run("suppression add bo@example.org --reason unsubscribed").await?;
+    site.submit("bo", "&first_name=Bo&_topic=news").await?.with_status(303)?;
+    let (_, link) = site.request_to_confirm("bo").await?;
+    ensure!(site.subjects("bo") == [REQUEST_SUBJECT] && site.topics("bo").await? == "offers");
+    site.confirm(&link).await?.with_status(200)?;
+    eventually("the welcome", || site.subjects("bo") == [REQUEST_SUBJECT, "Welcome, Bo"]).await?;
+    ensure!(site.topics("bo").await? == "news");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn single_opt_in_lifts_no_kind_of_opt_out() -> Result<()> {
+    let site = Site::with_checkboxes("--single-opt-in").await?;
+    let client = &site.shop.client;
+    for who in ["record", "topic", "erased", "erased_refuser", "buyer"] {
+        let profile = serde_json::json!({ "first_name": "Real" });
+        send(client, signal("crm.synced", &key(who), who).attributes(&profile)?).await?;
+    }
+    let list = site.shop.server.scratch().join("list.csv");
+    std::fs::write(&list, "email,accepts_marketing\nblank@example.org,\nno@example.org,no\n")?;
+    for command in [
+        format!("customer import {} --yes", list.display()).as_str(),
+        "customer unsubscribe email=record@example.org",
+        "customer unsubscribe email=erased_refuser@example.org",
+        "customer erase email=erased_refuser@example.org --reason asked --yes",
+        "customer erase email=erased@example.org --reason asked --yes",
+        "suppression add listed@example.org --reason unsubscribed",
+        "suppression add complainer@example.org --reason complaint",
+        "suppression add topic@example.org --topic news",
+    ] {
+        site.run(command).await?;
+    }
+
+    let refusers = ["record", "topic", "erased", "erased_refuser", "listed", "complainer", "no"];
+    for who in refusers.into_iter().chain(["buyer", "blank"]) {
+        let fields = "&first_name=Fake&_topic=news&_topic=unknown";
+        site.submit(who, fields).await?.with_status(303)?;
+    }
+    eventually("both welcomes", || site.shop.relay.received().len() >= 2).await?;
+    wait_until_all_settled(client).await?;
+
+    for who in refusers {
+        ensure!(site.subjects(who).is_empty(), "{who} got an email");
+        ensure!(!site.topics(who).await?.contains("news"), "{who} was subscribed");
+    }
+    // An existing customer keeps their name, and the topic that they did not tick.
+    ensure!(site.subjects("buyer") == ["Welcome, Real"]);
+    ensure!(site.topics("buyer").await? == "news offers");
+    ensure!(site.subjects("blank").len() == 1 && site.topics("blank").await? == "news");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_visitor_signs_up_and_confirms_in_their_own_language() -> Result<()> {
+    let site = Site::with_checkboxes("--confirm --title Fern").await?;
+    let without_topic = "email=ann@example.org&first_name=%22Ann";
+    let refused = site.browse_in("fr", &site.url, without_topic).await?.with_status(400)?;
+    for expected in ["Choisissez au moins un thème.", r#"value="&quot;Ann""#] {
+        ensure_contains(&refused.body, expected)?;
+    }
+
+    let fields = "email=ann@example.org&_topic=news&_tracking=yes";
+    site.browse_in("fr", &site.url, fields).await?.with_status(303)?;
+    let (text, link) = site.request_to_confirm("ann").await?;
+    ensure!(site.subjects("ann") == ["Veuillez confirmer votre abonnement"]);
+    for expected in ["Quelqu’un s’est inscrit", "Politique de confidentialité", PRIVACY_URL] {
+        ensure_contains(&text, expected)?;
+    }
+    ensure!(!site.show("ann").await?.contains("email_tracking_consent"));
+
+    let page = site.browse_in("fr", &link, "").await?.with_status(200)?;
+    for expected in [">News<", "J’autorise le suivi", PRIVACY_URL] {
+        ensure_contains(&page.body, expected)?;
+    }
+    site.confirm(&link).await?.with_status(200)?;
+    let shown = site.show("ann").await?;
+    ensure!(shown.contains("email_tracking_consent") && !shown.contains("_language"), "{shown}");
+    ensure!(site.topics("ann").await? == "news");
+
+    // The workspace's language is the fallback, and the form's own comes first.
+    site.run("workspace update --locale de-DE --brand-colour 0f766e").await?;
+    let thanks = site.browse_in("fi", &format!("{}/sent", site.url), "").await?;
+    ensure_contains(&thanks.body, "Bitte prüfen Sie Ihr Postfach")?;
+    ensure_contains(&site.run("hook show news --snippet").await?, "Datenschutzerklärung")?;
+    site.put_form("--confirm --language ar").await?;
+    let page = site.browse_in("fr", &site.url, "").await?;
+    ensure_contains(&page.body, r#"<html lang="ar" dir="rtl">"#)
+}

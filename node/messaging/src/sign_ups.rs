@@ -1,0 +1,180 @@
+//! Completes the sign-ups of forms with single opt-in, and decides what an unticked topic means.
+//!
+//! Single opt-in takes the same steps as a confirmation, but anyone can submit any address. It is
+//! therefore refused to people who have opted out, and neither step can lift an opt-out that
+//! arrives after that check.
+
+use crate::suppressions::listing;
+use crate::suppressions::topics::{self, resolve_customer, topic_answers};
+use sojourn_engine::catalog::address::normalize;
+use sojourn_engine::catalog::consent::{refused_all_messages_at, suppression_applies};
+use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_engine::convert::consent::consent_statement_for_signal;
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, unsubscribed_at};
+use sojourn_journey::customers::contact::request::is_current_address;
+use sojourn_journey::customers::contact::sign_up::SignUp;
+use sojourn_journey::customers::contact::unconfirmed::is_unconfirmed;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signals::send_internal;
+use sojourn_proto::v1::consent_statement::{self, TopicAnswer};
+use sojourn_proto::v1::{self, ConsentState};
+use tonic::Status;
+
+/// The actor of the topic choices that single opt-in records.
+const FORM_ACTOR: &str = "sign-up form";
+
+/// One submission of a form with single opt-in.
+pub struct SingleOptIn<'a> {
+    pub api: &'a ApiContext,
+    pub workspace: &'a str,
+    pub form_name: &'a str,
+    pub form: &'a v1::PublicForm,
+    /// The email address that was submitted.
+    pub address: &'a Identifier,
+    pub topics: &'a [String],
+}
+
+impl SingleOptIn<'_> {
+    /// Whether only the owner of the address can subscribe it.
+    ///
+    /// # Errors
+    /// The customer or the suppression list cannot be read.
+    pub async fn needs_confirmation(&self) -> Result<bool, Status> {
+        let customer = resolve_customer(self.api, self.workspace, self.address).await?;
+        self.is_refused_for(&customer).await
+    }
+
+    /// Completes the sign-up that the submission has opened. It can be repeated after a failure.
+    ///
+    /// # Errors
+    /// A step failed or has an unknown outcome.
+    pub async fn subscribe(&self) -> Result<(), Status> {
+        let customer = resolve_customer(self.api, self.workspace, self.address).await?;
+        let is_own =
+            |sign_up: &&SignUp| sign_up.form == self.form_name && sign_up.topics == self.topics;
+        let Some(sign_up) = customer.open_sign_ups().rfind(is_own) else { return Ok(()) };
+        if self.is_refused_for(&customer).await? {
+            return Ok(());
+        }
+
+        // The topics change first, so that a welcome on one of them is not skipped.
+        let policy = topics::policy(self.api, self.workspace);
+        let known = self.topics.iter().filter(|name| policy.topic(name).is_some());
+        let unticked =
+            unticked_topics_to_turn_off(self.api, self.workspace, self.form, &customer, sign_up)
+                .await?;
+        let request = v1::SetTopicsRequest {
+            workspace: self.workspace.to_owned(),
+            subscribe: known.cloned().collect(),
+            unsubscribe: unticked,
+            actor: FORM_ACTOR.to_owned(),
+            keep_opt_outs: true,
+            ..Default::default()
+        };
+        if request.subscribe.is_empty() && !self.topics.is_empty() {
+            return Err(Status::unavailable("the contact policy has none of the chosen topics"));
+        }
+        if !request.subscribe.is_empty() {
+            let who = Subscriber::from_customer(&customer);
+            topics::set(self.api, &CallContext::internal(), &who, &request).await?;
+        }
+
+        self.send_confirmed_signal(sign_up, &request).await
+    }
+
+    async fn is_refused_for(&self, customer: &Customer) -> Result<bool, Status> {
+        let Ok(address) = normalize(&self.address.value) else { return Ok(true) };
+        let was_erased = self.api.catalog.state().is_erased_address(self.workspace, &address);
+        if was_erased || !is_current_address(&self.address.value, customer) {
+            return Ok(true);
+        }
+
+        let who = Subscriber::from_customer(customer);
+        let call = CallContext::internal();
+        let listing = listing::fetch(self.api, &call, self.workspace, &who, true).await?;
+        let mut entries = listing.entries.iter();
+        let is_listed =
+            entries.any(|entry| entry.address == address && suppression_applies(entry, customer));
+        let mut left = listing.topics.iter().filter(|choice| choice.unsubscribed_at.is_some());
+        let has_left_topic = left.any(|choice| self.topics.contains(&choice.topic));
+        Ok(is_listed || has_left_topic || refused_all_messages_at(customer, &listing).is_some())
+    }
+
+    async fn send_confirmed_signal(
+        &self,
+        sign_up: &SignUp,
+        topics: &v1::SetTopicsRequest,
+    ) -> Result<(), Status> {
+        let submitted_at = sign_up.submitted_at.0;
+        let confirmation = consent_statement::Confirmation {
+            submitted_at: Some(submitted_at),
+            form: self.form_name.to_owned(),
+            ip: String::new(),
+            topics: answers_with_unticked(topics, &topics.unsubscribe),
+            single_opt_in: true,
+        };
+        let data = serde_json::json!({
+            "form": self.form_name,
+            "topics": topics.subscribe,
+            "single_opt_in": true,
+        });
+        let signal = v1::Signal {
+            id: format!("form.{}.{submitted_at}.subscribed", self.form_name),
+            source: "sojourn".to_owned(),
+            r#type: CONFIRMED_SIGNAL.to_owned(),
+            identifiers: vec![identifier_to_proto(self.address)],
+            data: data.to_string().into(),
+            unless_erased_since: Some(submitted_at),
+            consent: consent_statement_for_signal(consent_statement::Kind::Confirmation(
+                confirmation,
+            )),
+            ..v1::Signal::default()
+        };
+        if send_internal(self.api, self.workspace, signal).await {
+            Ok(())
+        } else {
+            Err(Status::unavailable("the customer's record could not be updated"))
+        }
+    }
+}
+
+/// The optional topics that the visitor left unticked, but that completing their sign-up would turn
+/// on, because everyone gets them by default. A customer who gets them already keeps them.
+pub(crate) async fn unticked_topics_to_turn_off(
+    api: &ApiContext,
+    workspace: &str,
+    form: &v1::PublicForm,
+    customer: &Customer,
+    sign_up: &SignUp,
+) -> Result<Vec<String>, Status> {
+    let gets_broadcasts = !is_unconfirmed(customer) && unsubscribed_at(customer).is_none();
+    if form.optional_topics.is_empty() || gets_broadcasts {
+        return Ok(Vec::new());
+    }
+
+    let who = Subscriber::from_customer(customer);
+    let mut choices = topics::fetch_choices(api, &CallContext::internal(), workspace, &who).await?;
+    choices.retain(|choice| {
+        let is_on_by_default = choice.subscribed && choice.state() == ConsentState::NotAsked;
+        is_on_by_default
+            && form.optional_topics.contains(&choice.topic)
+            && !sign_up.topics.contains(&choice.topic)
+    });
+    Ok(choices.into_iter().map(|choice| choice.topic).collect())
+}
+
+/// The answers that a change of topics stands for. An unticked topic was not refused.
+pub(crate) fn answers_with_unticked(
+    change: &v1::SetTopicsRequest,
+    unticked: &[String],
+) -> Vec<TopicAnswer> {
+    let mut answers = topic_answers(&change.subscribe, &change.unsubscribe);
+    for answer in answers.iter_mut().filter(|answer| unticked.contains(&answer.topic)) {
+        answer.set_state(ConsentState::NoConsent);
+    }
+    answers
+}
