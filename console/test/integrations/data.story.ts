@@ -322,6 +322,38 @@ test("a contact import detects a tags column, tags every contact, and offers to 
   expect(customers.map(({ tags }) => tags)).toEqual([["vip", "trade", "new", "fair"]]);
 });
 
+test("a contact import in French says that it found no consent column, and lets the user correct its columns", async () => {
+  const workspace = `french-${runId}`;
+  const user = await visit(workspace, "customers");
+  await user.click(user.link("Import customers"));
+  const lines = [
+    "Prénom;Nom;Courriel;Bureau;Portable;Gazette;Password",
+    "Aline;Roux;aline.roux@example.com;01 23 45 67 89;06 12 34 56 78;1;hunter2",
+    "Basile;Faure;bfaure@example.com;01 23 45 67 90;;0;hunter3",
+  ];
+  const buffer = Buffer.from(lines.join("\n"));
+  await user.page.getByLabel("Contact list").setInputFiles({ name: "clients.csv", mimeType: "text/csv", buffer });
+  await user.sees(/"Password" seems to hold passwords, so it is not imported/);
+  await user.page.getByLabel("Phone number column").selectOption("Portable");
+  await row(user, /first_name Aline last_name Roux bureau 01 23 45 67 89 phone 06 12 34 56 78 gazette 1$/).waitFor();
+  expect(await user.accessibilityViolations()).toEqual([]);
+
+  await user.click(user.button("Review"));
+  await user.sees("No consent column was found, so all 2 people can be emailed.");
+  await user.click(user.button("Choose a consent column"));
+  await user.page.getByLabel("Consent column").selectOption("Gazette");
+  await row(user, /bfaure@example.com .*Unsubscribed/).waitFor();
+  await user.click(user.button("Review"));
+  await user.click(user.button("Import"));
+  await user.sees("Import finished");
+
+  const { customers } = await api.customers.list({ workspace });
+  expect(Object.fromEntries(customers.map(({ name, unsubscribed }) => [name, unsubscribed]))).toEqual({
+    "Aline Roux": false,
+    "Basile Faure": true,
+  });
+});
+
 test("an enrolment records the file's opt-outs by default", async () => {
   const workspace = `opt-outs-${runId}`;
   await publish(api, webinar, "Kim", workspace);

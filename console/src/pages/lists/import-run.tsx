@@ -19,9 +19,12 @@ import {
   countOccurrences,
 } from "./batches";
 import { RowProblems } from "./columns";
+import { MissingConsentNotice } from "./missing-consent";
 import { useAbortableJob } from "./use-run";
 
 type ImportFileRequest = FileRequest & { workspace: string };
+type TopicChange =
+  "subscribed" | "unsubscribed" | "withoutConsent" | "stayUnsubscribed" | "staySubscribed" | "overridden";
 
 interface ImportState {
   phase: "checking" | "review" | "importing" | "stopped" | "finished";
@@ -110,11 +113,13 @@ function ImportEffects({
   const unsubscribed = results.filter((result) => result.unsubscribed).length;
   const suppressed = results.flatMap((result) => result.suppressed).length;
   const staying = results.filter((result) => result.staysUnsubscribed).length;
+  const overridden = results.filter((result) => result.overridesConsent).length;
+  const keepingConsent = results.filter((result) => result.keepsConsent).length;
   const dates = results.flatMap((result) => result.dateEntries).toSorted((a, b) => Number(a.at - b.at));
   const willBe = isReview ? "will be " : "";
   const combined = contacts.filter(({ row }) => row.combined).length;
   const lostItems = results.flatMap((result) => result.lostItems);
-  const topicChanges = (change: "subscribed" | "unsubscribed" | "withoutConsent" | "stayUnsubscribed", verb: string) =>
+  const topicChanges = (change: TopicChange, verb: string) =>
     countOccurrences(results.flatMap(({ topics }) => topics?.[change] ?? [])).map(([topic, count]) => (
       <li key={topic}>
         {formatCustomerCount(count)} {verb} the topic “{topic}”.
@@ -126,6 +131,14 @@ function ImportEffects({
         {unsubscribed > 0 && (
           <li>
             {formatCustomerCount(unsubscribed)} {willBe}unsubscribed.
+            {overridden > 0 &&
+              ` ${formatNumber(overridden)} of them had confirmed or subscribed before the file said no.`}
+          </li>
+        )}
+        {keepingConsent > 0 && (
+          <li>
+            {formatCustomerCount(keepingConsent)} will stay subscribed, because their consent is newer than the file’s
+            refusal.
           </li>
         )}
         {suppressed > 0 && (
@@ -138,6 +151,8 @@ function ImportEffects({
         )}
         {topicChanges("subscribed", `${willBe}subscribed to`)}
         {topicChanges("unsubscribed", `${willBe}unsubscribed from`)}
+        {topicChanges("overridden", "among them had confirmed or subscribed to")}
+        {topicChanges("staySubscribed", "whose consent is newer than the file’s refusal will stay subscribed to")}
         {topicChanges("withoutConsent", "with a blank or pending cell will not get")}
         {topicChanges("stayUnsubscribed", "listed as subscribed will stay unsubscribed from")}
         {combined > 0 && (
@@ -183,7 +198,13 @@ const NextSteps = ({ tag }: { tag?: string }) => (
   </>
 );
 
-export function ImportRun({ file, back }: { file: ImportFileRequest; back: () => void }) {
+interface ImportRunProps {
+  file: ImportFileRequest;
+  lacksConsentColumn: boolean;
+  back: () => void;
+}
+
+export function ImportRun({ file, lacksConsentColumn, back }: ImportRunProps) {
   const { phase, contacts, done, error, checkAgain, run, stop } = useImport(file);
 
   if (phase === "checking" || phase === "importing") {
@@ -213,6 +234,9 @@ export function ImportRun({ file, back }: { file: ImportFileRequest; back: () =>
   const isReview = phase === "review";
   const contactsWithStatus = (status: ImportStatus) => contacts.filter((one) => contactStatus(one) === status);
   const count = (status: ImportStatus) => formatNumber(contactsWithStatus(status).length);
+  const accepted = [ImportStatus.NEW, ImportStatus.CHANGED, ImportStatus.UNCHANGED]
+    .flatMap(contactsWithStatus)
+    .flatMap(({ result }) => result ?? []);
   const warnings = contacts.filter((one) => contactStatus(one) !== ImportStatus.REJECTED && one.result?.reason);
   return (
     <>
@@ -222,6 +246,9 @@ export function ImportRun({ file, back }: { file: ImportFileRequest; back: () =>
             {count(ImportStatus.NEW)} new, {count(ImportStatus.CHANGED)} changed, {count(ImportStatus.UNCHANGED)}{" "}
             unchanged, {count(ImportStatus.REJECTED)} rejected
           </p>
+          {lacksConsentColumn && accepted.length > 0 && (
+            <MissingConsentNotice columns={file.columns ?? []} results={accepted} back={back} />
+          )}
           <ImportEffects workspace={file.workspace} contacts={contacts} isReview={isReview} />
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (

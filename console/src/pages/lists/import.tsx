@@ -37,7 +37,13 @@ export default function ImportPage({ place }: { place: Extract<WorkspaceRoute, {
         )}
         <CliEquivalent>{`sojourn customer import ${shellQuote(reading.upload?.name ?? "contacts.csv")}${reading.flags}`}</CliEquivalent>
       </div>
-      {reviewing && <ImportRun file={reading.request} back={() => setReviewing(false)} />}
+      {reviewing && (
+        <ImportRun
+          file={reading.request}
+          lacksConsentColumn={reading.file?.lacksConsentColumn ?? false}
+          back={() => setReviewing(false)}
+        />
+      )}
     </Page>
   );
 }

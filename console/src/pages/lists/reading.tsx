@@ -14,6 +14,10 @@ import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose }
 import { supportsTags } from "../../api/customers/tags";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, PreviewTable } from "./columns";
+import style from "./lists.module.css";
+import { ConsentColumnPicker } from "./missing-consent";
+import { isRenamedDetail } from "./personal-details";
+import { PersonalDetailsPanel } from "./personal-details-panel";
 
 const MAX_FILE_BYTES = 8 * 1024 * 1024;
 const PREVIEW_ROW_COUNT = 5;
@@ -36,8 +40,10 @@ async function readUpload(file: File): Promise<Upload> {
   }
 }
 
-/** The `--column` value for a list or a topic, which the command does not propose. */
-function listOrTopicColumnFlag({ heading, role, name, format }: AudienceColumn) {
+/** The `--column` value for a list, a topic or a personal detail, which the command does not propose. */
+function unproposedColumnFlag(column: AudienceColumn) {
+  const { heading, role, name, format } = column;
+  if (isRenamedDetail(column)) return [`${heading}=attribute:${name}:text`];
   if (role === ColumnRole.TOPIC) return [`${heading}=topic:${name}`];
   if (role !== ColumnRole.ATTRIBUTE && role !== ColumnRole.DATA) return [];
   const target = `${heading}=${role === ColumnRole.DATA ? "data" : "attribute"}:${name}`;
@@ -77,6 +83,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     tags,
     signal: signalType,
     proposeListsAndTopics: true,
+    proposePersonalDetails: true,
     timeZone: zoneName(),
   };
   const read = useApiQuery(
@@ -97,7 +104,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     ...fieldErrors(read.error, { file: "file" }),
     file: read.data?.file,
     flags:
-      repeatFlag("column", columns.flatMap(listOrTopicColumnFlag)) +
+      repeatFlag("column", columns.flatMap(unproposedColumnFlag)) +
       repeatFlag("consent", consent) +
       repeatFlag("tag", tags),
     tag,
@@ -164,11 +171,20 @@ export function ParsedFileView({
               hasData={request.purpose !== ListPurpose.IMPORT}
             />
           </Panel>
-          {file.consentColumns.length > 0 && (
-            <Panel title="Consent" beside={<MutedText>{consentHint}</MutedText>}>
-              <ConsentColumns columns={file.consentColumns} answers={request.consent} set={setConsent} />
-            </Panel>
-          )}
+          <Panel title="Consent" beside={<MutedText>{consentHint}</MutedText>}>
+            <div className={style.stack}>
+              {file.consentColumns.length > 0 && (
+                <ConsentColumns columns={file.consentColumns} answers={request.consent} set={setConsent} />
+              )}
+              <ConsentColumnPicker
+                columns={columns}
+                known={file.consentColumns.map(({ name }) => name)}
+                isMissing={file.lacksConsentColumn}
+                choose={(heading) => setConsent([...request.consent, `${heading}=opt-in`])}
+              />
+            </div>
+          </Panel>
+          <PersonalDetailsPanel columns={columns} set={setColumns} />
           {supportsTags() && (
             <Panel title="Tag">
               <TextField

@@ -1,0 +1,80 @@
+// Says that a list has no consent column and what follows from that, and lets the user choose one.
+import { Button, Notice, SelectField } from "../../components";
+import { formatNumber } from "../../format/numbers";
+import type { ImportResult } from "../../api";
+import { type AudienceColumn, ColumnRole } from "../../api/audiences/audiences";
+import style from "./lists.module.css";
+
+const describeAbsence = (columns: readonly { role?: ColumnRole }[]) =>
+  `${columns.some(({ role }) => role === ColumnRole.TOPIC) ? "Apart from topics, no" : "No"} consent column was found`;
+
+interface PickerProps {
+  columns: readonly AudienceColumn[];
+  /** The headings of the columns that are already read as consent. */
+  known: readonly string[];
+  isMissing: boolean;
+  choose: (heading: string) => void;
+}
+
+/** Chooses a column whose heading was not recognised. */
+export function ConsentColumnPicker({ columns, known, isMissing, choose }: PickerProps) {
+  const options = columns.filter(
+    ({ heading, role }) => !known.includes(heading) && role !== ColumnRole.KEY && role !== ColumnRole.IDENTIFIER,
+  );
+  return (
+    <>
+      {isMissing && (
+        <Notice tone="warn">
+          {describeAbsence(columns)}. If a column says who agreed to your emails or who refused them, choose it here.
+        </Notice>
+      )}
+      {options.length > 0 && (
+        <div className={style.fields}>
+          <SelectField
+            label={isMissing ? "Consent column" : "Another consent column"}
+            value=""
+            onChange={({ target }) => choose(target.value)}
+          >
+            <option value="">None</option>
+            {options.map(({ heading, samples }, index) => (
+              // oxlint-disable-next-line react/no-array-index-key -- a file can repeat a heading
+              <option key={index} value={heading}>
+                {heading} ({samples.join(", ") || "empty"})
+              </option>
+            ))}
+          </SelectField>
+        </div>
+      )}
+    </>
+  );
+}
+
+function describeReach(results: readonly ImportResult[]) {
+  const reached = results.filter(({ broadcastExclusion }) => broadcastExclusion === "").length;
+  const people = formatNumber(results.length);
+  let who = `${formatNumber(reached)} of the ${people} people`;
+  if (reached === 0) who = "nobody in the file";
+  else if (reached === results.length) who = reached === 1 ? "the person in the file" : `all ${people} people`;
+
+  return results.some(({ broadcastExclusion }) => broadcastExclusion === "no_consent")
+    ? `and this workspace requires consent, so ${who} can get broadcasts`
+    : `so ${who} can be emailed`;
+}
+
+interface NoticeProps {
+  columns: readonly { role?: ColumnRole }[];
+  /** The results of the accepted rows. */
+  results: readonly ImportResult[];
+  back: () => void;
+}
+
+export const MissingConsentNotice = ({ columns, results, back }: NoticeProps) => (
+  <Notice tone="warn">
+    <div className={style.buttons}>
+      <span>
+        {describeAbsence(columns)}, {describeReach(results)}.
+      </span>
+      <Button onClick={back}>Choose a consent column</Button>
+    </div>
+  </Notice>
+);
