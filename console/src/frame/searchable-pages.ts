@@ -58,7 +58,11 @@ const searchablePages: readonly SearchablePage[] = [
   ["Cluster", { page: "cluster" }, "cluster", "nodes, servers, health"],
   settings("Settings", "me", "account, profile, preferences, dark theme, time zone"),
   settings("Developer mode", "me", "YAML, code, command line, CLI, IDs"),
-  settings("Brand", "brand", "company details, branding, logo, colours, colors, fonts, sender, postal address, footer"),
+  settings(
+    "Brand",
+    "brand",
+    "company details, branding, logo, colours, colors, fonts, sender, postal address, footer, privacy policy",
+  ),
   settings("Workspace settings", "company", "locale, language, allowed origins, delete workspace"),
   settings("Frequency caps and quiet hours", "messaging", "messaging, subscription topics"),
   settings(

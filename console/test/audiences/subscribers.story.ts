@@ -267,3 +267,50 @@ test(
     expect(user.errors).toEqual([]);
   },
 );
+
+test(
+  "a German shop publishes a single opt-in form with a topic checkbox and a privacy link",
+  { tags: ["slow"] },
+  async () => {
+    const { api, ...server } = await startSojournWithPublicUrl("--shards", "1");
+    onTestFinished(server.stop);
+    const workspace = "default";
+    await api.templates.putContactPolicy({ workspace, text: `${newsletterPolicy}\ntracking: agreed` });
+
+    const user = await User.create(browser, server.page, { width: 1440, height: 900 });
+    const { page } = user;
+    await user.open(`/w/${workspace}/forms`);
+    await button(page, "New sign-up form…").click();
+    await fillField(page, "Title", "Gartenpost");
+    await chooseOption(page, "Language", "German");
+    await field(page, "Newsletter").check();
+    await page.getByLabel("Show a checkbox for “Newsletter”").check();
+    await page.getByLabel("Subscribe at once").check();
+    await checkAccessibility(user, "single-opt-in-form");
+    await button(page, "Create form").click();
+    const url = (await user.link("Open the sign-up page").getAttribute("href")) ?? "";
+    await saveScreenshot(user, "form-without-privacy-link");
+
+    await user.link("your brand").click();
+    await fillField(page, "Privacy policy", "garten.example/datenschutz");
+    await button(page, "Save brand").click();
+    await user.sees("Brand saved.");
+    await saveScreenshot(user, "brand-privacy-link");
+
+    const visitor = await User.create(browser, "");
+    await visitor.open(url);
+    await visitor.sees("Ich kann mich jederzeit abmelden.");
+    expect(await visitor.link("Datenschutzerklärung").getAttribute("href")).toBe("https://garten.example/datenschutz");
+    await visitor.page.getByLabel("E-Mail-Adresse").fill("ann@example.com");
+    await visitor.page.getByLabel("Newsletter").check();
+    await checkAccessibility(visitor, "german-hosted-page");
+    await visitor.button("Anmelden").click();
+    await visitor.sees("Danke für Ihre Anmeldung.");
+    await saveScreenshot(visitor, "german-thanks");
+
+    await user.open(`/w/${workspace}/forms/gartenpost`);
+    await user.sees(/Subscribed\s*1/);
+    expect(await emailsTo(api, "ann@example.com")).toEqual([]);
+    expect(user.errors).toEqual([]);
+  },
+);

@@ -31,7 +31,10 @@ export function EvidenceList({ evidence }: { evidence: ConsentEvidence }) {
     Form: form && <Link to={{ page: "forms", name: form }}>{humaniseId(form)}</Link>,
     By: actor,
     Submitted: wasSubmitted && timeAndAddress(submittedAt, submittedIp),
-    Confirmed: wasSubmitted && state === ConsentState.SUBSCRIBED && timeAndAddress(at, confirmedIp),
+    Confirmed:
+      wasSubmitted &&
+      state === ConsentState.SUBSCRIBED &&
+      (evidence.singleOptIn ? "No (single opt-in)" : timeAndAddress(at, confirmedIp)),
     Since: !wasSubmitted && at > 0n && timeAndAddress(at, confirmedIp),
     Wording: wording && <q>{wording}</q>,
   };

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { callWrite, refreshAll, useDebounced } from "../../api";
 import { useSession } from "../../api/access/session";
-import { supportsBrand } from "../../api/workspaces/brand";
+import { supportsBrand, supportsPrivacyLink } from "../../api/workspaces/brand";
 import { useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
 import {
   Button,
@@ -45,6 +45,7 @@ const toFormValues = ({ company, brand }: Workspace) => ({
   senderName: brand?.senderName ?? "",
   senderAddress: brand?.senderAddress ?? "",
   replyTo: brand?.replyTo ?? "",
+  privacyUrl: brand?.privacyUrl ?? "",
 });
 type FormValues = ReturnType<typeof toFormValues>;
 
@@ -61,14 +62,22 @@ const requestFields = {
   senderName: "settings.brand.sender_name",
   senderAddress: "settings.brand.sender_address",
   replyTo: "settings.brand.reply_to",
+  privacyUrl: "settings.brand.privacy_url",
 };
 
 const withScheme = (website: string) => (website === "" || website.includes("://") ? website : `https://${website}`);
 
 /** The colour is always stated, so that the workspace has a brand even if only its company was filled in. */
-const toSettings = ({ name, address, email, phone, website, logoWidth, colour, ...brand }: FormValues) => ({
+const toSettings = ({ name, address, email, phone, website, logoWidth, colour, privacyUrl, ...brand }: FormValues) => ({
   company: { name, address, email, phone, website: withScheme(website.trim()) },
-  brand: supportsBrand() ? { ...brand, colour: colour || DEFAULT_COLOUR, logoWidth: Number(logoWidth) } : undefined,
+  brand: supportsBrand()
+    ? {
+        ...brand,
+        colour: colour || DEFAULT_COLOUR,
+        logoWidth: Number(logoWidth),
+        privacyUrl: withScheme(privacyUrl.trim()),
+      }
+    : undefined,
 });
 
 /** It has no mistakes of its own, so that every warning concerns the settings. */
@@ -159,6 +168,14 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
               <TextField label="Email" type="email" {...field("email")} />
               <TextField label="Phone" type="tel" {...field("phone")} />
             </div>
+            {supportsPrivacyLink() && (
+              <TextField
+                label="Privacy policy"
+                placeholder="https://example.com/privacy"
+                hint="Your forms, public pages and branded emails link to it."
+                {...field("privacyUrl")}
+              />
+            )}
           </div>
         </Panel>
         {supportsBrand() && (

@@ -3,6 +3,8 @@ import { useState } from "react";
 import { ExternalLink, Link, navigate } from "../../../routing";
 import { callWrite, refreshAll, useRead } from "../../../api";
 import { type GetHookResponse, type Hook, Hooks } from "../../../api/integrations/hooks";
+import { supportsPrivacyLink } from "../../../api/workspaces/brand";
+import { useWorkspace } from "../../../api/workspaces/workspaces";
 import {
   Button,
   CliEquivalent,
@@ -25,7 +27,7 @@ import { RenewDialog } from "../hook";
 import { KeptEvents } from "../kept";
 import style from "./forms.module.css";
 import { PutFormDialog } from "./put-form";
-import { formTitle } from "./settings";
+import { formTitle, subscribes } from "./settings";
 import { SubmissionsPanel } from "./submissions";
 import { WelcomePanel } from "./welcome";
 
@@ -53,7 +55,7 @@ function PeoplePanel({ workspace, hook: { name, form } }: FormProps) {
           <div className={style.stack}>
             <dl className={style.counts}>
               <div>
-                <dt>Confirmed</dt>
+                <dt>{form?.singleOptIn ? "Subscribed" : "Confirmed"}</dt>
                 <dd>{formatCount(counts?.confirmed)}</dd>
               </div>
               <div>
@@ -99,7 +101,8 @@ function SharePanel({ details: { hook, address, form, oldUntil } }: { details: G
           <>
             <h3 className={style.heading}>HTML for your website</h3>
             <MutedText>
-              Paste it into an HTML block, and paste it again whenever you change the fields or the wording.
+              Paste it into an HTML block, and paste it again whenever you change the form, your privacy link or your
+              tracking setting.
             </MutedText>
             <CopyableCommand what="the HTML">{form.snippet}</CopyableCommand>
           </>
@@ -136,12 +139,23 @@ function DeleteFormDialog({ workspace, hook, close }: FormProps & { close: () =>
   );
 }
 
+function PrivacyLinkNotice({ workspace }: { workspace: string }) {
+  const settings = useWorkspace(workspace).data?.workspace;
+  if (!settings || settings.brand?.privacyUrl || !supportsPrivacyLink()) return null;
+  return (
+    <Notice tone="warn">
+      This form does not link to a privacy policy. Add yours to{" "}
+      <Link to={{ page: "settings", part: "brand" }}>your brand</Link>.
+    </Notice>
+  );
+}
+
 const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse }) => (
   <>
-    {!form.hook.form?.confirmation && (
+    {!subscribes(form.hook.form) && (
       <Notice tone="warn">
         <b>People who sign up here stay unconfirmed, so broadcasts skip them.</b> Unless one of your journeys asks them
-        to confirm, edit the form and tick “Send a confirmation email”.
+        to confirm, edit the form and tick “Send a confirmation email” or “Subscribe at once”.
       </Notice>
     )}
     {details.warnings.map((warning) => (
@@ -149,6 +163,7 @@ const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse
         {toSentence(warning)}
       </Notice>
     ))}
+    <PrivacyLinkNotice workspace={form.workspace} />
     <div className={style.columns}>
       <PeoplePanel {...form} />
       {details.form?.confirmedType && <WelcomePanel {...form} details={details.form} />}

@@ -36,7 +36,10 @@ function FormList({ workspace }: { workspace: string }) {
     {
       key: "confirmation",
       title: "Confirmation email",
-      render: ({ form }) => (form?.confirmation ? "On" : <Tag tone="warn">Off</Tag>),
+      render: ({ form }) => {
+        if (form?.singleOptIn) return "Single opt-in";
+        return form?.confirmation ? "On" : <Tag tone="warn">Off</Tag>;
+      },
     },
     { key: "hosted", title: "Hosted page", render: ({ form }) => (form?.hosted ? "On" : "Off") },
     {

@@ -3,15 +3,24 @@ import { useState } from "react";
 import { navigate, useCan } from "../../../routing";
 import { ConfirmDialog, MoreOptions, Notice, TextArea, TextField, useActorFields } from "../../../components";
 import { bindInput } from "../../../components/submit";
-import { CheckboxGroup } from "../../../components/checkbox-group";
 import { callWrite, refreshAll } from "../../../api";
 import { type Hook, Hooks, type PublicForm } from "../../../api/integrations/hooks";
-import { useTopics } from "../../../api/messaging/topics";
+import { useWorkspace } from "../../../api/workspaces/workspaces";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { FieldRows } from "./field-rows";
 import style from "./forms.module.css";
-import { bindLimit, ConfirmationFields, PageTextFields, SignUpFields } from "./setting-fields";
-import { fieldsOf, formTitle, newFormSettings, supportsCompleteForms, withFields } from "./settings";
+import { defaultWording } from "./languages";
+import { bindLimit, ConfirmationFields, LanguageField, PageTextFields, SignUpFields } from "./setting-fields";
+import {
+  fieldsOf,
+  formTitle,
+  newFormSettings,
+  subscribes,
+  supportsCompleteForms,
+  supportsFormChoices,
+  withFields,
+} from "./settings";
+import { TopicFields } from "./topic-fields";
 
 interface PutFormDialogProps {
   workspace: string;
@@ -23,26 +32,29 @@ interface PutFormDialogProps {
 
 export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDialogProps) {
   const who = useActorFields({ why: false });
-  const topics = useTopics(workspace);
+  const locale = useWorkspace(workspace).data?.workspace?.locale ?? "";
   const mayPublish = useCan("journeys.publish");
   const [form, setForm] = useState(() => hook?.form ?? newFormSettings());
   const [rows, setRows] = useState(() => fieldsOf(form));
   const [type, setType] = useState(hook?.type ?? "");
+  /** A new form's wording follows its language until it is edited. */
+  const [ownWording, setOwnWording] = useState(hook?.form?.wording);
   /** Saving again after an unknown outcome must not create a second form. */
   const [attemptedName, setAttemptedName] = useState<string>();
   const update = (changes: Partial<PublicForm>) => setForm({ ...form, ...changes });
 
   const isComplete = supportsCompleteForms();
+  const wording = ownWording ?? (isComplete ? defaultWording(form.language || locale) : "");
   const otherNames = taken.filter((other) => other !== attemptedName);
   const name = hook?.name ?? firstUnusedId(slugify(form.title, "signup"), otherNames);
   const defaultType = `${name}.submitted`;
-  const needsRedirect = !form.hosted && !form.confirmation;
+  const needsRedirect = !form.hosted && !subscribes(form);
   const lacksRedirect = needsRedirect && form.redirect === "";
   const lacksTitle = !hook && form.title.trim() === "";
 
   const save = async () => {
     setAttemptedName(name);
-    const settings = { ...withFields(form, rows), ...(!isComplete && { title: "", labels: {} }) };
+    const settings = { ...withFields(form, rows), wording, ...(!isComplete && { title: "", labels: {} }) };
     const saved = { name, type: type.trim() || defaultType, form: settings, rate: hook?.rate ?? 0 };
     await callWrite(Hooks.method.put, { workspace, hook: saved, actor: who.actor() });
     void refreshAll();
@@ -89,20 +101,11 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
           rows={2}
           spellCheck
           maxLength={1_000}
-          {...bindInput(form.wording, (wording) => update({ wording }))}
+          {...bindInput(wording, setOwnWording)}
         />
       )}
-      {form.confirmation && (
-        <CheckboxGroup
-          label="Subscribe them to"
-          options={topics}
-          chosen={form.topics}
-          set={(chosen) => update({ topics: chosen })}
-        />
-      )}
-      {form.confirmation && topics.length > 0 && form.topics.length === 0 && (
-        <Notice tone="warn">Unless you tick a topic, people get only the topics that everyone gets by default.</Notice>
-      )}
+      {supportsFormChoices() && <LanguageField form={form} update={update} />}
+      {subscribes(form) && <TopicFields workspace={workspace} form={form} update={update} />}
       {isComplete && <h3 className={style.heading}>Confirmation and protection</h3>}
       {isComplete && <SignUpFields form={form} update={update} />}
       <MoreOptions needed={lacksRedirect}>

@@ -8,7 +8,8 @@ import { Checkbox, SelectField, TextArea, TextField } from "../../../components"
 import { bindInput } from "../../../components/submit";
 import { humaniseId } from "../../../format/states";
 import style from "./forms.module.css";
-import type { SettingsProps } from "./settings";
+import { FORM_LANGUAGES, languageName } from "./languages";
+import { type SettingsProps, subscribes, supportsFormChoices } from "./settings";
 
 /** The props of an input for a limit, which is blank for zero. */
 export const bindLimit = (value: number, set: (value: number) => void) => ({
@@ -18,26 +19,63 @@ export const bindLimit = (value: number, set: (value: number) => void) => ({
   ...bindInput(String(value || ""), (text) => set(Number(text))),
 });
 
+export const LanguageField = ({ form, update }: SettingsProps) => (
+  <SelectField
+    label="Language"
+    hint="For the standard labels, messages and confirmation email. Your own texts are shown as you write them."
+    {...bindInput(form.language, (language) => update({ language }))}
+  >
+    {[...new Set(["", ...FORM_LANGUAGES, form.language])].map((tag) => (
+      <option key={tag} value={tag}>
+        {tag === "" ? "Each visitor’s language" : languageName(tag)}
+      </option>
+    ))}
+  </SelectField>
+);
+
+function confirmationHint({ confirmation, singleOptIn }: PublicForm): string {
+  if (singleOptIn) {
+    return confirmation
+      ? "Only people who once unsubscribed get it, so that they can return."
+      : "Without it, people who once unsubscribed cannot return.";
+  }
+  return confirmation
+    ? "People subscribe when they confirm."
+    : "Without it, people stay unconfirmed, and broadcasts skip them.";
+}
+
 export function SignUpFields({ form, update }: SettingsProps) {
-  // Without a confirmation email, removal would delete everyone who signs up. Ticking the box again restores all three.
-  const [putAside, setPutAside] = useState<Partial<PublicForm>>({ confirmation: create(FormConfirmationSchema) });
-  const toggleConfirmation = () => {
-    const { confirmation, topics, removeAfterDays } = form;
-    if (confirmation) setPutAside({ confirmation, topics, removeAfterDays });
-    update(confirmation ? { confirmation: undefined, topics: [], removeAfterDays: 0 } : putAside);
+  // Ticking a box again restores the settings that went with it.
+  const [email, setEmail] = useState(() => form.confirmation ?? create(FormConfirmationSchema));
+  const [putAside, setPutAside] = useState<Partial<PublicForm>>({});
+
+  // A form that subscribes nobody has no topics, and removal would delete everyone who signs up.
+  const setOptIn = (changes: Partial<PublicForm>) => {
+    const { confirmation, topics, optionalTopics, removeAfterDays } = form;
+    if (confirmation) setEmail(confirmation);
+    if (subscribes({ ...form, ...changes })) {
+      update({ ...(!subscribes(form) && putAside), ...changes });
+    } else {
+      setPutAside({ topics, optionalTopics, removeAfterDays });
+      update({ ...changes, topics: [], optionalTopics: [], removeAfterDays: 0 });
+    }
   };
   return (
     <div className={style.columns}>
       <Checkbox
         label="Send a confirmation email"
-        hint={
-          form.confirmation
-            ? "People subscribe when they confirm."
-            : "Without it, people stay unconfirmed, and broadcasts skip them."
-        }
+        hint={confirmationHint(form)}
         checked={form.confirmation !== undefined}
-        onChange={toggleConfirmation}
+        onChange={({ target }) => setOptIn({ confirmation: target.checked ? email : undefined })}
       />
+      {supportsFormChoices() && (
+        <Checkbox
+          label="Subscribe at once (single opt-in)"
+          hint="Anyone can then sign up someone else, and choose the name that your emails greet them with."
+          checked={form.singleOptIn}
+          onChange={({ target }) => setOptIn({ singleOptIn: target.checked })}
+        />
+      )}
       <Checkbox
         label="Host a sign-up page"
         hint="You get a link to share, so you need no website."

@@ -5,9 +5,16 @@ import { type Hook, type PublicForm, PublicFormSchema } from "../../../api/integ
 import { humaniseId } from "../../../format/states";
 
 const COMPLETE_FORMS_FEATURE_LEVEL = 11;
+const FORM_CHOICES_FEATURE_LEVEL = 12;
 
 /** Whether forms can have a hosted page, a confirmation and protection against abuse. */
 export const supportsCompleteForms = () => clusterFeatureLevel() >= COMPLETE_FORMS_FEATURE_LEVEL;
+
+/** Whether forms can have single opt-in, topic checkboxes and a language. */
+export const supportsFormChoices = () => clusterFeatureLevel() >= FORM_CHOICES_FEATURE_LEVEL;
+
+/** Whether a form subscribes people, on confirmation or at once. */
+export const subscribes = (form: PublicForm | undefined) => !!form?.singleOptIn || form?.confirmation !== undefined;
 
 export const formTitle = ({ name, form }: Hook) => form?.title || humaniseId(name);
 
@@ -17,7 +24,6 @@ const hostedSignUpDefaults = {
   trap: true,
   perDay: 1_000,
   removeAfterDays: 30,
-  wording: "I agree to receive news and offers by email. I can unsubscribe at any time.",
 };
 
 export const newFormSettings = () =>

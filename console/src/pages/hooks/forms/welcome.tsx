@@ -86,12 +86,12 @@ export function WelcomePanel(form: WelcomeProps) {
     void refreshAll();
   }, toApiError);
   return (
-    <Panel title="After confirming">
+    <Panel title={form.hook.form?.singleOptIn ? "After signing up" : "After confirming"}>
       <ReadResult read={read} lines={2}>
         {(journeys) =>
           journeys.length > 0 ? (
             <div className={style.stack}>
-              <p>These journeys are set to start when someone confirms:</p>
+              <p>These journeys are set to start when someone subscribes:</p>
               {journeys.map((journey) => (
                 <p key={journey.name}>
                   <Link to={{ page: "journey", name: journey.name }}>{journeyTitle(journey)}</Link>
@@ -100,7 +100,7 @@ export function WelcomePanel(form: WelcomeProps) {
             </div>
           ) : (
             <div className={style.stack}>
-              <p>People who confirm can get your broadcasts. To greet or tag them right away, publish a journey.</p>
+              <p>People who subscribe can get your broadcasts. To greet or tag them right away, publish a journey.</p>
               <div>
                 <Button needs="journeys.draft" look="primary" disabled={create.busy} onClick={create.submit}>
                   Create a welcome journey

@@ -11,7 +11,7 @@ const isId = (text: string) => /^[a-z][\w.-]*$/.test(text);
 
 /** A message goes by its template's ID, or else by its subject. */
 function messageTitle(message: string): string {
-  if (message === "@confirmation") return "Confirmation email";
+  if (message.startsWith("@confirmation")) return "Confirmation email";
   const broadcast = /^broadcast:(\S+)$/.exec(message)?.[1];
   if (broadcast !== undefined) return broadcastTitle(broadcast);
   return isId(message) ? humaniseId(message) : message;
