@@ -17,5 +17,6 @@ pub(crate) mod rewind;
 pub(crate) mod satisfied;
 pub mod split;
 pub mod task;
+pub mod unaddressed;
 pub mod why;
 pub mod withdrawal;

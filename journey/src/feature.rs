@@ -322,6 +322,8 @@ pub enum Feature {
     ReasonCodes,
     /// What imported lists last said about a customer's consent, which their record keeps.
     ListAnswers,
+    /// Messages that are skipped, rather than failed, because the customer has no address.
+    UnaddressedMessages,
 }
 
 impl Feature {
@@ -505,6 +507,7 @@ impl Feature {
             }
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
+            Feature::UnaddressedMessages => (12, "skipping messages without an address"),
         }
     }
 }

@@ -318,7 +318,8 @@ fn event_to_json(e: &v1::Event) -> Value {
         ),
         Some(W::Unrendered(u)) => (
             "unrendered",
-            json!({ "action": u.action.as_ref().map(action_to_json), "error": u.error }),
+            json!({ "action": u.action.as_ref().map(action_to_json), "error": u.error,
+                "lacks_address": u.context.as_ref().is_some_and(|context| context.lacks_address) }),
         ),
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),

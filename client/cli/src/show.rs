@@ -276,7 +276,9 @@ pub(super) fn describe_event(event: &v1::Event) -> String {
         }
         Some(W::Unrendered(e)) => {
             let place = e.action.as_ref().map_or("", |action| action.place.as_str());
-            format!("action {} at {place} could not be rendered: {}", event.number, e.error)
+            let is_skipped = e.context.as_ref().is_some_and(|context| context.lacks_address);
+            let result = if is_skipped { "skipped" } else { "could not be rendered" };
+            format!("action {} at {place} {result}: {}", event.number, e.error)
         }
         Some(W::Overdue(e)) => format!("overdue: {}", e.place),
         Some(W::Stalled(_)) => "stalled".to_owned(),

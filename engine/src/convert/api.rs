@@ -83,8 +83,7 @@ pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState)
             .collect(),
         journey_state: journey_state_name(journey).to_owned(),
         failed: e
-            .failed
-            .iter()
+            .failures()
             .map(|f| v1::FailedInfo {
                 number: f.number,
                 action: Some(action_to_proto(&f.action)),

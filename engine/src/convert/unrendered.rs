@@ -12,6 +12,7 @@ pub(super) fn context_to_proto(context: &RenderContext) -> Context {
         signal: context.signal.as_ref().map(signal_to_proto),
         round: context.round,
         lacks_value: context.lacks_value,
+        lacks_address: context.lacks_address,
     }
 }
 
@@ -21,5 +22,6 @@ pub(super) fn context_from_proto(context: Context) -> Result<Box<RenderContext>,
         signal: context.signal.map(signal_from_stored).transpose()?,
         round: context.round,
         lacks_value: context.lacks_value,
+        lacks_address: context.lacks_address,
     }))
 }

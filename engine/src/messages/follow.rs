@@ -174,15 +174,16 @@ impl<'a> MessageTracker<'a> {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
         self.first_seen_action.insert(id, 0);
-        let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action));
-        let failed = execution.failed.iter().map(|f| (f.number, f.key, &f.action));
-        for (number, key, action) in owed.chain(failed) {
-            if let Some(mut message) = self.describe_action(workspace, action) {
+        let owed = execution.owed.iter().map(|o| (o.number, o.key, &o.action, false));
+        let failed =
+            execution.failed.iter().map(|f| (f.number, f.key, &f.action, f.awaits_address()));
+        for (number, key, action, lacks_address) in owed.chain(failed) {
+            if let Some(mut message) = self.describe_action(workspace, action, lacks_address) {
                 set_message_id(&mut message, idempotency_key(id, key, action));
                 message.journey.clone_from(&execution.journey);
                 message.instance.clone_from(&execution.instance);
                 message.version = execution.version_of(action);
-                self.unsent.insert((id, number), (action.clone(), message));
+                self.unsent.insert((id, number), (unsent_action(action, lacks_address), message));
             }
         }
     }
@@ -190,7 +191,7 @@ impl<'a> MessageTracker<'a> {
     /// Describes a message from its action alone; `None` if the action cannot be a message. A
     /// webhook or call that is not currently a contact channel produces no events, unless its
     /// result shows that it was a channel at the time.
-    fn describe_action(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
+    fn describe_action(&self, workspace: &str, action: &Action, lacks_address: bool) -> Option<MessageEvent> {
         let mut message = MessageEvent { place: action.place.clone(), ..MessageEvent::default() };
         if action.kind.has_destination(Destination::Relay) {
             let fields = action.fields();
@@ -201,7 +202,10 @@ impl<'a> MessageTracker<'a> {
             message.subject = text("subject").chars().take(MAX_SUBJECT_CHARS).collect();
         } else {
             let shard = self.shard.filter(|_| action.kind.can_be_message())?;
-            if is_on_channel(shard, workspace, action) {
+            // A skipped message has no body that would name its operation.
+            let is_skipped_message = lacks_address
+                && recipients::has_message_operations(&shard.view(), workspace, action);
+            if is_skipped_message || is_on_channel(shard, workspace, action) {
                 message.channel.clone_from(&action.to);
             }
             message.to = recipients::declared_recipient(&shard.view(), workspace, action)
@@ -235,16 +239,18 @@ impl<'a> MessageTracker<'a> {
                 self.versions.insert(id, migrated.version);
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
-                let mut message = self.describe_action(&decision.workspace, action)?;
+                let lacks_address = matches!(&event.what, EventKind::Unrendered { context, .. } if context.lacks_address);
+                let mut message = self.describe_action(&decision.workspace, action, lacks_address)?;
                 set_message_id(&mut message, idempotency_key(id, event.number, action));
                 message.journey.clone_from(&part.journey);
                 message.instance.clone_from(&part.instance);
                 message.version = self.versions.get(&id).copied().unwrap_or_default();
                 self.events.push(match &event.what {
+                    EventKind::Unrendered { error, .. } if lacks_address => occurs(&message, Kind::Skipped, error),
                     EventKind::Unrendered { error, .. } => occurs(&message, Kind::Failed, error),
                     _ => occurs(&message, Kind::Waiting, ""),
                 });
-                self.unsent.insert((id, event.number), (action.clone(), message));
+                self.unsent.insert((id, event.number), (unsent_action(action, lacks_address), message));
             }
             EventKind::Retried { action: number, new_key, .. } => {
                 let (action, message) = self.unsent.get_mut(&(id, *number))?;
@@ -381,6 +387,15 @@ impl<'a> MessageTracker<'a> {
             });
         }
     }
+}
+
+/// An action as it is remembered until it is sent. Its `to` is empty if it was never rendered.
+fn unsent_action(action: &Action, lacks_address: bool) -> Action {
+    let mut unsent = action.clone();
+    if lacks_address {
+        unsent.to.clear();
+    }
+    unsent
 }
 
 fn set_message_id(message: &mut MessageEvent, key: String) {

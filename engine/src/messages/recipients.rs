@@ -43,6 +43,12 @@ pub(crate) fn declared_recipient(view: &View, workspace: &str, action: &Action) 
     definition.prepare_call(action).ok()?.recipient()
 }
 
+/// Whether the action calls an endpoint that has an operation with a `recipient`.
+pub(crate) fn has_message_operations(view: &View, workspace: &str, action: &Action) -> bool {
+    let definition = view.workspace(workspace).and_then(|space| space.definitions.get(&action.to));
+    action.kind.has_endpoint() && definition.is_some_and(|definition| definition.has_messages())
+}
+
 /// The normalised addresses that a message may reach.
 ///
 /// # Errors

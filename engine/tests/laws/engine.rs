@@ -28,7 +28,7 @@ use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::event::{Attribution, Event};
-use sojourn_journey::executions::owed::{needs_queue_release, next_due};
+use sojourn_journey::executions::owed::{needs_queue_release, next_wake_up_time};
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::{stored, v1};
@@ -367,7 +367,7 @@ impl Engine {
             {
                 return Some(self.now());
             }
-            ready.filter_map(|e| next_due(e)).chain(record.customer.audiences.due()).min()
+            ready.filter_map(|e| next_wake_up_time(e)).chain(record.customer.audiences.due()).min()
         };
         self.records().iter().filter_map(due).min()
     }

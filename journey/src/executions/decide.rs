@@ -28,6 +28,7 @@ mod split;
 mod superseded;
 mod task;
 mod timer;
+mod unaddressed;
 mod unrendered;
 mod upgraded;
 mod zone;

@@ -194,7 +194,7 @@ pub enum EventKind {
         patterns: BTreeMap<String, Vec<RecentSignal>>,
     },
     /// An action could not be rendered. It is kept as a failed action, whose number is this
-    /// event's.
+    /// event's. With [`RenderContext::lacks_address`], it is a skipped message instead.
     Unrendered {
         /// The action, without a recipient or body.
         action: Action,

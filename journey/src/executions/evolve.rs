@@ -167,8 +167,11 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             retry_action(state, *action, new_key.then_some(event.number))
         }
         EventKind::Skipped { action, .. } => {
+            let awaited_address = state.failed.iter().any(|f| f.number == *action && f.awaits_address());
             state.failed.retain(|f| f.number != *action);
-            resolve_incident(state);
+            if !awaited_address {
+                resolve_incident(state);
+            }
         }
         EventKind::Assigned(assigned) => {
             if assigned.counted {
@@ -218,7 +221,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         EventKind::IncidentCleared { incident, .. } => {
             if state.incident.as_ref().is_some_and(|i| i.number == *incident) {
                 // An earlier failure that is still unresolved becomes the incident again.
-                state.incident = state.failed.last().map(|failed| Incident {
+                let latest = state.failures().next_back();
+                state.incident = latest.map(|failed| Incident {
                     number: event.number,
                     place: failed.action.place.clone(),
                     message: format!(
@@ -339,6 +343,9 @@ fn fail_action(state: &mut Execution, number: u64, attempts: u32, error: &str, a
 fn retry_action(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);
+        if failed.awaits_address() {
+            continue;
+        }
         if failed.unrendered.is_some() {
             resolve_incident(state);
             continue;
@@ -362,7 +369,7 @@ fn retry_action(state: &mut Execution, number: u64, new_key: Option<u64>) {
 
 /// Clears a failed action's incident once no action is failed or being retried manually.
 fn resolve_incident(state: &mut Execution) {
-    let left = !state.failed.is_empty() || state.owed.iter().any(|o| o.before > 0);
+    let left = state.failures().next().is_some() || state.owed.iter().any(|o| o.before > 0);
     if !left {
         state.incident.take_if(|i| i.action.is_some());
     }

@@ -77,7 +77,8 @@ pub struct Execution {
     pub owed: Vec<PendingAction>,
     /// Failed actions that have not been retried or skipped, oldest first; at most
     /// [`crate::limits::MAX_FAILED_ACTIONS`]. They keep an ended execution in memory until someone
-    /// resolves them.
+    /// resolves them. Messages that await an address are also kept here, so use
+    /// [`Execution::failures`] for the actions that need attention.
     pub failed: Vec<FailedAction>,
     /// A stage deadline of the current visit has passed.
     pub overdue: bool,
@@ -267,6 +268,9 @@ pub struct RenderContext {
     pub round: Option<u32>,
     /// Whether rendering failed only because a value had not arrived.
     pub lacks_value: bool,
+    /// Whether the action is a message that was skipped because the customer has no address. See
+    /// [`crate::executions::unaddressed`].
+    pub lacks_address: bool,
 }
 
 /// An action that has failed and will not be retried automatically.

@@ -2,7 +2,8 @@
 //! clock.
 
 use crate::data::time::Time;
-use crate::executions::execution::{Execution, PendingAction, Status, Timer};
+use crate::executions::execution::{Execution, FailedAction, PendingAction, Status, Timer};
+use crate::executions::unaddressed::ADDRESS_WAIT_PLACE;
 use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::action_kind::Destination;
 use crate::language::place::Place;
@@ -81,6 +82,34 @@ pub fn earliest_replay_timer<'a>(
 /// When the scheduler's next timer is due.
 pub fn next_due(state: &Execution) -> Option<Time> {
     next_timer(state).map(|t| t.due)
+}
+
+/// A timer input that the scheduler owes an execution.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WakeUp<'a> {
+    pub due: Time,
+    pub visit: u32,
+    pub place: &'a str,
+    pub round: u32,
+}
+
+/// The next timer or, if that comes first, the end of a message's wait for an address. The latter
+/// also applies to an execution that has ended.
+pub fn next_wake_up(state: &Execution) -> Option<WakeUp<'_>> {
+    let timer = next_timer(state).map(|timer| WakeUp {
+        due: timer.due,
+        visit: timer.visit,
+        place: &timer.place,
+        round: timer.round,
+    });
+    let deadline = state.failed.iter().filter_map(FailedAction::address_deadline).min();
+    let address = deadline.map(|due| WakeUp { due, visit: 0, place: ADDRESS_WAIT_PLACE, round: 0 });
+    timer.into_iter().chain(address).min_by_key(|wake_up| wake_up.due)
+}
+
+/// When [`next_wake_up`] is due.
+pub fn next_wake_up_time(state: &Execution) -> Option<Time> {
+    next_wake_up(state).map(|wake_up| wake_up.due)
 }
 
 /// The pending actions that can run now. Actions created together from one list, such as a stage's

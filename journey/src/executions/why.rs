@@ -163,7 +163,7 @@ pub fn why_with_earlier_signals(
         held: state.hold.clone(),
         waiting: state.waiting.len() + state.timers.iter().filter(|t| t.waits).count(),
         owed: state.owed.iter().map(|o| o.action.place.clone()).collect(),
-        failed: state.failed.clone(),
+        failed: state.failures().cloned().collect(),
         incident: state.incident.clone(),
         text: String::new(),
     };

@@ -13,7 +13,7 @@ use crate::data::time::Time;
 use crate::executions::decide::{AttemptResult, Command, Refusal};
 use crate::executions::event::Action;
 use crate::executions::execution::Execution;
-use crate::executions::owed::{next_due, next_timer};
+use crate::executions::owed::{WakeUp, next_wake_up, next_wake_up_time};
 use crate::executions::split::GroupAssignment;
 use crate::feature::NEWEST_LEVEL;
 use crate::language::compiled::CompiledJourney;
@@ -277,16 +277,20 @@ impl<'w> Simulation<'w> {
 
     /// Fires an execution's next timer.
     fn fire_next_timer(&mut self, key: &Key) {
-        let Some(timer) = self.execution(key).and_then(next_timer).cloned() else {
+        let wake_up = self.execution(key).and_then(next_wake_up);
+        let Some(WakeUp { visit, place, round, .. }) = wake_up else {
             return;
         };
+        let place = place.to_owned();
         let fired = self.fired.entry(key.clone()).or_default();
         *fired += 1;
         if *fired <= MAX_TIMERS_PER_INSTANT {
-            let _ = self.process_input(&key.customer, TurnInput::timer(&key.slot(), &timer));
+            let execution = &key.slot();
+            let input = TurnInput::Timer { execution, visit, place: &place, round };
+            let _ = self.process_input(&key.customer, input);
             // Requeue the execution even if the timer changed nothing. Such a timer keeps firing
             // until it exceeds `MAX_TIMERS_PER_INSTANT` and is reported below.
-            let due = self.execution(key).and_then(next_due);
+            let due = self.execution(key).and_then(next_wake_up_time);
             self.queue.extend(due.map(|due| (due, key.clone())));
             return;
         }
@@ -294,8 +298,8 @@ impl<'w> Simulation<'w> {
         let at = self.now();
         self.problems.push(format!(
             "stopped simulating execution {id} of journey `{}` because its timers loop: \
-             {MAX_TIMERS_PER_INSTANT} fired at {at} and more are due; check the wait at {}",
-            key.journey, timer.place
+             {MAX_TIMERS_PER_INSTANT} fired at {at} and more are due; check the wait at {place}",
+            key.journey
         ));
     }
 

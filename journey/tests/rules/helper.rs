@@ -350,6 +350,9 @@ pub fn format_event(event: &Event) -> Option<String> {
         EventKind::Credited { split, group, .. } => format!("credited {split} {group}"),
         EventKind::TimeRepaired { .. } => "time repaired".to_owned(),
         EventKind::Inherited(_) => "inherited".to_owned(),
+        EventKind::Unrendered { action, error, context } if context.lacks_address => {
+            format!("unaddressed {}: {error}", place(&action.place))
+        }
         EventKind::Unrendered { action, .. } => format!("unrendered {}", place(&action.place)),
         EventKind::GoalReached { within, .. } => {
             format!("goal {}", if *within { "in time" } else { "late" })

@@ -63,6 +63,7 @@ mod tasks;
 mod testfile;
 mod time;
 mod tour;
+mod unaddressed;
 mod upgraded;
 mod values;
 mod visitor_text;

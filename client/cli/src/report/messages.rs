@@ -13,7 +13,8 @@ pub(super) fn message_json(m: &MessageCounts) -> Value {
     json!({
         "place": m.place, "stage": m.stage, "kind": m.kind, "label": m.label,
         "sent": m.sent, "opened": m.opened, "clicked": m.clicked, "skipped": m.skipped, "failed": m.failed,
-        "skipped_no_relay": m.skipped_no_relay, "untracked": m.untracked, "sent_untracked": m.sent_untracked,
+        "skipped_no_relay": m.skipped_no_relay, "skipped_no_address": m.skipped_no_address,
+        "untracked": m.untracked, "sent_untracked": m.sent_untracked,
     })
 }
 
@@ -68,11 +69,13 @@ pub(super) fn message_results_table(messages: &[MessageCounts]) -> Option<String
     }
 
     let no_relay: u64 = messages.iter().map(|m| m.skipped_no_relay).sum();
-    Some(match no_relay {
-        0 => table.to_string(),
-        _ => format!(
-            "{table}\n\nSkipped because no email relay was configured: {}",
-            show::count(no_relay)
-        ),
-    })
+    let no_address: u64 = messages.iter().map(|m| m.skipped_no_address).sum();
+    let reasons = [
+        ("no email relay was configured", no_relay),
+        ("the customer had no email address or phone number", no_address),
+    ];
+    let notes = reasons.into_iter().filter(|(_, count)| *count > 0);
+    let notes = notes.map(|(why, count)| format!("Skipped because {why}: {}", show::count(count)));
+    let notes = Vec::from_iter(notes).join("\n");
+    Some(if notes.is_empty() { table.to_string() } else { format!("{table}\n\n{notes}") })
 }

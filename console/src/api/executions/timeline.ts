@@ -15,6 +15,9 @@ import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
 import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
 import { changesIdentity, isImportSkip } from "../core/legacy";
 
+/** The place of the timer that ends a skipped message's wait for the customer's address. */
+const ADDRESS_WAIT_PLACE = "address_wait";
+
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
 export interface JourneyEffect {
@@ -131,6 +134,8 @@ function describeEvent(
       return toPhrase(`took over from the record of ${from}${groups.length > 0 ? `, in ${formatList(groups)}` : ""}`);
     }
     case "unrendered":
+      if (what.value.context?.lacksAddress)
+        return toPhrase(`${actionName(what.value.action)} skipped: ${what.value.error}`, "warn");
       return toPhrase(`${actionName(what.value.action)} could not be prepared: ${what.value.error}`, "bad");
     case "overdue":
       return toPhrase("overdue", "warn");
@@ -309,6 +314,8 @@ function describeCause(
         title: cause.value.type === ATTRIBUTE_EDIT_SIGNAL.type ? "Attribute edited" : cause.value.type,
       };
     case "timer":
+      if (cause.value.place === ADDRESS_WAIT_PLACE)
+        return { source: "clock", sourceKind: "clock", title: "Wait for an address ended" };
       return { source: "clock", sourceKind: "clock", title: timerTitle(cause.value.place, journey, title) };
     case "command": {
       const who = actorOf(entry);

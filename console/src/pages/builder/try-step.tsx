@@ -133,7 +133,8 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
         if (what.case === "settled")
           return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
         if (what.case === "seen") return parsePlace(what.value.place).part !== "deadline";
-        return what.case !== "action" && what.case !== "incident" && what.case !== "unrendered";
+        if (what.case === "unrendered") return what.value.context?.lacksAddress === true;
+        return what.case !== "action" && what.case !== "incident";
       }),
     }));
     const effects = timelineItems([{ ...entry, parts }], () => journey)

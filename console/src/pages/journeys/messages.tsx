@@ -11,8 +11,16 @@ import style from "./stage-panel.module.css";
 
 type MessageCounts = ReportResponse["messages"][number];
 
+function skipReasons({ kind, skippedNoRelay, skippedNoAddress }: MessageCounts): string {
+  const address = kind === "email" ? "an email address" : "a number or address";
+  return [
+    ...(skippedNoAddress > 0n ? [`${formatNumber(skippedNoAddress)} without ${address}`] : []),
+    ...(skippedNoRelay > 0n ? [`${formatNumber(skippedNoRelay)} without an email provider`] : []),
+  ].join(", ");
+}
+
 function countLines(counts: MessageCounts) {
-  const { kind, sent, sentUntracked, opened, clicked, skipped, skippedNoRelay, failed, untracked } = counts;
+  const { kind, sent, sentUntracked, opened, clicked, skipped, failed, untracked } = counts;
   const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(sent - sentUntracked));
   return [
     { name: "Sent", count: sent },
@@ -22,11 +30,7 @@ function countLines(counts: MessageCounts) {
           { name: "Clicked", count: untracked ? undefined : clicked, note: share(clicked) },
         ]
       : []),
-    {
-      name: "Skipped",
-      count: skipped,
-      note: skippedNoRelay > 0n && `${formatNumber(skippedNoRelay)} without an email provider`,
-    },
+    { name: "Skipped", count: skipped, note: skipReasons(counts) },
     { name: "Failed", count: failed },
   ];
 }

@@ -142,6 +142,12 @@ impl Forecast<'_> {
             let pending = owed.find(|owed| owed.action.place == defined.place);
             let action = pending.map(|owed| &owed.action);
             let mut failed = started.iter().flat_map(|execution| &execution.failed);
+            let failed = failed.find(|failed| failed.action.place == defined.place);
+            if let Some(skipped) = failed.filter(|failed| failed.awaits_address()) {
+                all.push(Err(Refusal::new(Exclusion::NoAddress.code(), skipped.error.as_str())));
+                continue;
+            }
+
             let ahead = if action.is_none() {
                 self.render_later_message(journey, defined, started)
             } else {
@@ -152,7 +158,7 @@ impl Forecast<'_> {
                     Some((execution, owed)) => {
                         self.predict_pending(journey, execution, defined, owed)?
                     }
-                    None if failed.any(|failed| failed.action.place == defined.place) => {
+                    None if failed.is_some() => {
                         Err(Refusal::new(
                             "missing_value",
                             "a value in the message is missing or invalid",

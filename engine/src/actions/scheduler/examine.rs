@@ -307,7 +307,7 @@ impl Scheduler {
         is_paused: bool,
         now: Time,
     ) -> Option<Time> {
-        let timer = owed::next_timer(execution)?;
+        let timer = owed::next_wake_up(execution)?;
         if timer.due > now {
             return Some(timer.due);
         }
@@ -322,7 +322,7 @@ impl Scheduler {
             let input = CustomerInput::Timer {
                 execution: key.clone(),
                 visit: timer.visit,
-                place: timer.place.clone(),
+                place: timer.place.to_owned(),
                 round: timer.round,
             };
             self.start_input(who, key, execution.next, input, false);

@@ -107,7 +107,7 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<WorkspaceFinding> {
                 });
             }
 
-            for failed in &execution.failed {
+            for failed in execution.failures() {
                 match ActionTarget::for_action(&failed.action) {
                     // Ignore emails that failed after few attempts. These are bounces, which occur
                     // in every mailing.

@@ -19,7 +19,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::executions::owed::{needs_queue_release, next_due};
+use sojourn_journey::executions::owed::{needs_queue_release, next_wake_up_time};
 use sojourn_paths::Trace;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
@@ -320,7 +320,7 @@ impl CustomerState {
 pub fn next_effect_due(e: &Execution) -> Option<Time> {
     let owed = e.owed.iter().map(|o| o.next.unwrap_or(Time(i64::MIN)));
     let release = needs_queue_release(e).then_some(Time(i64::MIN));
-    owed.chain(next_due(e)).chain(release).min()
+    owed.chain(next_wake_up_time(e)).chain(release).min()
 }
 
 /// All customers of one 64-bit hash: one, except when two keys collide.

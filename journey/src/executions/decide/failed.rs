@@ -56,7 +56,7 @@ impl DecisionBuilder<'_> {
         settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let failed: Vec<(u64, bool)> =
-            self.state.failed.iter().map(|f| (f.number, f.unrendered.is_some())).collect();
+            self.state.failures().map(|f| (f.number, f.unrendered.is_some())).collect();
         let mut refusal = Refusal::new("this execution has no failed actions");
         for (number, is_unrendered) in failed {
             match settle(self, number) {
@@ -70,14 +70,17 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Skips the oldest failed actions until the rest fit the limits. The latest is always kept.
+    /// Skips the oldest failed actions until the rest fit the limits, starting with messages that
+    /// await an address. The latest is always kept.
     pub(super) fn trim_failed_actions(&mut self) {
         loop {
             let failed = &self.state.failed;
             let bytes: usize = failed.iter().map(FailedAction::size).sum();
             let full = failed.len() > limits::MAX_FAILED_ACTIONS
                 || bytes > limits::MAX_FAILED_ACTION_BYTES;
-            let Some(first) = failed.first().filter(|_| full && failed.len() > 1) else {
+            let earlier = &failed[..failed.len().saturating_sub(1)];
+            let first = earlier.iter().find(|f| f.awaits_address()).or(earlier.first());
+            let Some(first) = first.filter(|_| full) else {
                 return;
             };
             let action = first.number;
@@ -111,8 +114,7 @@ impl DecisionBuilder<'_> {
 
     /// Looks up a failed action. The refusal lists the valid numbers.
     fn failed_action(&self, number: u64) -> Result<FailedAction, Refusal> {
-        let failed = &self.state.failed;
-        if let Some(found) = failed.iter().find(|f| f.number == number) {
+        if let Some(found) = self.state.failures().find(|f| f.number == number) {
             return Ok(found.clone());
         }
         if let Some(owed) = self.state.owed.iter().find(|o| o.number == number) {
@@ -121,7 +123,7 @@ impl DecisionBuilder<'_> {
                 "action {number} has not failed: it is still pending after {attempts} attempts, and will be retried automatically"
             )));
         }
-        let numbers: Vec<String> = failed.iter().map(|f| f.number.to_string()).collect();
+        let numbers: Vec<String> = self.state.failures().map(|f| f.number.to_string()).collect();
         let mut text = if numbers.is_empty() {
             format!("action {number} has not failed: this execution has no failed actions")
         } else {

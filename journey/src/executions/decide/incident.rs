@@ -149,7 +149,7 @@ impl DecisionBuilder<'_> {
         };
         let fails = |o: &&PendingAction| Some(o.number) == incident.action && o.next.is_some();
         let failing = self.state.owed.iter().find(fails).map(|o| o.number);
-        let failed = self.state.failed.iter().map(|f| f.number);
+        let failed = self.state.failures().map(|f| f.number);
         let actions: Vec<u64> = failing.into_iter().chain(failed).collect();
         for action in actions {
             self.skip_action(action, by.clone())?;

@@ -10,6 +10,7 @@ use crate::data::value::{MAX_JSON_DEPTH, Value};
 use crate::executions::event::{self, EventKind};
 use crate::executions::execution::ROUND_VARIABLE;
 use crate::executions::notes;
+use crate::executions::unaddressed::AddressKind;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body, FactPath};
@@ -55,6 +56,7 @@ fn action_fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Si
 /// Why an action was not created.
 enum ActionCreationError {
     Unrendered(EvalFailure),
+    NoAddress(AddressKind),
     /// The execution has too many pending actions.
     Full(String),
 }
@@ -67,8 +69,10 @@ impl DecisionBuilder<'_> {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
             let number = self.state.next;
-            let rendered =
-                self.render_action(action, signal).map_err(ActionCreationError::Unrendered);
+            let rendered = match self.missing_address(action, signal) {
+                Some(kind) => Err(ActionCreationError::NoAddress(kind)),
+                None => self.render_action(action, signal).map_err(ActionCreationError::Unrendered),
+            };
             let owed = rendered.and_then(|owed| match self.pending_limit_error(owed.body.len()) {
                 Some(full) if self.replay.is_none() => Err(ActionCreationError::Full(full)),
                 _ => {
@@ -85,6 +89,9 @@ impl DecisionBuilder<'_> {
                 Ok(number) => self.assign_to_owner(action, *number),
                 Err(ActionCreationError::Unrendered(miss)) => {
                     self.record_render_failure(action, signal, miss)
+                }
+                Err(ActionCreationError::NoAddress(kind)) => {
+                    self.skip_unaddressed(action, signal, *kind)
                 }
                 Err(ActionCreationError::Full(why)) => self
                     .raise_incident(&action.place, format!("{ACTION_NOT_CREATED_PREFIX}: {why}")),

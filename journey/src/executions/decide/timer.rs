@@ -10,6 +10,7 @@ use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
 use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
+use crate::executions::unaddressed::ADDRESS_WAIT_PLACE;
 use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Trigger};
@@ -19,6 +20,9 @@ use crate::limits;
 
 impl DecisionBuilder<'_> {
     pub(super) fn handle_timer(&mut self, visit: u32, place: &str, round: u32) {
+        if place == ADDRESS_WAIT_PLACE {
+            return self.end_overdue_address_waits();
+        }
         if self.state.is_ended() {
             return;
         }

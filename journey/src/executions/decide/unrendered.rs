@@ -45,37 +45,18 @@ impl DecisionBuilder<'_> {
     ) {
         let error = describe_render_failure(miss);
         let message = format!("{ACTION_NOT_CREATED_PREFIX}: {error}");
-        let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
-        let signal = signal.filter(|_| expressions.any(|e| e.reads_builtin("signal")));
-        if !self.has_feature(Feature::UnrenderedActions)
-            || signal.is_some_and(|signal| signal.size() > limits::MAX_ACTION_BYTES)
-        {
+        let context = self.render_context(action, signal);
+        let Some(context) = context.filter(|_| self.has_feature(Feature::UnrenderedActions)) else {
             self.raise_incident(&action.place, message);
             return;
-        }
-
-        let round = match self.state.facts.get(ROUND_VARIABLE).map(|fact| &fact.value) {
-            Some(Value::Int(round)) => u32::try_from(*round).ok(),
-            _ => None,
         };
+
         let number = self.state.next;
+        let lacks_value = matches!(miss, EvalFailure::Unknown(_));
         self.emit(EventKind::Unrendered {
-            action: event::Action {
-                place: action.place.clone(),
-                kind: action.kind,
-                to: String::new(),
-                body: b"{}".to_vec(),
-                awaited: action.awaited.clone(),
-                fingerprint: None,
-                trace: self.trace.map(Box::new),
-            },
+            action: self.unrendered_action(action),
             error,
-            context: Box::new(RenderContext {
-                visit: self.state.visit.number,
-                signal: signal.map(|signal| Signal { time: Some(self.occurred), ..signal.clone() }),
-                round,
-                lacks_value: matches!(miss, EvalFailure::Unknown(_)),
-            }),
+            context: Box::new(RenderContext { lacks_value, ..context }),
         });
 
         self.trim_failed_actions();
@@ -84,6 +65,44 @@ impl DecisionBuilder<'_> {
             message: message.into(),
             action: Some(number),
         });
+    }
+
+    /// What is needed to render an action again; `None` if its signal is too large to keep.
+    pub(super) fn render_context(
+        &self,
+        action: &Action,
+        signal: Option<&Signal>,
+    ) -> Option<RenderContext> {
+        let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
+        let signal = signal.filter(|_| expressions.any(|e| e.reads_builtin("signal")));
+        if signal.is_some_and(|signal| signal.size() > limits::MAX_ACTION_BYTES) {
+            return None;
+        }
+
+        let round = match self.state.facts.get(ROUND_VARIABLE).map(|fact| &fact.value) {
+            Some(Value::Int(round)) => u32::try_from(*round).ok(),
+            _ => None,
+        };
+        Some(RenderContext {
+            visit: self.state.visit.number,
+            signal: signal.map(|signal| Signal { time: Some(self.occurred), ..signal.clone() }),
+            round,
+            lacks_value: false,
+            lacks_address: false,
+        })
+    }
+
+    /// An action without its recipient and body.
+    pub(super) fn unrendered_action(&self, action: &Action) -> event::Action {
+        event::Action {
+            place: action.place.clone(),
+            kind: action.kind,
+            to: String::new(),
+            body: b"{}".to_vec(),
+            awaited: action.awaited.clone(),
+            fingerprint: None,
+            trace: self.trace.map(Box::new),
+        }
     }
 
     /// Renders a failed action again with the current values, and replaces it with the result.
@@ -132,16 +151,21 @@ impl DecisionBuilder<'_> {
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
+        self.pass_on_withdrawal_marks(number, replacement);
+        if decides {
+            self.await_result(defined, replacement, "pending");
+        }
+        Ok(())
+    }
+
+    /// Marks the actions from `replacement` on for withdrawal, if action `number` was marked.
+    pub(super) fn pass_on_withdrawal_marks(&mut self, number: u64, replacement: u64) {
         for withdrawal in [MessageWithdrawalReason::QuietChange, MessageWithdrawalReason::Overtaken]
         {
             if self.state.has_withdrawal_mark(number, withdrawal) {
                 self.mark_actions_for_withdrawal(withdrawal, replacement..self.state.next);
             }
         }
-        if decides {
-            self.await_result(defined, replacement, "pending");
-        }
-        Ok(())
     }
 
     /// Retries this visit's actions that failed to render for lack of a value, if they failed
@@ -173,8 +197,12 @@ impl DecisionBuilder<'_> {
                 continue;
             }
             // Ignore errors, such as the value still being missing: the action simply stays failed.
-            let by = system_attribution("the missing value has arrived");
-            if self.render_again(failed, by).is_ok() {
+            let is_replaced = if failed.awaits_address() {
+                self.retry_unaddressed(failed)
+            } else {
+                self.render_again(failed, system_attribution("the missing value has arrived")).is_ok()
+            };
+            if is_replaced {
                 self.skip_unrendered_rounds(place);
             }
         }

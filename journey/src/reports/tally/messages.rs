@@ -24,7 +24,8 @@ pub struct MessageTally {
     pub opened: u64,
     /// Emails in which a link was clicked.
     pub clicked: u64,
-    /// Messages that were deliberately not sent.
+    /// Messages that were deliberately not sent, apart from those in `unaddressed`. Reports should
+    /// use [`Self::skipped_count`].
     pub skipped: u64,
     /// Messages that failed permanently, minus those retried on the same shard. Reports should use
     /// [`Self::unretried_failure_count`].
@@ -36,6 +37,11 @@ pub struct MessageTally {
     pub skipped_no_relay: u64,
     /// Broadcast emails in `skipped` that were too late to send.
     pub skipped_late: u64,
+    /// Messages that were skipped because the customer had no address.
+    pub unaddressed: u64,
+    /// Messages in `unaddressed` whose address arrived in time. After a merge or migration, another
+    /// shard or version may have counted the skip.
+    pub addressed_later: u64,
     /// A broadcast's emails whose unsubscribe link was used.
     pub opted_out: u64,
     /// A broadcast's sent emails that a provider reported as bounced.
@@ -56,6 +62,8 @@ impl MessageTally {
         self.retried_after_merge += other.retried_after_merge;
         self.skipped_no_relay += other.skipped_no_relay;
         self.skipped_late += other.skipped_late;
+        self.unaddressed += other.unaddressed;
+        self.addressed_later += other.addressed_later;
         self.opted_out += other.opted_out;
         self.bounced += other.bounced;
         self.complained += other.complained;
@@ -65,6 +73,18 @@ impl MessageTally {
     /// the counts of all shards.
     pub fn unretried_failure_count(&self) -> u64 {
         self.failed.saturating_sub(self.retried_after_merge)
+    }
+
+    /// Messages that remain skipped for lack of an address. Correct only after merging the counts
+    /// of all shards.
+    pub fn unaddressed_count(&self) -> u64 {
+        self.unaddressed.saturating_sub(self.addressed_later)
+    }
+
+    /// Messages that were skipped for any reason. Correct only after merging the counts of all
+    /// shards.
+    pub fn skipped_count(&self) -> u64 {
+        self.skipped + self.unaddressed_count()
     }
 
     fn count_outcome(&mut self, outcome: &ActionOutcome, is_manual_skip: bool) {
@@ -190,13 +210,14 @@ impl<D: Distribution> Tally<D> {
         let mut standing = before.map(CountedState::from_execution);
         for event in events {
             standing = CountedState::after_event(standing, event);
-            if let EventKind::Unrendered { action, .. } = &event.what
+            if let EventKind::Unrendered { action, context, .. } = &event.what
                 && let Some(standing) = standing
                 && action.kind.can_be_message()
             {
                 let journey = self.version_mut(workspace, standing.journey, standing.version);
-                let counts = journey.messages.entry(action.place.clone());
-                counts.or_default().failed += 1;
+                let counts = journey.messages.entry(action.place.clone()).or_default();
+                counts.unaddressed += u64::from(context.lacks_address);
+                counts.failed += u64::from(!context.lacks_address);
             }
 
             let (EventKind::Settled { action: number, .. }
@@ -220,6 +241,8 @@ impl<D: Distribution> Tally<D> {
                     outcome,
                     *attempt == 0 || (manual_skips && skips_action(events, *number)),
                 );
+            } else if awaited_address(*number, before, events) {
+                counts.addressed_later += 1;
             } else if is_adopted {
                 counts.retried_after_merge += 1;
             } else {
@@ -267,6 +290,14 @@ pub fn skips_action(events: &[Event], number: u64) -> bool {
     events
         .iter()
         .any(|event| matches!(event.what, EventKind::Skipped { action, .. } if action == number))
+}
+
+/// Whether an action was skipped for lack of an address, before these events or by one of them.
+fn awaited_address(number: u64, before: Option<&Execution>, events: &[Event]) -> bool {
+    let is_skip = |event: &Event| matches!(&event.what, EventKind::Unrendered { context, .. } if context.lacks_address);
+    let mut earlier = before.into_iter().flat_map(|execution| &execution.failed);
+    earlier.any(|failed| failed.number == number && failed.awaits_address())
+        || events.iter().any(|event| event.number == number && is_skip(event))
 }
 
 /// Finds an action that was pending or failed before these events, or that one of them created.

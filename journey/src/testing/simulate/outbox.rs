@@ -14,7 +14,8 @@ use crate::data::reading;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use crate::executions::decide::AttemptResult;
-use crate::executions::event::Action;
+use crate::executions::event::{Action, Event, EventKind};
+use crate::executions::execution::Execution;
 use crate::executions::owed::ready_actions;
 use crate::language::action_kind::Destination;
 use std::collections::{BTreeMap, BTreeSet};
@@ -152,6 +153,24 @@ impl Simulation<'_> {
                 action.kind.can_be_message() && outbox.policy.names_channel(&action.to);
             is_channel || action.kind.has_destination(Destination::Relay)
         })
+    }
+
+    /// Lists a message as withdrawn if this event skips it for lack of an address.
+    pub(super) fn record_if_unaddressed(&mut self, execution: &Execution, event: &Event) {
+        if let EventKind::Unrendered { action, error, context } = &event.what
+            && context.lacks_address
+            && self.is_for_outbox(action)
+            && let Some(outbox) = &mut self.outbox
+        {
+            outbox.messages.push(Message {
+                execution: Key::before_merges(execution),
+                number: event.number,
+                at: event.at,
+                action: action.clone(),
+                audience: RecipientKind::Customer,
+                withdrawn: Some(error.clone()),
+            });
+        }
     }
 
     /// Schedules a check of the customer's pending messages for the current time.

@@ -9,7 +9,7 @@ use crate::executions::decide::{self, AttemptResult, Moment};
 use crate::executions::event::EventKind;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
-use crate::executions::owed::{needs_queue_release, next_due};
+use crate::executions::owed::{needs_queue_release, next_wake_up_time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -59,6 +59,7 @@ impl Simulation<'_> {
                         action: action.clone(),
                     });
                 }
+                self.record_if_unaddressed(after, event);
             }
 
             if let Some(timelines) = &mut self.timelines {
@@ -71,7 +72,7 @@ impl Simulation<'_> {
         if had_quiet_changes {
             let runs = self.unsettled_executions(&customer).iter();
             let timers = Vec::from_iter(
-                runs.filter_map(|run| Some((next_due(run)?, Key::from_execution(run)))),
+                runs.filter_map(|run| Some((next_wake_up_time(run)?, Key::from_execution(run)))),
             );
             self.queue.extend(timers);
         }
@@ -87,12 +88,12 @@ impl Simulation<'_> {
         if let Some(before) = &before {
             self.unqueue(before);
         }
-        (self.queue).extend(next_due(state).map(|due| (due, Key::from_execution(state))));
+        (self.queue).extend(next_wake_up_time(state).map(|due| (due, Key::from_execution(state))));
         before
     }
 
     pub(super) fn unqueue(&mut self, state: &Execution) {
-        if let Some(due) = next_due(state) {
+        if let Some(due) = next_wake_up_time(state) {
             self.queue.remove(&(due, Key::from_execution(state)));
         }
     }

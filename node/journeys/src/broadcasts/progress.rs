@@ -50,7 +50,7 @@ impl BroadcastProgress {
         });
         let created = journey.stages.get(SENDING_STAGE).map_or(0, |stage| stage.entered);
         let failed = emails.unretried_failure_count();
-        let unsettled = created.saturating_sub(emails.sent + emails.skipped + failed);
+        let unsettled = created.saturating_sub(emails.sent + emails.skipped_count() + failed);
         let before_email = to_enter + journey.active();
         let waiting = match broadcast.ended_at {
             Some(_) => 0,
