@@ -12,6 +12,7 @@ mod emails;
 mod mjml;
 mod named_relays;
 mod pausing;
+mod preview_examples;
 mod relay_reuse;
 mod rendering;
 pub mod sending;

@@ -8,6 +8,8 @@ use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, args, email, json, show};
 use serde_json::Value;
+use sojourn_proto::v1::preview_template_response::ExampleGap;
+use sojourn_proto::v1::{PreviewExample, PreviewTemplateResponse};
 use sojourn_sdk::Identifier;
 use sojourn_sdk::wire::{PreviewTemplateRequest, Template};
 use std::path::{Path, PathBuf};
@@ -72,10 +74,13 @@ pub struct RenderArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "name")]
     file: Option<PathBuf>,
     /// Customer whose values fill in the template [default: a sample customer]
-    #[arg(long, value_name = "NAME=VALUE")]
+    #[arg(long, value_name = "NAME=VALUE", group = "values")]
     customer: Option<Identifier>,
-    /// Take variables from the customer's latest execution of this journey [default: any journey]
-    #[arg(long, value_name = "NAME", requires = "customer")]
+    /// Take variables from the latest real signals of a journey that sends the template, instead of from a customer
+    #[arg(long, group = "values", conflicts_with_all = ["execution", "instance"])]
+    examples: bool,
+    /// Take variables from this journey: from the customer's latest execution, or with --examples from its signals [default: any journey]
+    #[arg(long, value_name = "NAME", requires = "values")]
     journey: Option<String>,
     /// Instance key, if the journey has one
     #[arg(long, value_name = "KEY", requires = "journey")]
@@ -111,6 +116,8 @@ impl RenderArgs {
             language: self.language.unwrap_or_default(),
             brand: None,
             company: None,
+            use_examples: self.examples,
+            journey_text: String::new(),
         })
     }
 }
@@ -274,15 +281,45 @@ async fn preview(
             "warnings": preview.warnings,
             "content_warnings": preview.content_warnings,
             "execution": Some(&preview.execution).filter(|id| !id.is_empty()),
+            "examples": preview.examples.iter().map(example_to_json).collect::<Value>(),
         }));
     } else if let Some(rendered) = &preview.email {
         email::print(rendered, args.html, output);
+        print_example_sources(&preview, output);
         email::print_warnings(&[preview.warnings, preview.content_warnings].concat(), output);
     }
     match preview.error.as_str() {
         "" => Ok(Exit::Done),
         error => Err(CliError::failure(format!("sending would fail: {error}"))),
     }
+}
+
+fn example_to_json(example: &PreviewExample) -> Value {
+    serde_json::json!({
+        "type": example.r#type,
+        "received_at": crate::json::time_to_json(Some(example.received_at)),
+        "shortened": example.shortened,
+    })
+}
+
+/// Says which real signals a preview shows, or why it shows none although they were asked for.
+fn print_example_sources(preview: &PreviewTemplateResponse, output: &mut Output) {
+    for example in &preview.examples {
+        let received = crate::show::time(Some(example.received_at));
+        let note = if example.shortened { ", with its lists and texts cut off" } else { "" };
+        let kind = &example.r#type;
+        output.talk(format!("shows real data from the {kind} signal received at {received}{note}"));
+    }
+
+    let why = match preview.example_gap() {
+        ExampleGap::Unspecified => return,
+        ExampleGap::NoJourney | ExampleGap::InvalidJourney => {
+            "no live journey was found for this template; name one with --journey"
+        }
+        ExampleGap::NotReceived => "the journey takes no value from a signal that has an example",
+        ExampleGap::NotPermitted => "that needs the permission signals.read",
+    };
+    output.talk(format!("shows no real data: {why}"));
 }
 
 /// Reports an `.mjml` file that the server read as Markdown without saying so, as older ones do.

@@ -139,7 +139,9 @@ impl Selection {
             Operation::Command(CommandKind::RetryFailed { .. } | CommandKind::SkipFailed)
         );
         match &self.operation {
-            _ if is_for_failures && e.failures().next().is_none() => return Some("it has no failed actions"),
+            _ if is_for_failures && e.failures().next().is_none() => {
+                return Some("it has no failed actions");
+            }
             _ if !is_for_failures && e.is_ended() => return Some("it has ended"),
             Operation::Command(CommandKind::Migrate(migration))
                 if !migration.selects(&self.workspace, e) =>

@@ -191,7 +191,12 @@ impl<'a> MessageTracker<'a> {
     /// Describes a message from its action alone; `None` if the action cannot be a message. A
     /// webhook or call that is not currently a contact channel produces no events, unless its
     /// result shows that it was a channel at the time.
-    fn describe_action(&self, workspace: &str, action: &Action, lacks_address: bool) -> Option<MessageEvent> {
+    fn describe_action(
+        &self,
+        workspace: &str,
+        action: &Action,
+        lacks_address: bool,
+    ) -> Option<MessageEvent> {
         let mut message = MessageEvent { place: action.place.clone(), ..MessageEvent::default() };
         if action.kind.has_destination(Destination::Relay) {
             let fields = action.fields();
@@ -240,17 +245,21 @@ impl<'a> MessageTracker<'a> {
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
                 let lacks_address = matches!(&event.what, EventKind::Unrendered { context, .. } if context.lacks_address);
-                let mut message = self.describe_action(&decision.workspace, action, lacks_address)?;
+                let mut message =
+                    self.describe_action(&decision.workspace, action, lacks_address)?;
                 set_message_id(&mut message, idempotency_key(id, event.number, action));
                 message.journey.clone_from(&part.journey);
                 message.instance.clone_from(&part.instance);
                 message.version = self.versions.get(&id).copied().unwrap_or_default();
                 self.events.push(match &event.what {
-                    EventKind::Unrendered { error, .. } if lacks_address => occurs(&message, Kind::Skipped, error),
+                    EventKind::Unrendered { error, .. } if lacks_address => {
+                        occurs(&message, Kind::Skipped, error)
+                    }
                     EventKind::Unrendered { error, .. } => occurs(&message, Kind::Failed, error),
                     _ => occurs(&message, Kind::Waiting, ""),
                 });
-                self.unsent.insert((id, event.number), (unsent_action(action, lacks_address), message));
+                self.unsent
+                    .insert((id, event.number), (unsent_action(action, lacks_address), message));
             }
             EventKind::Retried { action: number, new_key, .. } => {
                 let (action, message) = self.unsent.get_mut(&(id, *number))?;

@@ -5,6 +5,7 @@
 mod action;
 mod all;
 mod command;
+mod examples;
 mod facts;
 mod failed;
 mod goal;
@@ -48,6 +49,7 @@ use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use action::ACTION_FAILED;
 pub use command::check_outcome;
+pub use examples::{ExampleRun, run_with_examples};
 use history::Replay;
 pub use membership::is_ended_by_audience_edit;
 pub use migrate::migrate;

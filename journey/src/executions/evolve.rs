@@ -167,7 +167,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             retry_action(state, *action, new_key.then_some(event.number))
         }
         EventKind::Skipped { action, .. } => {
-            let awaited_address = state.failed.iter().any(|f| f.number == *action && f.awaits_address());
+            let awaited_address =
+                state.failed.iter().any(|f| f.number == *action && f.awaits_address());
             state.failed.retain(|f| f.number != *action);
             if !awaited_address {
                 resolve_incident(state);

@@ -82,7 +82,8 @@ fn recipient_template(action: &Action) -> Option<&Template> {
     }
     let Body::Map(keys) = &action.body else { return None };
     let is_recipient = |key: &str| RECIPIENT_KEYS.iter().any(|name| name.eq_ignore_ascii_case(key));
-    let (_, value) = keys.iter().find(|(key, _)| action.kind.can_be_message() && is_recipient(key))?;
+    let (_, value) =
+        keys.iter().find(|(key, _)| action.kind.can_be_message() && is_recipient(key))?;
     let values = match value {
         Body::List(items) => items.as_slice(),
         single => std::slice::from_ref(single),

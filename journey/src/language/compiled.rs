@@ -473,6 +473,16 @@ pub struct Action {
     pub options: crate::customers::contact::message::MessageOptions,
 }
 
+impl Action {
+    /// The values that an email passes to its template.
+    pub fn with(&self) -> Option<&Body> {
+        match &self.body {
+            Body::Map(keys) => keys.get("with"),
+            _ => None,
+        }
+    }
+}
+
 /// The body of an action: a JSON value whose strings may be templates.
 #[derive(Debug)]
 pub enum Body {

@@ -56,6 +56,7 @@ mod need;
 mod observed;
 mod operators;
 mod pattern;
+mod reads;
 mod split;
 mod tags;
 mod tree;
@@ -67,6 +68,7 @@ pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::ObservedValues;
+pub(crate) use reads::is_fact_root;
 pub use tags::tags_as_text_warning;
 pub use walk::MAX_LIST_LENGTH;
 

@@ -64,6 +64,7 @@ mod testfile;
 mod time;
 mod tour;
 mod unaddressed;
+mod unreceived;
 mod upgraded;
 mod values;
 mod visitor_text;

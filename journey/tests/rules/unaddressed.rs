@@ -6,7 +6,8 @@ use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::reports::tally::Tally;
 
-const SMS: &str = r#"webhook: { to: sms, await: text, body: { to: "{{ customer.phone }}", text: Hi } }"#;
+const SMS: &str =
+    r#"webhook: { to: sms, await: text, body: { to: "{{ customer.phone }}", text: Hi } }"#;
 const PHONE_ARRIVES: &str = r#"crm.changed attributes={"phone":"+447700900121"}"#;
 
 /// A journey with one action. It ends at once, or else waits for `a.done`.
@@ -60,7 +61,11 @@ fn only_an_ordinary_message_to_the_customers_own_address_is_skipped() {
         (sms(r#"To: "whatsapp:{{ customer.phone | remove: ' ' }}""#), "{}", skipped),
         (sms(r#"recipients: ["{{ customer.phone }}"]"#), "{}", skipped),
         (sms(r#"to: "{{ customer.phone }}", text: "{{ customer.name }}""#), "{}", skipped),
-        (sms(r#"to: "{{ customer.phone }}", text: "{{ customer.name }}""#), r#"{"phone":"+15005550101"}"#, failed),
+        (
+            sms(r#"to: "{{ customer.phone }}", text: "{{ customer.name }}""#),
+            r#"{"phone":"+15005550101"}"#,
+            failed,
+        ),
         (sms(r#"to: "+15005550101", text: "Call {{ customer.phone }}""#), "{}", failed),
         (sms(r#"record: 7, phone: "{{ customer.phone }}""#), "{}", failed),
     ] {

@@ -158,12 +158,10 @@ impl Forecast<'_> {
                     Some((execution, owed)) => {
                         self.predict_pending(journey, execution, defined, owed)?
                     }
-                    None if failed.is_some() => {
-                        Err(Refusal::new(
-                            "missing_value",
-                            "a value in the message is missing or invalid",
-                        ))
-                    }
+                    None if failed.is_some() => Err(Refusal::new(
+                        "missing_value",
+                        "a value in the message is missing or invalid",
+                    )),
                     None if started
                         .is_some_and(|e| !message::can_reach_action(journey, defined, e)) =>
                     {

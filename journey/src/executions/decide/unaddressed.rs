@@ -42,7 +42,8 @@ impl DecisionBuilder<'_> {
         };
 
         // The message record needs the endpoint or call, which is the message's channel.
-        let channel = action.to.as_ref().filter(|_| !action.kind.has_destination(Destination::Relay));
+        let channel =
+            action.to.as_ref().filter(|_| !action.kind.has_destination(Destination::Relay));
         let to = channel.and_then(|to| to.render(&self.compiled.base, &self.scope(signal)).ok());
         self.emit(EventKind::Unrendered {
             action: event::Action { to: to.unwrap_or_default(), ..self.unrendered_action(action) },

@@ -200,7 +200,8 @@ impl DecisionBuilder<'_> {
             let is_replaced = if failed.awaits_address() {
                 self.retry_unaddressed(failed)
             } else {
-                self.render_again(failed, system_attribution("the missing value has arrived")).is_ok()
+                self.render_again(failed, system_attribution("the missing value has arrived"))
+                    .is_ok()
             };
             if is_replaced {
                 self.skip_unrendered_rounds(place);

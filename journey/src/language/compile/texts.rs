@@ -7,6 +7,7 @@ use crate::feature::Feature;
 use crate::language::compiled::FactPath;
 use crate::language::definition::{self, Condition, Location, Prose};
 use crate::language::expr::{EvalSettings, Expression, ExpressionError};
+use crate::language::reads::FieldRead;
 use crate::language::template::{Syntax, Template, has_tags, language};
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
@@ -59,6 +60,7 @@ impl JourneyCompiler<'_> {
         match Expression::read(&condition.text) {
             Ok(expression) => {
                 self.record_mentions(&expression, &condition.place);
+                self.record_reads(|| expression.field_reads(), &condition.place);
                 let mut paths = expression.builtins().iter();
                 self.texts.tests_owner |= paths.any(|path| path.0 == ["execution", "owner"]);
                 Some(expression)
@@ -133,6 +135,7 @@ impl JourneyCompiler<'_> {
         match self.parse_text(prose) {
             Ok(template) => {
                 template.expressions().for_each(|e| self.record_mentions(e, &prose.place));
+                self.record_reads(|| template.field_reads(), &prose.place);
                 if template.has_fallback() {
                     self.features.insert(Feature::TemplateFallback);
                 }
@@ -214,6 +217,12 @@ impl JourneyCompiler<'_> {
             None => message += &format!(" (line {line} of the text)"),
         }
         (place, message)
+    }
+
+    fn record_reads(&mut self, find: impl FnOnce() -> Vec<FieldRead>, place: &Location) {
+        if self.known.seen.is_some() {
+            self.texts.uses.reads.extend(find().into_iter().map(|read| (read, place.clone())));
+        }
     }
 
     fn record_mentions(&mut self, expression: &Expression, place: &Location) {

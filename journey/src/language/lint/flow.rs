@@ -2,8 +2,9 @@
 //! stage.
 
 use crate::data::value::Value;
-use crate::language::compiled::{CompiledJourney, Stage, Trigger};
+use crate::language::compiled::{Action, CompiledJourney, Stage, Trigger};
 use crate::language::definition::{self, Problems};
+use crate::language::place::{Part, Place};
 use crate::problem::Code;
 
 pub(super) fn lint(
@@ -40,6 +41,55 @@ pub(crate) fn reachable_stages(
         }
     }
     reached
+}
+
+/// The signal types on the ways to an action: those of the entry rules, and then those of the
+/// transitions. For an action outside the stages, or for none, every way counts.
+pub(crate) fn signal_types_before<'j>(
+    compiled: &'j CompiledJourney,
+    action: Option<&Action>,
+) -> [Vec<&'j str>; 2] {
+    let place = action.map(|action| Place::parse(&action.place));
+    let own = place.and_then(|place| compiled.by_name.get(place.stage?)).copied();
+    let leads_there = match own {
+        Some(own) => stages_leading_to(compiled, own),
+        None => vec![true; compiled.stages.len()],
+    };
+
+    let rules = compiled.entry.iter().filter(|rule| leads_there[rule.stage]);
+    let entry = rules.flat_map(|rule| &rule.on).map(String::as_str).collect();
+
+    let mut later = Vec::new();
+    for (number, stage) in compiled.stages.iter().enumerate().filter(|(n, _)| leads_there[*n]) {
+        for (index, way) in stage.transitions.iter().enumerate() {
+            let part = place.filter(|_| own == Some(number)).map(|place| place.part);
+            let runs_action = part == Some(Part::Leave) || part == Some(Part::Transition(index));
+            if runs_action || way.to.is_none_or(|to| leads_there[to]) {
+                later.extend(way.trigger.firing_types().iter().map(String::as_str));
+            }
+        }
+    }
+    [entry, later]
+}
+
+/// For each stage, whether it is `target` or leads there.
+fn stages_leading_to(compiled: &CompiledJourney, target: usize) -> Vec<bool> {
+    let mut previous = vec![Vec::new(); compiled.stages.len()];
+    for (number, stage) in compiled.stages.iter().enumerate() {
+        let deadlines = compiled.deadlines.iter().filter(|_| stage.end.is_none());
+        for next in next_stages(stage).chain(deadlines.filter_map(|deadline| deadline.to)) {
+            previous[next].push(number);
+        }
+    }
+
+    let mut leads_there = vec![false; previous.len()];
+    let mut open = vec![target];
+    while let Some(number) = open.pop() {
+        if !std::mem::replace(&mut leads_there[number], true) {
+            open.extend(&previous[number]);
+        }
+    }
+    leads_there
 }
 
 fn check_unreachable(

@@ -9,7 +9,9 @@ use crate::language::action_kind::Destination;
 use crate::language::compiled::{Body, CompiledJourney, FactPath};
 use crate::language::definition::{Location, Problems};
 use crate::language::expr::{Expression, tags_as_text_warning};
+use crate::language::reads::FieldRead;
 use crate::language::seen::{Fields, MAX_FIELD_DEPTH, SeenNames, is_built_in};
+use crate::language::unreceived::FieldTracer;
 use crate::problem::Code;
 use std::collections::BTreeSet;
 
@@ -24,6 +26,8 @@ pub(crate) struct NameUses {
     pub(crate) happened: Vec<(String, Location)>,
     /// Facts, and paths below built-in names such as `signal` and `customer`.
     pub(crate) paths: Vec<(FactPath, Location)>,
+    /// The values that are read, including those inside lists and variables.
+    pub(crate) reads: Vec<(FieldRead, Location)>,
     /// The paths that are compared with a number.
     pub(crate) numbers: Vec<(FactPath, Location)>,
     /// The attributes with tags that are searched with `contains` or `in`.
@@ -67,6 +71,16 @@ pub(crate) fn lint(
                 problems.with_code(Code::UnseenSignalType(kind.clone()));
             }
             problems.warning(place, message, unseen_name_help(similar));
+        }
+    }
+
+    let tracer = FieldTracer::new(seen, compiled, None);
+    for (read, place) in &uses.reads {
+        if let Some(field) = tracer.check(read, &lint.types_of_rule(place))
+            && !field.is_named_in_journey
+            && reported.insert(field.message.clone())
+        {
+            problems.warning(place, field.message, field.help);
         }
     }
 
@@ -285,7 +299,7 @@ impl<'a> UnseenNameLinter<'a> {
 
 /// Splits a fact's path into object and field, if signals of type `kind` can set it. For
 /// `Books.Invoice.updated`, `Books.Invoice.Status` gives `Books.Invoice` and `Status`.
-pub(super) fn split_fact_path<'p>(
+pub(crate) fn split_fact_path<'p>(
     path: &'p FactPath,
     kind: &str,
 ) -> Option<(String, &'p [String])> {
@@ -313,7 +327,10 @@ fn unknown_prefix(path: &[String], lists: &[&Fields]) -> Option<(String, Option<
 
 /// Finds a known name of which `name` may be a typo. This is stricter than `problem::closest_name`:
 /// `order.paid` may well be meant even though only `order.placed` has arrived so far.
-fn find_similar<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> Option<&'n String> {
+pub(crate) fn find_similar<'n>(
+    name: &str,
+    known: impl Iterator<Item = &'n String>,
+) -> Option<&'n String> {
     let name = name.to_lowercase();
     let most = if name.len() < 6 { 1 } else { 2 };
     known

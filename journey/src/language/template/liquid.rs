@@ -13,6 +13,7 @@ mod loops;
 mod needs;
 mod operand;
 mod parse;
+mod reads;
 mod render;
 mod scan;
 mod tree;

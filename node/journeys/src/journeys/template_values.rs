@@ -1,13 +1,16 @@
-//! Warns of values that a template reads but a journey does not provide. Templates are not
-//! versioned with their journeys, so each must suit every version in use.
+//! Warns of values that a template reads but a journey does not provide, or whose signals never
+//! had them. Templates are not versioned with their journeys, so each must suit every version in use.
 
 use super::{figures, templates};
 use sojourn_email::template::{Library, layout_name};
-use sojourn_engine::catalog::{VersionView, View};
+use sojourn_engine::catalog::VersionView;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compile::CheckedJourney;
-use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
+use sojourn_journey::language::compiled::{Action, Body, CompiledJourney, FactPath};
 use sojourn_journey::language::document::{self, Node, NodeKind};
+use sojourn_journey::language::seen::SeenNames;
+use sojourn_journey::language::template::Template;
+use sojourn_journey::language::unreceived::UnreceivedField;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
@@ -25,12 +28,15 @@ struct MissingValue {
 }
 
 impl MissingValue {
-    fn describe(&self, journey: &str) -> String {
-        let reader = match &self.layout {
+    fn reader(&self) -> String {
+        match &self.layout {
             Some(layout) => format!("layout `{layout}`"),
             None => format!("template `{}`", self.template),
-        };
-        format!("{reader} reads `{}`, which {journey} does not provide", self.value)
+        }
+    }
+
+    fn describe(&self, journey: &str) -> String {
+        format!("{} reads `{}`, which {journey} does not provide", self.reader(), self.value)
     }
 
     fn describe_in_version(&self, journey: &str, version: u32) -> String {
@@ -72,50 +78,90 @@ fn missing_value_name(
     (!is_provided).then(|| FactPath(path.0[..2].to_vec()).to_string())
 }
 
-fn missing_values(journey: &CompiledJourney, library: &Library) -> BTreeSet<MissingValue> {
-    let mut found = BTreeSet::new();
-    for email in templates::email_actions(journey) {
-        let lacking = |path: &FactPath| missing_value_name(journey, email.get("with"), path);
-        let names = templates::sent_by_action(email, library);
+/// A template, variant or layout that is part of an email.
+struct SentText<'a> {
+    action: &'a Action,
+    /// The template or variant that is sent.
+    template: &'a str,
+    /// Set if the text is that template's layout.
+    layout: Option<&'a str>,
+    parts: Vec<&'a Template>,
+}
+
+impl SentText<'_> {
+    fn lacking(&self, value: String) -> MissingValue {
+        let layout = self.layout.map(str::to_owned);
+        MissingValue { template: self.template.to_owned(), layout, value }
+    }
+}
+
+fn for_each_sent_text(
+    journey: &CompiledJourney,
+    library: &Library,
+    mut visit: impl FnMut(SentText<'_>),
+) {
+    for (action, names) in templates::senders(journey, library) {
         for sent in names.iter().flat_map(|name| library.with_variants(name)) {
             let layouts =
                 layout_name(sent).into_iter().flat_map(|name| library.with_variants(name));
             for text in layouts.chain([sent]) {
-                let Ok(source) = library.parsed_source(text) else {
-                    continue;
-                };
-                let values = source
-                    .parts()
-                    .into_iter()
-                    .flat_map(|part| part.missing_required_values(&lacking));
-                found.extend(values.map(|value| MissingValue {
-                    template: sent.name.clone(),
-                    layout: (text.name != sent.name).then(|| text.name.clone()),
-                    value,
-                }));
+                if let Ok(source) = library.parsed_source(text) {
+                    let layout = (text.name != sent.name).then_some(text.name.as_str());
+                    visit(SentText { action, template: &sent.name, layout, parts: source.parts() });
+                }
             }
         }
     }
+}
+
+fn missing_values(journey: &CompiledJourney, library: &Library) -> BTreeSet<MissingValue> {
+    let mut found = BTreeSet::new();
+    for_each_sent_text(journey, library, |text| {
+        let lacking = |path: &FactPath| missing_value_name(journey, text.action.with(), path);
+        let values = text.parts.iter().flat_map(|part| part.missing_required_values(&lacking));
+        found.extend(values.map(|value| text.lacking(value)));
+    });
+    found
+}
+
+/// The fields that a journey's templates read from signals that never had them.
+fn unreceived_fields(
+    journey: &CompiledJourney,
+    library: &Library,
+    seen: &SeenNames,
+) -> Vec<(MissingValue, UnreceivedField)> {
+    let mut found = Vec::new();
+    for_each_sent_text(journey, library, |text| {
+        let fields = seen.unreceived_fields(journey, Some(text.action), text.parts.iter().copied());
+        found.extend(fields.into_iter().map(|field| (text.lacking(String::new()), field)));
+    });
     found
 }
 
 /// The warnings about each template and layout, for all journey versions in use.
 pub fn warnings_by_template(
-    view: &View,
+    api: &ApiContext,
     space: &str,
     library: &Library,
     counters: &Tally,
 ) -> BTreeMap<String, BTreeSet<String>> {
     let mut warnings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut add = |gap: &MissingValue, warning: String| {
+        for name in gap.layout.iter().chain([&gap.template]) {
+            warnings.entry(name.clone()).or_default().insert(warning.clone());
+        }
+    };
+
+    let view = api.catalog.newest_view();
+    let seen = api.shards.signal_types.seen_names(space);
     for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
         for (number, compiled) in templates::versions_in_use(space, journey, counters) {
             for gap in missing_values(compiled, library) {
-                for name in gap.layout.iter().chain([&gap.template]) {
-                    warnings
-                        .entry(name.clone())
-                        .or_default()
-                        .insert(gap.describe_in_version(&journey.name, number));
-                }
+                add(&gap, gap.describe_in_version(&journey.name, number));
+            }
+            for (gap, field) in unreceived_fields(compiled, library, &seen) {
+                let message = field.describe(&gap.reader());
+                add(&gap, format!("in journey `{}`, {message}: {}", journey.name, field.help));
             }
         }
     }
@@ -137,6 +183,11 @@ pub(super) async fn add_warnings(
     for gap in missing_values(&checked.compiled, &library) {
         let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
         found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));
+    }
+
+    let seen = api.shards.signal_types.seen_names(space);
+    for (gap, field) in unreceived_fields(&checked.compiled, &library, &seen) {
+        found.insert(field.describe(&gap.reader()), (gap, Some(field.help)));
     }
 
     // Counting customers may involve other nodes, so it is done only if it matters.

@@ -11,7 +11,7 @@ use sojourn_email::template::{
 use sojourn_engine::catalog::{JourneyView, SavedTexts};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::language::action_kind::Destination;
-use sojourn_journey::language::compiled::{Body, CompiledJourney};
+use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
 use sojourn_journey::language::template::{MARKER_CLOSE, MARKER_OPEN, Template, has_tags};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::revised::TextEdit;
@@ -21,6 +21,20 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The templates that a journey names, and the saved ones that its computed names can produce.
 pub fn used_by_journey(journey: &CompiledJourney, saved: &Library) -> BTreeSet<String> {
     email_actions(journey).flat_map(|email| sent_by_action(email, saved)).collect()
+}
+
+/// Each email action, with the templates that it can send.
+pub fn senders<'j>(
+    journey: &'j CompiledJourney,
+    saved: &Library,
+) -> Vec<(&'j Action, Vec<String>)> {
+    let senders = journey.actions().filter_map(|action| match &action.body {
+        Body::Map(keys) if action.kind.has_destination(Destination::Relay) => {
+            Some((action, sent_by_action(keys, saved)))
+        }
+        _ => None,
+    });
+    senders.collect()
 }
 
 /// The keys of each email action.

@@ -1,6 +1,7 @@
 //! The Templates service. Templates and contact policies are stored in the catalog, so every node
 //! has them.
 
+mod examples;
 mod inbox;
 mod preview;
 mod register;

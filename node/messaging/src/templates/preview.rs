@@ -1,6 +1,7 @@
 //! `Templates.Preview` and `SendTest`: a template as one customer would get it. A real customer's
 //! preview is rendered where that customer is, so it sees the same state as a send.
 
+use super::examples::{JourneyChoice, Sender, example_values};
 use super::saved::not_found;
 use crate::limits;
 use sojourn_email::template::{
@@ -30,8 +31,9 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_node_runtime::router::follow;
 use sojourn_node_runtime::signal_types;
+use sojourn_proto::v1::preview_template_response::ExampleGap;
 use sojourn_proto::{rpc, v1};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::{Code, Status};
 
@@ -47,6 +49,7 @@ struct Preview {
     text: Option<String>,
     attributes: BTreeMap<String, Value>,
     vars: BTreeMap<String, Value>,
+    journey: JourneyChoice,
 }
 
 /// Renders the preview that a request asks for.
@@ -91,13 +94,19 @@ pub(super) async fn render(
         text,
         attributes,
         vars: parse_json_object("vars", &request.vars)?,
+        journey: JourneyChoice::from_request(request),
     });
 
     let Some(target) = parse_recipient(space, request)? else {
         let _room = acquire_trial_permit(api, call).await?;
         let sample =
             Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
-        return run_blocking_read(move || Ok(preview.render(sample, None))).await;
+        if !request.use_examples {
+            return run_blocking_read(move || Ok(preview.render(sample, None))).await;
+        }
+        let permissions = call.caller.permissions(&api.catalog.access(), space);
+        let may_read = permissions.contains(Permission::SignalsRead);
+        return run_blocking_read(move || Ok(preview.render_with_examples(sample, may_read))).await;
     };
 
     let target = &target;
@@ -193,10 +202,61 @@ impl Preview {
         }
     }
 
+    fn senders(&self) -> Result<Vec<Sender>, ExampleGap> {
+        self.journey.senders(&self.api, &self.workspace, (&self.templates, &self.name))
+    }
+
+    /// Renders with the values that the signal catalogue's examples would give, as far as the
+    /// caller may read them.
+    fn render_with_examples(
+        &self,
+        sample: Customer,
+        may_read: bool,
+    ) -> v1::PreviewTemplateResponse {
+        let found = self.senders();
+        let senders = found.as_deref().unwrap_or_default();
+        let catalogue = may_read.then(|| self.api.shards.signal_types.types(&self.workspace));
+        let types = catalogue.unwrap_or_default().types;
+
+        let Some(values) = example_values(senders, &types, &sample, clock::wall()) else {
+            let gap = found.as_ref().err().copied().unwrap_or(ExampleGap::NoJourney);
+            let rendered = self.render_for(sample, None, &self.base_settings(None), senders);
+            return v1::PreviewTemplateResponse { example_gap: gap.into(), ..rendered };
+        };
+
+        let execution = &values.run.execution;
+        let mut rendered = self.render_for(sample, Some(execution), &values.journey.base, senders);
+        rendered.warnings.extend(values.run.warnings);
+        rendered.set_example_gap(match values.examples[..] {
+            [] if may_read => ExampleGap::NotReceived,
+            [] => ExampleGap::NotPermitted,
+            _ => ExampleGap::Unspecified,
+        });
+        v1::PreviewTemplateResponse {
+            examples: values.examples,
+            provided_vars: execution.vars.keys().cloned().collect(),
+            ..rendered
+        }
+    }
+
     fn render(
+        &self,
+        customer: Customer,
+        execution: Option<&Execution>,
+    ) -> v1::PreviewTemplateResponse {
+        let id = execution.map(|e| e.id(&self.workspace).to_string());
+        let senders = self.senders().unwrap_or_default();
+        let rendered =
+            self.render_for(customer, execution, &self.base_settings(execution), &senders);
+        v1::PreviewTemplateResponse { execution: id.unwrap_or_default(), ..rendered }
+    }
+
+    fn render_for(
         &self,
         mut customer: Customer,
         execution: Option<&Execution>,
+        base: &EvalSettings,
+        senders: &[Sender],
     ) -> v1::PreviewTemplateResponse {
         let now = clock::wall();
         let stored = self.api.catalog.state().describe_consent(&self.workspace, &customer);
@@ -206,10 +266,8 @@ impl Preview {
             let attribute = Attribute { value: value.clone(), occurred: now };
             customer.attributes.insert(name.clone(), attribute);
         }
-        let id = execution.map(|e| e.id(&self.workspace).to_string());
         let blank = blank_execution(&customer, now);
-        let base = self.base_settings(execution);
-        let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
+        let to = Recipient::new(&customer, execution.unwrap_or(&blank), base, now);
 
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();
@@ -217,7 +275,7 @@ impl Preview {
         let mut rendered =
             preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
 
-        rendered.warnings.extend(self.unset_attribute_warnings(&rendered.template));
+        rendered.warnings.extend(self.unseen_name_warnings(&rendered.template, senders));
         // Sample attributes must not let someone who cannot view customers look up an address in
         // the list.
         let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
@@ -228,19 +286,24 @@ impl Preview {
             let senders = self.api.actions.senders(&self.workspace);
             rendered.warnings.extend(senders.check(&email.from).err());
         }
-
-        v1::PreviewTemplateResponse { execution: id.unwrap_or_default(), ..rendered }
+        rendered
     }
 
-    /// Warnings about the unsaved text, or else about this saved variant.
-    fn unset_attribute_warnings(&self, variant: &str) -> Vec<String> {
+    /// Warnings about attributes and fields that have never arrived, in the unsaved text or else in
+    /// this saved variant.
+    fn unseen_name_warnings(&self, variant: &str, senders: &[Sender]) -> Vec<String> {
         let templates = &self.templates;
         let source = match &self.text {
             Some(text) => Source::read(text, templates.dialect_for(&self.name, text)).ok(),
             None => templates.get(variant).and_then(|saved| templates.parsed_source(saved).ok()),
         };
+        let Some(source) = source else { return Vec::new() };
+
         let seen = self.api.shards.signal_types.seen_names(&self.workspace);
-        source.map_or_else(Vec::new, |source| source.unset_attribute_warnings(&seen))
+        let fields = senders.iter().flat_map(|sender| sender.field_warnings(&source, &seen));
+        let mut warnings = source.unset_attribute_warnings(&seen);
+        warnings.extend(BTreeSet::from_iter(fields));
+        warnings
     }
 
     /// The settings of the execution's journey, or else of the workspace.
@@ -318,7 +381,8 @@ fn parse_recipient(
         }))
         .map(Some);
     }
-    if request.customer.is_none() && request.journey.is_empty() && request.instance.is_none() {
+    let needs_customer = !request.journey.is_empty() && !request.use_examples;
+    if request.customer.is_none() && !needs_customer && request.instance.is_none() {
         return Ok(None);
     }
     Ok(Some(LookupTarget {

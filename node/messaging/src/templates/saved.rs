@@ -136,12 +136,8 @@ impl TemplatesService {
         if let Some((template, stored)) = template.as_mut().zip(current).filter(|_| saved) {
             signal_types::sync::pull_if_stale(&self.api.membership).await;
             let counters = figures::approximate_counters(&self.api, call, space, "").await;
-            let mut gaps = template_values::warnings_by_template(
-                &self.api.catalog.newest_view(),
-                space,
-                &library,
-                &counters,
-            );
+            let mut gaps =
+                template_values::warnings_by_template(&self.api, space, &library, &counters);
             template.journey_warnings.extend(gaps.remove(&name).unwrap_or_default());
 
             warnings.extend(template.warnings.iter().chain(&template.journey_warnings).cloned());
@@ -215,12 +211,7 @@ impl TemplatesService {
         let mut gaps = std::collections::BTreeMap::new();
         if request.usage {
             let counters = figures::approximate_counters(&self.api, &call, space, "").await;
-            gaps = template_values::warnings_by_template(
-                &self.api.catalog.newest_view(),
-                space,
-                &library,
-                &counters,
-            );
+            gaps = template_values::warnings_by_template(&self.api, space, &library, &counters);
             uses = usage::by_template(&self.api, space, &library, &counters);
         }
 

@@ -1,0 +1,78 @@
+//! Finds the [values that an expression reads](crate::language::reads).
+
+use super::Expression;
+use super::tree::{MacroKind, Node, Root};
+use crate::data::value::Value;
+use crate::language::reads::{FieldRead, Step, ValuePath, extended};
+
+impl Expression {
+    pub(crate) fn field_reads(&self) -> Vec<FieldRead> {
+        let mut paths = Vec::new();
+        collect(&self.node, None, &mut paths);
+        let source = self.source.trim();
+        paths.into_iter().map(|path| FieldRead { source: source.to_owned(), path }).collect()
+    }
+
+    /// The path of the value that the expression returns, if it only copies one or filters a list.
+    pub(crate) fn copied_path(&self) -> Option<ValuePath> {
+        collect(&self.node, None, &mut Vec::new())
+    }
+}
+
+/// Whether a path with this root is a fact, rather than a built-in name such as `customer`.
+pub(crate) fn is_fact_root(name: &str) -> bool {
+    Root::from_name(name) == Root::Fact
+}
+
+/// Adds the paths that a node reads, and returns that of its own value, if it has one. `item` is the
+/// path of the enclosing macro's loop variable.
+fn collect(node: &Node, item: Option<&ValuePath>, paths: &mut Vec<ValuePath>) -> Option<ValuePath> {
+    let own = match node {
+        Node::Path(path) => {
+            let names = std::iter::once(&path.name).chain(&path.fields);
+            names.cloned().map(Step::Field).collect()
+        }
+        Node::Local => item?.clone(),
+        Node::Select(from, name) => {
+            extended(collect(from, item, paths)?, Step::Field(name.clone()))
+        }
+        Node::Index(from, index) => {
+            collect(index, item, paths);
+            let step = match &**index {
+                Node::Literal(Value::String(name)) => Step::Field(name.clone()),
+                _ => Step::Item,
+            };
+            extended(collect(from, item, paths)?, step)
+        }
+        Node::Macro(each) => {
+            let list = collect(&each.range, item, paths);
+            let inner = list.clone().map(|list| extended(list, Step::Item));
+            for part in each.filter.iter().chain([&each.body]) {
+                collect(part, inner.as_ref(), paths);
+            }
+            return list.filter(|_| each.kind == MacroKind::Filter);
+        }
+        other => {
+            for operand in operands(other) {
+                collect(operand, item, paths);
+            }
+            return None;
+        }
+    };
+    paths.push(own.clone());
+    Some(own)
+}
+
+/// The operands of a node that computes a new value.
+fn operands(node: &Node) -> Vec<&Node> {
+    match node {
+        Node::Has(one) | Node::Not(one) | Node::Negate(one) | Node::Matches(one, _) => vec![&**one],
+        Node::And(all) | Node::Or(all) | Node::List(all) | Node::Call(_, all) => {
+            all.iter().collect()
+        }
+        Node::If(parts) => parts.iter().collect(),
+        Node::Binary(_, sides) => sides.iter().collect(),
+        Node::Map(entries) => entries.iter().flat_map(|(key, value)| [key, value]).collect(),
+        _ => Vec::new(),
+    }
+}
