@@ -4,6 +4,7 @@
 
 mod columns;
 mod executions;
+mod goal;
 mod messages;
 pub mod rows;
 mod signals;
@@ -21,6 +22,7 @@ use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
 use executions::{EncodedDecision, ExecutionRowCollector};
+use goal::GoalRowReader;
 use messages::EmailEventCollector;
 use prost::Message;
 use rows::{Row, Values};
@@ -99,6 +101,7 @@ impl<'a> TableReader<'a> {
             states: HeaderWriter {
                 workspace: &request.workspace,
                 with_links: request.paging.as_ref().is_some_and(|paging| paging.links),
+                goal_journey: wanted.goal.as_ref().map(|goal| goal.journey.as_str()),
                 values: Vec::new(),
             },
             names: NameInterner::default(),
@@ -168,7 +171,17 @@ impl<'a> TableReader<'a> {
                 .get((activity as usize).wrapping_sub(1))
                 .is_none_or(|kind| kind == ENROLLED_SIGNAL_TYPE)
         };
-        if self.with_history
+        if let Some(goal) = &self.wanted.goal {
+            if record.may_have_entered {
+                let mut reader = GoalRowReader {
+                    goal,
+                    workspace: self.states.workspace,
+                    columns: &mut self.columns,
+                    names: &mut self.names,
+                };
+                reader.read(&record, taken, pass, self.wanted.since.map(Time), &mut self.rows)?;
+            }
+        } else if self.with_history
             || traced.any(|(step, count)| {
                 needs_history(step.activity) || count >= MIN_TRUNCATED_TRACE_EVENTS
             })

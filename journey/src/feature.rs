@@ -90,6 +90,8 @@ pub enum Feature {
     Splits,
     /// The key `metrics` of splits.
     SplitMetrics,
+    /// Goals that are signals, and the rows of the event table that they are computed from.
+    SignalGoals,
     /// Versions that are live for a share of new executions.
     Rollouts,
     /// Workspaces whose outgoing actions are captured.
@@ -394,6 +396,7 @@ impl Feature {
             Feature::StayTransitions => (8, "a transition without `to`"),
             Feature::Splits => (8, "`split`"),
             Feature::SplitMetrics => (9, "`metrics` in a split"),
+            Feature::SignalGoals => (12, "a signal as a goal"),
             Feature::Rollouts => (8, "gradual rollouts"),
             Feature::Sandboxes => (8, "sandbox workspaces"),
             Feature::Reminders => (8, "`remind`"),

@@ -21,6 +21,8 @@ pub enum Code {
     NoStages,
     /// Customers can get stuck in a stage, because no transition is certain to fire.
     DeadEnd,
+    /// A converting exit cannot fire after the journey's last message.
+    ExitMissesLastMessage,
     /// A key needs a trigger that names a signal type.
     NeedsSignal,
     /// A map needs one of these keys, which are separated by spaces.

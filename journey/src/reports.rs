@@ -2,5 +2,6 @@
 
 pub mod conformance;
 pub mod experiment;
+pub mod goal;
 pub mod marks;
 pub mod tally;

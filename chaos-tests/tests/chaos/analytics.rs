@@ -15,5 +15,6 @@ mod path_cache;
 mod path_reports;
 mod paths;
 mod shop;
+mod signal_goals;
 mod slices;
 mod weeks;

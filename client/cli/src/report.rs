@@ -1,5 +1,6 @@
 //! Formats a journey report, from a server or a simulation, as a table or JSON.
 
+pub(crate) mod goal;
 mod messages;
 
 use super::show;
@@ -9,7 +10,7 @@ use sojourn_journey::executions::split::{CONVERTED_OUTCOME, NEUTRAL_OUTCOME};
 use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_journey::reports::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Error};
+use sojourn_sdk::{Client, Code, Error};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Report {
@@ -29,6 +30,8 @@ pub(super) struct Report {
     pub is_from_server: bool,
     pub messages: Vec<v1::MessageCounts>,
     pub entry_caps: Vec<v1::EntryCapReport>,
+    /// The results of the goal, if that is a signal.
+    pub goal: Option<v1::GetGoalResponse>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -232,7 +235,23 @@ impl Report {
             is_from_server: true,
             messages: wire.messages,
             entry_caps: wire.entry_caps,
+            goal: None,
         }
+    }
+
+    /// Adds the results of the journey's signal goal, if it has one.
+    ///
+    /// # Errors
+    /// They cannot be computed. The rest of the report is still valid.
+    pub async fn fetch_goal(&mut self, client: &Client, version: Option<u32>) -> Result<(), Error> {
+        let results = client.goal(&self.journey, version).await;
+        match results {
+            Ok(results) => self.goal = results.goal.is_some().then_some(results),
+            // The server is too old to have such goals.
+            Err(error) if error.code() == Code::Unsupported => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     /// Durations are in seconds.
@@ -264,12 +283,16 @@ impl Report {
         let messages: Vec<Value> = self.messages.iter().map(messages::message_json).collect();
         let entry_caps: Vec<Value> = self.entry_caps.iter().map(messages::cap_json).collect();
 
-        json!({
+        let mut value = json!({
             "journey": self.journey, "started": self.started, "active": self.active, "moves": self.moves,
             "stages": stages, "outcomes": outcomes, "flows": flows, "overrides": self.overrides,
             "incidents": self.incidents, "messages": messages, "entry_caps": entry_caps,
             "migrated_in": self.migrated_in, "migrated_out": self.migrated_out,
-        })
+        });
+        if let Some(results) = &self.goal {
+            value["goal"] = goal::results_json(results);
+        }
+        value
     }
 
     /// Sums up the outcomes in the terms of docs/measure/analytics.md.
@@ -371,7 +394,12 @@ impl Report {
                     show::count(o.count),
                 ]);
             }
-            text.push_str(&format!("\n\n{outcomes}\n\n{}", self.conversion_summary()));
+            text.push_str(&format!("\n\n{outcomes}"));
+        }
+        match &self.goal {
+            Some(results) => text.push_str(&format!("\n\n{}", goal::results_text(results))),
+            None if self.outcomes.is_empty() => {}
+            None => text.push_str(&format!("\n\n{}", self.conversion_summary())),
         }
         if let Some(messages) = messages::message_results_table(&self.messages) {
             text.push_str(&format!("\n\n{messages}"));

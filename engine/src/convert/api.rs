@@ -108,6 +108,7 @@ pub fn problem_to_proto(p: &Problem) -> v1::Problem {
             Some(Code::MissingTemplate) => v1::problem::Code::MissingTemplate,
             Some(Code::NoStages) => v1::problem::Code::NoStages,
             Some(Code::DeadEnd) => v1::problem::Code::DeadEnd,
+            Some(Code::ExitMissesLastMessage) => v1::problem::Code::ExitMissesLastMessage,
             Some(Code::NeedsSignal) => v1::problem::Code::NeedsSignal,
             Some(Code::MissingKey(_)) => v1::problem::Code::MissingKey,
             Some(Code::UnseenSignalType(_)) => v1::problem::Code::UnseenSignalType,

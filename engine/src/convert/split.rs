@@ -99,7 +99,7 @@ pub fn period_to_proto(period: PeriodResults) -> v1::ExperimentPeriod {
     let (goal, outcome) = match period.measure {
         SuccessMeasure::Goal { stage, .. } => (stage, ""),
         SuccessMeasure::Converted => (String::new(), CONVERTED_OUTCOME),
-        SuccessMeasure::Nothing => (String::new(), ""),
+        SuccessMeasure::Signal { .. } | SuccessMeasure::Nothing => (String::new(), ""),
     };
     v1::ExperimentPeriod {
         goal,
@@ -113,7 +113,8 @@ pub fn period_to_proto(period: PeriodResults) -> v1::ExperimentPeriod {
     }
 }
 
-fn group_to_proto(group: GroupResult) -> v1::ExperimentGroup {
+/// Converts the results of one group.
+pub fn group_to_proto(group: GroupResult) -> v1::ExperimentGroup {
     let GroupTally { customers, goals, .. } = group.counts;
     v1::ExperimentGroup {
         group: group.name,

@@ -25,16 +25,16 @@ use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 // Protobuf field numbers of the event kinds in `v1::Event`.
-const STARTED_FIELD: u32 = 10;
+pub(super) const STARTED_FIELD: u32 = 10;
 const FACT_FIELD: u32 = 11;
 const VARIABLE_FIELD: u32 = 12;
 const MOVED_FIELD: u32 = 16;
 const SIGNAL_WAITS_FIELD: u32 = 29;
 const SIGNAL_TAKEN_FIELD: u32 = 30;
-const ENDED_FIELD: u32 = 32;
+pub(super) const ENDED_FIELD: u32 = 32;
 const REFUSED_FIELD: u32 = 33;
 const CAUGHT_UP_FIELD: u32 = 51;
-const ASSIGNED_FIELD: u32 = 130;
+pub(super) const ASSIGNED_FIELD: u32 = 130;
 /// Field numbers of the remaining events that reports use. These are rare, so they are fully
 /// decoded as `stored::EventMoves`.
 const FULLY_DECODED_EVENTS: [u32; 7] = [21, 23, 24, 25, 26, ENDED_FIELD, 120];
@@ -335,26 +335,17 @@ impl ExecutionRowCollector {
         version: u32,
         names: &mut NameInterner,
     ) -> Result<usize, Unreadable> {
-        let slot = slot_hash(part.journey, part.instance);
-        let (customer, run) = match part.origin {
-            None => (decided.hash, part.run),
-            Some(origin) => {
-                let origin: stored::Origin = decode(origin)?;
-                let key = identifier_from_proto(origin.key.unwrap_or_default());
-                (crate::record_id::hash_of(decided.workspace, &key), origin.run)
-            }
-        };
-
+        let id = execution_id(decided.workspace, decided.hash, part)?;
         let header = Row::Execution {
             journey: names.intern(part.journey),
-            id: ExecutionId { customer, slot, run },
+            id,
             version,
             time: decided.outline.at,
         };
         let mut rows = Vec::with_capacity(128);
         header.write(&mut rows);
 
-        self.indexes.insert((slot, part.run), self.all.len());
+        self.indexes.insert((id.slot, part.run), self.all.len());
         self.all.push(Execution {
             rows,
             idle_input: None,
@@ -451,6 +442,23 @@ impl ExecutionRowCollector {
     }
 }
 
+/// The ID of a part's execution, which a merge does not change. `hash` is that of its record.
+pub(super) fn execution_id(
+    workspace: &str,
+    hash: u64,
+    part: &Part<'_>,
+) -> Result<ExecutionId, Unreadable> {
+    let (customer, run) = match part.origin {
+        None => (hash, part.run),
+        Some(origin) => {
+            let origin: stored::Origin = decode(origin)?;
+            let key = identifier_from_proto(origin.key.unwrap_or_default());
+            (crate::record_id::hash_of(workspace, &key), origin.run)
+        }
+    };
+    Ok(ExecutionId { customer, slot: slot_hash(part.journey, part.instance), run })
+}
+
 /// Sets [`SHARED_SIGNAL_COLUMN`] for an encoded `v1::Signal`.
 pub(super) fn mark_shared_signal(
     signal: &[u8],
@@ -490,7 +498,7 @@ fn input_without_values(time: i64) -> Row<'static> {
     Row::Input { time, values: Values::default() }
 }
 
-fn to_ending(ended: &v1::event::Ended) -> Ending {
+pub(super) fn to_ending(ended: &v1::event::Ended) -> Ending {
     match ended.outcome.as_deref() {
         Some(CONVERTED_OUTCOME) => Ending::Converted,
         Some(NEUTRAL_OUTCOME) => Ending::Neutral,

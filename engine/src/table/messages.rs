@@ -13,7 +13,7 @@ use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 use std::collections::HashSet;
 
 // Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.
-const SETTLED_FIELD: u32 = 21;
+pub(super) const SETTLED_FIELD: u32 = 21;
 const RETRIED_FIELD: u32 = 34;
 const UNRENDERED_FIELD: u32 = 42;
 const SKIPPED_FIELD: u32 = 3;
@@ -26,9 +26,15 @@ pub(super) struct EmailEventCollector {
     /// have no messages, and their decisions are then never decoded.
     deferred: Vec<u8>,
     events: Vec<MessageEvent>,
+    keeps_ids: bool,
 }
 
 impl EmailEventCollector {
+    /// A collector whose events have their `id`, which names their execution.
+    pub fn keeping_ids() -> EmailEventCollector {
+        EmailEventCollector { keeps_ids: true, ..EmailEventCollector::default() }
+    }
+
     /// Adds the customer's next decision. `signal` is its cause, if that is a signal.
     pub fn add(&mut self, decision: &[u8], signal: Option<&[u8]>) -> Result<(), Unreadable> {
         if self.deferred.len() < DEFERRED_DECISION_BYTES && !may_have_outcome(decision, signal)? {
@@ -65,6 +71,7 @@ impl EmailEventCollector {
                     class: event.class,
                     untracked: event.untracked,
                     url: event.url,
+                    id: if self.keeps_ids { event.id } else { String::new() },
                     ..MessageEvent::default()
                 });
             }

@@ -35,7 +35,7 @@ pub const ENDINGS: [(&str, Ending); 5] = [
 ];
 
 /// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come
-/// last.
+/// last. The rows of a goal have an order of their own, which `goal.rs` describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Row<'a> {
     /// The key of a record.
@@ -77,6 +77,10 @@ pub enum Row<'a> {
     Continued(u32),
     /// A migration from this version mapped one stage to another.
     Mapped { version: u32, from: u32, to: u32 },
+    /// Only for a goal: the processing time of the rows that follow.
+    Arrival(i64),
+    /// Only for a goal: this execution ended, perhaps because of a merge.
+    Ended { id: ExecutionId, is_merged: bool },
 }
 
 /// Encoded pairs of a column index and its value, as written by [`put_value`].
@@ -170,6 +174,10 @@ impl Row<'_> {
             Row::Repeated(column) => put(16, &[column], &[], &[]),
             Row::Cleared(column) => put(17, &[column], &[], &[]),
             Row::Mapped { version, from, to } => put(15, &[version, from, to], &[], &[]),
+            Row::Arrival(time) => put(18, &[], &[wide(time)], &[]),
+            Row::Ended { id, is_merged } => {
+                put(19, &[is_merged.into(), id.run], &[id.customer, id.slot], &[]);
+            }
         }
     }
 }
@@ -247,6 +255,15 @@ impl<'a> Iterator for Rows<'a> {
             },
             16 => Row::Repeated(self.read_number()?),
             17 => Row::Cleared(self.read_number()?),
+            18 => Row::Arrival(self.read_time()?),
+            19 => Row::Ended {
+                is_merged: self.read_number()? != 0,
+                id: ExecutionId {
+                    run: self.read_number()?,
+                    customer: take_fixed(&mut self.0)?,
+                    slot: take_fixed(&mut self.0)?,
+                },
+            },
             _ => return None,
         })
     }

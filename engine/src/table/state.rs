@@ -22,6 +22,9 @@ pub(super) struct Record<'a> {
     pub trace: &'a [u8],
     /// Whether the table needs the customer even if they have no events.
     pub is_needed: bool,
+    /// Whether the history may matter to the goal of [`HeaderWriter::goal_journey`]: the record has
+    /// a run of that journey, has forgotten some runs, or has been merged into another.
+    pub may_have_entered: bool,
 }
 
 impl Record<'_> {
@@ -36,6 +39,8 @@ impl Record<'_> {
 pub(super) struct HeaderWriter<'a> {
     pub workspace: &'a str,
     pub with_links: bool,
+    /// The journey whose goal the table is for, if any.
+    pub goal_journey: Option<&'a str>,
     /// A buffer for the values of one customer.
     pub values: Vec<u8>,
 }
@@ -67,7 +72,13 @@ impl HeaderWriter<'_> {
             }
         }
 
+        let may_have_entered = self.goal_journey.is_some_and(|journey| {
+            customer.runs.iter().any(|run| run.journey == journey)
+                || customer.forgotten > 0
+                || state.pointer().is_some()
+        });
         Some(Record {
+            may_have_entered,
             identifier,
             name,
             trace: state.trace.bytes(),
@@ -95,6 +106,7 @@ impl HeaderWriter<'_> {
         let is_wanted = |name: &str| columns.attributes.iter().any(|(_, wanted)| *wanted == name);
         let mut attributes = Vec::new();
         let mut wants_identifier = is_wanted(identifier);
+        let mut may_have_entered = false;
         for part in fields(state) {
             let part = part?;
             match part.number {
@@ -102,7 +114,14 @@ impl HeaderWriter<'_> {
                     wants_identifier |= is_wanted(field(part.bytes, 1)?.text()?)
                 }
                 4 => put_named_value(part.bytes, &columns.attributes, &mut attributes)?,
+                5 if self.goal_journey.is_some() => {
+                    may_have_entered |= self.goal_journey == Some(field(part.bytes, 1)?.text()?);
+                }
+                13 => may_have_entered |= part.value > 0,
                 15 => trace = part.bytes,
+                17 if self.goal_journey.is_some() => {
+                    may_have_entered |= !field(part.bytes, 3)?.bytes.is_empty();
+                }
                 16 if self.with_links => self.write_links(part.bytes, to)?,
                 130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
                 _ => {}
@@ -116,7 +135,13 @@ impl HeaderWriter<'_> {
         } else {
             self.values.append(&mut attributes)
         }
-        Ok(Some(Record { identifier, name, trace, is_needed: self.finish(start, to) }))
+        Ok(Some(Record {
+            identifier,
+            name,
+            trace,
+            may_have_entered,
+            is_needed: self.finish(start, to),
+        }))
     }
 
     fn add_attributes(&mut self, customer: &Customer, columns: &Columns<'_>) {

@@ -104,9 +104,11 @@ impl CompiledJourney {
         self.stages.iter().filter_map(|stage| stage.split.as_ref())
     }
 
-    /// The signal types that the metrics of the journey's splits count.
+    /// The signal types that the journey's goal and the metrics of its splits count.
     pub fn measured_signal_types(&self) -> impl Iterator<Item = &String> {
-        self.splits().flat_map(|split| &split.metrics).flat_map(|metric| &metric.on)
+        let metrics = self.splits().flat_map(|split| &split.metrics);
+        let goal = self.signal_goal.iter().flat_map(|goal| &goal.on);
+        goal.chain(metrics.flat_map(|metric| &metric.on))
     }
 
     pub fn split(&self, name: &str) -> Option<&Split> {
@@ -126,7 +128,7 @@ pub struct GroupAssignment {
     /// imported history.
     pub counted: bool,
     /// What counts as a success. `None` below feature level 9, where the run's own goal is used
-    /// instead.
+    /// instead, and if the goal is a signal, which only reports count.
     pub target: Option<ExperimentTarget>,
     /// Whether this assignment's success has been counted.
     pub credited: bool,

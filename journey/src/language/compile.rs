@@ -5,6 +5,7 @@ mod action;
 mod audience;
 mod date;
 mod entry;
+mod goal;
 mod idle;
 mod message;
 mod owner;
@@ -181,6 +182,7 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
 
     if let Some(compiled) = &compiled {
         lint::lint(&definition, compiled, known.seen.as_ref(), &mut problems);
+        lint::conversion::lint(&definition, compiled, known, &mut problems);
         lint::email::lint(&definition, compiled, known, &mut problems);
         if let Some(now) = known.now {
             lint::dates::lint(&definition, compiled, now, &mut problems);
@@ -275,7 +277,8 @@ impl<'k> JourneyCompiler<'k> {
 
         let entry = self.compile_entry_rules(definition);
         let exit = self.compile_exit_rules(definition);
-        let goal = self.compile_goal(definition);
+        let goal = self.compile_stage_goal(definition);
+        let signal_goal = self.compile_signal_goal(definition);
         let deadlines = self.compile_deadlines(None, definition.deadline.as_ref());
         let identify_by = self.compile_identify_by(definition);
         let instance_key = definition.instance_key.as_ref().map(|key| self.compile_expression(key));
@@ -313,6 +316,7 @@ impl<'k> JourneyCompiler<'k> {
             entry: entry?,
             exit: exit?,
             goal: goal?,
+            signal_goal,
             deadlines: deadlines?,
             on_move: on_move?,
             identify_by,
@@ -338,6 +342,7 @@ impl<'k> JourneyCompiler<'k> {
         let outline = JourneyMetadata::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.depends_on_customer();
+        self.bind_goal_to_instances(definition, &mut compiled);
         idle::track_idle_signal_types(&mut compiled);
 
         let needed: Vec<Feature> =

@@ -12,6 +12,7 @@ use crate::language::action_kind::ActionKind;
 use crate::language::expr::Expression;
 use crate::language::template::Template;
 use crate::language::wait::{DateOptions, Wait};
+use crate::reports::goal::SignalGoal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
@@ -34,7 +35,10 @@ pub struct CompiledJourney {
     pub by_name: BTreeMap<String, usize>,
     pub entry: Vec<CompiledEntry>,
     pub exit: Vec<Exit>,
+    /// The goal, if it is a stage.
     pub goal: Option<Goal>,
+    /// The goal, if it is a signal.
+    pub signal_goal: Option<SignalGoal>,
     pub deadlines: Vec<Deadline>,
     /// Actions that run on every move.
     pub on_move: Vec<Action>,

@@ -50,7 +50,7 @@ document! {
         "title" title: Option<Prose>,
         /// A description of the journey's purpose.
         "description" description: Option<Prose>,
-        /// The stage that counts as success in reports.
+        /// The signal or stage that counts as success in reports.
         "goal" goal: Option<Goal>,
         /// Time limits for the whole execution.
         "deadline" deadline: Option<Several<Deadline>>,
@@ -94,12 +94,27 @@ document! {
 }
 
 document! {
-    /// The stage that counts as success, with an optional time limit.
-    Goal, "a goal" {
+    /// The signal or stage that counts as success, with an optional time limit.
+    Goal, "a goal", needs "on" or "stage" {
         /// The stage that customers should reach.
-        "stage" stage: Slug,
-        /// The time allowed to reach the stage, counted from the start of the execution.
+        "stage" stage: Option<Slug>,
+        /// The signal types that count as success, even after the execution has ended.
+        "on" on: Option<Several<SignalType>>,
+        /// A condition that a signal must meet to count.
+        "where" where_: Option<Condition>,
+        /// The time allowed to reach the goal, counted from the start of the execution.
         "within" within: Option<Span>,
+        /// The revenue of each signal, such as `signal.data.total`.
+        "amount" amount: Option<Condition>,
+        /// The amount's currency: a code or an expression. Default: the signal's field `currency`,
+        /// or else the journey's.
+        "currency" currency: Option<Condition>,
+        /// Identifies the order or other record that a signal is about, such as `signal.data.id`.
+        /// Only the first signal about each record counts.
+        "once_per" once_per: Option<Condition>,
+        /// Whether a signal counts only for the execution of its own `instance_key`. Default: true
+        /// if an exit rule or a transition waits for the signal.
+        "same_instance" same_instance: Option<bool>,
     }
 }
 

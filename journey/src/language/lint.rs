@@ -7,6 +7,7 @@
 mod action;
 mod audience;
 mod branches;
+pub(crate) mod conversion;
 pub(crate) mod dates;
 pub(crate) mod email;
 mod emails_at_once;

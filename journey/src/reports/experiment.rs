@@ -6,9 +6,11 @@
 pub mod metric;
 
 use crate::data::draw::DRAW_BUCKETS;
+use crate::data::time::Span;
 use crate::executions::split::{Group, Split};
 use crate::language::compiled::CompiledJourney;
 use crate::reports::tally::{GroupTally, SplitTally};
+use std::collections::BTreeSet;
 
 /// The minimum size of both groups before a difference can be significant.
 pub const MIN_CUSTOMERS_PER_GROUP: u64 = 100;
@@ -32,6 +34,13 @@ pub enum SuccessMeasure {
         stage: String,
         /// The goal's window, as written.
         within: Option<String>,
+    },
+    /// A signal, which is counted from history. A new amount does not change what a success is.
+    Signal {
+        on: BTreeSet<String>,
+        condition: Option<String>,
+        within: Option<Span>,
+        once_per: Option<String>,
     },
     /// Ending with the outcome [`crate::executions::split::CONVERTED_OUTCOME`], in a journey
     /// without a goal.
@@ -110,17 +119,24 @@ pub fn results_by_period<'a>(
 
     let report =
         |(versions, split, measure, counts): (Vec<u32>, &Split, SuccessMeasure, SplitTally)| {
-            let groups = compare_groups(split, &counts);
+            let (groups, winner) = compare(split, &counts);
             PeriodResults {
                 measure,
                 versions,
-                winner: winner(&groups).map(|group| group.name.clone()),
+                winner,
                 sample_mismatch: has_sample_ratio_mismatch(split, &counts),
                 merges_across: counts.merges_across,
                 groups,
             }
         };
     joined.into_iter().map(report).collect()
+}
+
+/// Returns the results of a split's groups, and the name of the winner.
+pub fn compare(split: &Split, counts: &SplitTally) -> (Vec<GroupResult>, Option<String>) {
+    let groups = compare_groups(split, counts);
+    let winner = winner(&groups).map(|group| group.name.clone());
+    (groups, winner)
 }
 
 /// Splits a version's counts by what counted as a success for those customers.
@@ -133,6 +149,17 @@ fn counts_by_measure(
             stage: compiled.stages[goal.stage].name.clone(),
             within: goal.within.as_ref().map(|within| within.source.clone()),
         };
+        return vec![(measure, counts)];
+    }
+    if let Some(goal) = &compiled.signal_goal {
+        let measure = SuccessMeasure::Signal {
+            on: goal.on.iter().cloned().collect(),
+            condition: goal.condition.clone(),
+            within: goal.within.as_ref().map(|(span, _)| *span),
+            once_per: goal.once_per.clone(),
+        };
+        // After a migration, the counters may include another version's stage goal.
+        counts.groups.values_mut().for_each(|group| group.goals = 0);
         return vec![(measure, counts)];
     }
     if counts.groups.values().all(|g| g.customers == g.targeted) {

@@ -11,6 +11,8 @@ use crate::data::value::Value;
 use crate::language::expr::{EvalSettings, Expression, Scope, allowance};
 use std::collections::BTreeMap;
 
+/// The fields at the top of a signal's data that usually name its currency.
+pub const USUAL_CURRENCY_FIELDS: [&str; 3] = ["currency", "Currency", "currency_code"];
 /// The most conditions in one request. Each is parsed on its own thread.
 const MAX_CONDITIONS: usize = 100;
 
@@ -150,13 +152,17 @@ pub fn text_of(value: Value) -> String {
     }
 }
 
+/// Whether a stored signal is all that an expression needs.
+pub(crate) fn reads_only_signal(expression: &Expression) -> bool {
+    let mut roots = expression.builtins().iter().map(|path| path.0.first());
+    expression.mentioned_facts().is_empty()
+        && !expression.reads_builtin("customer")
+        && roots.all(|root| root.is_some_and(|root| root == "signal"))
+}
+
 fn parse_signal_expression(text: &str) -> Result<Expression, String> {
     let read = Expression::parse(text).map_err(|refused| refused.message)?;
-    let mut roots = read.builtins().iter().map(|path| path.0.first());
-    if !read.mentioned_facts().is_empty()
-        || read.reads_builtin("customer")
-        || roots.any(|root| root.is_none_or(|r| r != "signal"))
-    {
+    if !reads_only_signal(&read) {
         return Err("only `signal` is available there, as in signal.data.amount > 0".to_owned());
     }
     Ok(read)

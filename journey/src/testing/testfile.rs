@@ -33,6 +33,7 @@
 //! history, messages and audiences.
 
 use crate::customers::audience::Audience;
+use crate::customers::contact::ContactPolicy;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
@@ -56,6 +57,7 @@ mod audiences;
 mod compare;
 mod form;
 mod found;
+mod goal;
 mod messages;
 mod next;
 mod operations;
@@ -188,6 +190,8 @@ struct TestRun<'c> {
     start: Time,
     identifiers: Vec<Identifier>,
     signals: usize,
+    /// The policy of the simulation's outbox, if it has one.
+    contact: Option<ContactPolicy>,
     observations: Rc<RefCell<Observations>>,
 }
 
@@ -212,8 +216,9 @@ struct StepEffects {
 #[derive(Default)]
 struct Observations {
     incidents: Vec<String>,
-    /// Whether the goal was reached in time, by execution.
+    /// Whether a stage goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
+    goal_facts: goal::GoalFacts,
     /// The split groups that have been credited with reaching the goal, as `split/group`.
     credited: Vec<String>,
     /// Every decision in full. It is recorded only for a [`Trial`].
@@ -225,6 +230,7 @@ impl Observations {
         if let Some(shown) = &mut self.decisions {
             shown.record(happened);
         }
+        self.goal_facts.record(happened);
 
         match &happened.event.what {
             EventKind::Incident { place, message, action }
@@ -269,8 +275,9 @@ impl<'c> TestRun<'c> {
                 .put_audience(Arc::clone(audience))
                 .map_err(|why| here(format!("`audiences`: {why}")))?;
         }
-        if let Some(policy) = setting.contact_policy(&test.value) {
-            simulation.use_outbox(policy);
+        let contact = setting.contact_policy(&test.value);
+        if let Some(policy) = &contact {
+            simulation.use_outbox(policy.clone());
         }
         let mut steps = test.value.steps.iter();
         if steps.any(|step| step.value.migrate.is_some() || step.value.history.is_some()) {
@@ -294,6 +301,7 @@ impl<'c> TestRun<'c> {
             start,
             identifiers,
             signals: 0,
+            contact,
             observations: noted,
         };
         running.simulation.advance(start);
@@ -336,6 +344,7 @@ impl<'c> TestRun<'c> {
 
     fn run_step(&mut self, step: &Step) -> Result<StepEffects, String> {
         check_step(step)?;
+        self.note_arrival(false);
 
         let mut did = StepEffects {
             first_message: self.simulation.messages().len(),
@@ -386,6 +395,8 @@ impl<'c> TestRun<'c> {
         if let Some(trouble) = self.simulation.problems().first() {
             return Err(trouble.clone());
         }
+        self.note_messages();
+        self.credit_signal_goals();
         Ok(did)
     }
 
@@ -416,8 +427,12 @@ impl<'c> TestRun<'c> {
                 wrong.into_iter().map(|(field, text)| format!("{field}: {text}")).collect();
             return Err(texts.join("; "));
         }
-        self.simulation.key_for(&signal.identifiers)?;
-        Ok(self.simulation.signal(&signal))
+        let customer = self.simulation.key_for(&signal.identifiers)?;
+
+        self.note_arrival(history);
+        let outcome = self.simulation.signal(&signal);
+        self.note_signal(customer.filter(|_| !outcome.duplicate), signal);
+        Ok(outcome)
     }
 
     /// The executions that received the signal, excluding those that only reacted to a change in

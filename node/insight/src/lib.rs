@@ -1,4 +1,4 @@
-//! The Sojourn server's paths, dashboards, experiments, exports and alerts.
+//! The Sojourn server's paths, dashboards, goals, experiments, exports and alerts.
 //!
 //! Each feature is one folder, whose `register.rs` lists what it adds to a node.
 
@@ -9,6 +9,7 @@ mod event_logs;
 mod event_streams;
 mod experiments;
 mod exports;
+mod goals;
 pub mod limits;
 pub mod notify;
 pub mod paths;
@@ -25,6 +26,7 @@ pub fn register(registry: &mut Registry<'_>) {
     exports::register(registry);
     let paths = paths::register(registry);
     experiments::register(registry, paths.clone());
+    goals::register(registry, paths.clone());
     views::register(registry);
     dashboards::register(registry, paths);
 }

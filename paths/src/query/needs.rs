@@ -53,7 +53,7 @@ impl Query {
         };
         let parent = measure.strip_prefix("event.").and_then(|field| field.rsplit_once('.'));
         let beside = parent.map(|(parent, _)| format!("{parent}.currency"));
-        let usual = ["currency", "Currency", "currency_code"].map(str::to_owned);
+        let usual = sojourn_journey::reports::marks::USUAL_CURRENCY_FIELDS.map(str::to_owned);
         beside.into_iter().chain(usual).map(Property::Event).collect()
     }
 

@@ -1,6 +1,7 @@
 //! `journey experiment`: compares the groups of a split.
 
 use crate::exit::{CliError, Exit};
+use crate::report::goal::{definition_json, describe_goal};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
@@ -49,16 +50,15 @@ pub(crate) fn print_experiments(journey: &str, experiments: &[Experiment], outpu
 
 fn period_text(split: &str, period: &ExperimentPeriod) -> String {
     let versions: Vec<String> = period.versions.iter().map(u32::to_string).collect();
-    let mut lines = vec![
-        format!(
-            "{split}: version{} {}, published {}{}",
-            if versions.len() == 1 { "" } else { "s" },
-            versions.join(", "),
-            show::time(Some(period.published_at)),
-            if period.current { " (current)" } else { "" }
-        ),
-        groups_table(&period.groups).to_string(),
-    ];
+    let mut lines = vec![format!(
+        "{split}: version{} {}, published {}{}",
+        if versions.len() == 1 { "" } else { "s" },
+        versions.join(", "),
+        show::time(Some(period.published_at)),
+        if period.current { " (current)" } else { "" }
+    )];
+    lines.extend(period.signal_goal.iter().map(|goal| format!("goal: {}", describe_goal(goal))));
+    lines.push(groups_table(period).to_string());
 
     let measured = period.metrics.iter().filter(|m| !m.groups.is_empty());
     lines.extend(measured.map(|metric| metric_text(metric, &period.groups)));
@@ -98,7 +98,7 @@ fn period_text(split: &str, period: &ExperimentPeriod) -> String {
     lines.join("\n")
 }
 
-fn groups_table(groups: &[ExperimentGroup]) -> Table {
+fn groups_table(period: &ExperimentPeriod) -> Table {
     let mut table = Table::new(&[
         ("group", Align::Left),
         ("share", Align::Right),
@@ -109,7 +109,7 @@ fn groups_table(groups: &[ExperimentGroup]) -> Table {
         ("95% interval", Align::Left),
     ]);
 
-    for group in groups {
+    for group in &period.groups {
         let (difference, interval) = match group.difference {
             Some(d) => (
                 format!("{:+.1} pts", d.estimate * 100.0),
@@ -124,7 +124,7 @@ fn groups_table(groups: &[ExperimentGroup]) -> Table {
             format!("{}{holdout}", group.group),
             format!("{}%", group.share),
             show::count(group.customers),
-            show::count(group.goals),
+            if period.goals_unavailable { "-".to_owned() } else { show::count(group.goals) },
             rate.unwrap_or_else(|| "-".to_owned()),
             difference,
             interval,
@@ -201,7 +201,9 @@ fn verdict_text(period: &ExperimentPeriod) -> String {
         format!("{winner} leads on the goal; check the metrics before adopting it")
     } else if !winner.is_empty() {
         format!("winner: {winner}")
-    } else if period.goal.is_empty() && period.outcome.is_empty() {
+    } else if period.goals_unavailable {
+        "no winner: the goals could not be counted".to_owned()
+    } else if period.goal.is_empty() && period.outcome.is_empty() && period.signal_goal.is_none() {
         "no winner: the journey had no goal, and conversions were not yet counted".to_owned()
     } else if period.groups.len() < 2 {
         "no winner: only one group has a share".to_owned()
@@ -230,7 +232,7 @@ fn metric_json(metric: &ExperimentMetric) -> Value {
     });
     json!({
         "title": metric.title, "within": non_empty_name(&metric.within), "lower_is_better": metric.lower_is_better,
-        "groups": groups.collect::<Value>(),
+        "groups": groups.collect::<Value>(), "currency": non_empty_name(&metric.currency),
     })
 }
 
@@ -247,6 +249,7 @@ fn to_json(experiment: &Experiment) -> Value {
             "versions": period.versions, "published_at": json::time_to_json(Some(period.published_at)),
             "current": period.current, "goal": non_empty_name(&period.goal), "winner": non_empty_name(&period.winner),
             "outcome": non_empty_name(&period.outcome),
+            "signal_goal": period.signal_goal.as_ref().map(definition_json), "goals_unavailable": period.goals_unavailable,
             "groups": period.groups.iter().map(group).collect::<Value>(),
             "sample_mismatch": period.sample_mismatch, "merges_across": period.merges_across,
             "metrics": period.metrics.iter().map(metric_json).collect::<Value>(),

@@ -13,7 +13,11 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
-    let report = Report::fetch(&client, name, version).await.map_err(CliError::from_query)?;
+    let mut report = Report::fetch(&client, name, version).await.map_err(CliError::from_query)?;
+    let patient = crate::options::with_report_progress(&client);
+    if let Err(error) = report.fetch_goal(&patient, version).await {
+        output.talk(format_args!("warning: the goal was not counted: {error}"));
+    }
     if !output.json() {
         output.data(report.text());
     }

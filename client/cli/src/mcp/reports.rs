@@ -106,7 +106,9 @@ async fn report_on_journey(
 
     // Counting the open incidents would need `executions.read`.
     let incidents = response.incidents;
-    output.data(Report::from_proto(response, 0).text());
+    let mut report = Report::from_proto(response, 0);
+    report.fetch_goal(&client, arguments.version("version")).await.map_err(CliError::from_query)?;
+    output.data(report.text());
     output.data(format!("\nincidents, including resolved ones: {incidents}\n"));
 
     let experiments = client.experiments(name, None).await.map_err(CliError::from_query)?;

@@ -1,11 +1,30 @@
-//! Experiments, gradual rollouts, and copying journeys between workspaces. Methods return protobuf
-//! messages ([`crate::wire`]).
+//! Goals, experiments, gradual rollouts, and copying journeys between workspaces. Methods return
+//! protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
 impl Client {
+    /// Counts the executions that reached a journey's signal goal, and their revenue. With a
+    /// `version`, only those that started in it count. The response has no `goal` unless the live
+    /// version's goal is a signal.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the version does not exist.
+    pub async fn goal(
+        &self,
+        journey: &str,
+        version: Option<u32>,
+    ) -> Result<v1::GetGoalResponse, Error> {
+        let request = v1::GetGoalRequest {
+            workspace: self.workspace.to_string(),
+            journey: journey.to_owned(),
+            version: version.unwrap_or_default(),
+        };
+        self.call(rpc::goals::Get, request).await
+    }
+
     /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's
     /// metrics cannot be computed in time, its periods say why in `metrics_error`, and still have
     /// everything else.

@@ -14,7 +14,8 @@ export const readsByPermission: Record<string, string> = {
     "Customers.ListMessages Customers.ListTags Executions.CountByWeek Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read":
     "Audiences.List Audiences.ListBroadcastDrafts Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
-  "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.GetDailyCounts Journeys.Report Views.List",
+  "reports.read":
+    "Alerts.List Dashboards.List Experiments.Get Goals.Get Journeys.GetDailyCounts Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",
   "cluster.read": "Cluster.GetStatus Sending.GetCluster",

@@ -92,8 +92,8 @@ impl WorkspaceView {
         self.unreadable.iter().find(|journey| !matched || mentions(journey))
     }
 
-    /// Whether signals of this type are kept for reports: an active path definition or a split's
-    /// metric names them.
+    /// Whether signals of this type are kept for reports: an active path definition, a goal or a
+    /// split's metric names them.
     pub fn is_touchpoint(&self, kind: &str) -> bool {
         self.index.measured.contains(kind) || self.paths.iter().any(|paths| paths.uses_type(kind))
     }

@@ -33,7 +33,8 @@ impl DecisionBuilder<'_> {
             || self.state.experiments.iter().any(|e| e.split == split.name);
         // Imported history runs no actions, so it does not count in the experiment.
         let counted = !was_counted && self.replay.is_none();
-        let target = (counted && self.has_feature(Feature::ExperimentGoals))
+        let has_target = counted && compiled.signal_goal.is_none();
+        let target = (has_target && self.has_feature(Feature::ExperimentGoals))
             .then(|| self.experiment_target(compiled, self.occurred, signal));
         self.emit(EventKind::Assigned(GroupAssignment {
             split: split.name.clone(),

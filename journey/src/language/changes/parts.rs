@@ -12,6 +12,7 @@ use crate::language::expr::Expression;
 use crate::language::graph::describe_trigger;
 use crate::language::wait::{BusinessHours, WEEKDAYS, Wait};
 use crate::problem::shorten;
+use crate::reports::goal::SignalGoal;
 use std::fmt::Write;
 
 pub(super) struct Part {
@@ -59,6 +60,26 @@ impl Part {
     }
 }
 
+fn signal_goal_part(goal: &SignalGoal) -> Part {
+    let mut text = format!("to get {}", goal.on.join(" or "));
+    let currency = goal.currency.first().filter(|_| goal.currency.len() == 1);
+    for (label, source) in [
+        (" where", goal.condition.as_ref()),
+        (" within", goal.within.as_ref().map(|(_, written)| written)),
+        (", with the amount", goal.amount.as_ref()),
+        (" in the currency", currency),
+        (", once per", goal.once_per.as_ref()),
+    ] {
+        if let Some(source) = source {
+            text += &format!("{label} `{source}`");
+        }
+    }
+    if goal.instance_key.is_some() {
+        text += ", for the same instance";
+    }
+    Part::new("goal", "goal", vec![plain_field(text), business_hours_field(None)])
+}
+
 /// The journey-level parts to compare, with one list per kind (deadlines, entry rules and so on).
 pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
     let name = |n: usize| journey.stages.get(n).map_or("", |s| &s.name);
@@ -68,6 +89,7 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         let text = format!("to reach `{}`{text}", name(goal.stage));
         Part::new("goal", "goal", vec![plain_field(text), business_hours_field(within)])
     });
+    let goal = goal.chain(journey.signal_goal.iter().map(signal_goal_part));
     let key = journey
         .instance_key
         .as_ref()

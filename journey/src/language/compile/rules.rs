@@ -1,9 +1,9 @@
-//! Compiles journey-level settings: exit, goal, deadlines, re-entry and variables.
+//! Compiles journey-level settings: exit, deadlines, re-entry and variables.
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
 use crate::data::time::Span;
 use crate::feature::Feature;
-use crate::language::compiled::{Deadline, Exit, Goal, Reentry, Variable, VariableKind};
+use crate::language::compiled::{Deadline, Exit, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
 use crate::language::place::Part;
 use crate::limits;
@@ -43,15 +43,6 @@ impl JourneyCompiler<'_> {
             })
             .collect();
         exits.into_iter().collect()
-    }
-
-    pub(super) fn compile_goal(&mut self, journey: &definition::Journey) -> Option<Option<Goal>> {
-        let Some(goal) = &journey.goal else {
-            return Some(None);
-        };
-        let stage = self.stage_named(&goal.stage);
-        let within = self.optional_wait(goal.within.as_ref());
-        Some(Some(Goal { stage: stage?, within: within? }))
     }
 
     /// Compiles the deadlines of `stage`, or of the whole journey if `stage` is `None`.

@@ -1,12 +1,13 @@
-//! Compiles the metrics of a split. They never affect an execution, so the journey does not listen
-//! to their signals.
+//! Compiles the metrics of a split, and the keys that a signal goal shares with them. They never
+//! affect an execution, so the journey does not listen to their signals.
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, items_or_empty};
 use crate::data::time::Span;
 use crate::executions::split::Metric;
 use crate::feature::Feature;
-use crate::language::definition::{self, Condition, Prose};
+use crate::language::definition::{self, Condition, Location, Prose, SignalType};
 use crate::problem::{Code, shorten};
+use crate::reports::marks::reads_only_signal;
 use std::collections::BTreeSet;
 
 const MAX_METRICS: usize = 8;
@@ -44,18 +45,14 @@ impl JourneyCompiler<'_> {
             let message = "a metric needs at least one signal type in `on`";
             self.problems.with_code(Code::MissingKey("on")).error(&metric.place, message);
         }
-        self.check_limit(kinds.len(), MAX_LIST_ITEMS, "signal types", &metric.place);
-        for kind in kinds {
-            let used = (kind.text.clone(), kind.place.clone());
-            self.texts.uses.types.push(used);
-        }
-        let condition = self.signal_expression(metric.where_.as_ref());
-        let sum = self.signal_expression(metric.sum.as_ref());
-        let within = self.metric_window(metric.within.as_ref());
+        let on = self.measured_types(kinds, &metric.place);
+        let condition = self.signal_expression("a metric", metric.where_.as_ref());
+        let sum = self.signal_expression("a metric", metric.sum.as_ref());
+        let within = self.measured_period("a metric", metric.within.as_ref());
         let lower_is_better = self.lower_is_better(metric.better.as_ref());
         Some(Metric {
             title: metric.title.text.trim().to_owned(),
-            on: kinds.iter().map(|kind| kind.text.clone()).collect(),
+            on,
             condition: condition?,
             sum: sum?,
             within: within?,
@@ -63,29 +60,41 @@ impl JourneyCompiler<'_> {
         })
     }
 
+    pub(super) fn measured_types(&mut self, kinds: &[SignalType], place: &Location) -> Vec<String> {
+        self.check_limit(kinds.len(), MAX_LIST_ITEMS, "signal types", place);
+        for kind in kinds {
+            let used = (kind.text.clone(), kind.place.clone());
+            self.texts.uses.types.push(used);
+        }
+        kinds.iter().map(|kind| kind.text.clone()).collect()
+    }
+
     /// The source of an optional expression that reads only the signal. The outer `None` means that
-    /// it has errors.
-    fn signal_expression(&mut self, source: Option<&Condition>) -> Option<Option<String>> {
+    /// it has errors, which name its `owner`.
+    pub(super) fn signal_expression(
+        &mut self,
+        owner: &str,
+        source: Option<&Condition>,
+    ) -> Option<Option<String>> {
         let Some(source) = source else {
             return Some(None);
         };
-        let expression = self.compile_expression(source)?;
-        let mut roots = expression.builtins().iter().map(|path| path.0.first());
-        if expression.mentioned_facts().is_empty()
-            && !expression.reads_builtin("customer")
-            && roots.all(|root| root.is_some_and(|root| root == "signal"))
-        {
+        if reads_only_signal(&self.compile_expression(source)?) {
             return Some(Some(source.text.clone()));
         }
         self.problems.error_with_help(
             &source.place,
-            "a metric can read only `signal`, because it is computed from stored signals",
+            format!("{owner} can read only `signal`, because it is computed from stored signals"),
             "use a field of the signal, such as `signal.data.amount`",
         );
         None
     }
 
-    fn metric_window(&mut self, within: Option<&Prose>) -> Option<Option<(Span, String)>> {
+    pub(super) fn measured_period(
+        &mut self,
+        owner: &str,
+        within: Option<&Prose>,
+    ) -> Option<Option<(Span, String)>> {
         let Some(within) = within else {
             return Some(None);
         };
@@ -93,7 +102,7 @@ impl JourneyCompiler<'_> {
         if span > Span(0) {
             return Some(Some((span, within.text.clone())));
         }
-        let message = "a metric's `within` must be longer than 0, such as `14d`";
+        let message = format!("{owner}'s `within` must be longer than 0, such as `14d`");
         self.problems.error(&within.place, message);
         None
     }

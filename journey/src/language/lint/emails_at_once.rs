@@ -51,14 +51,14 @@ fn ordinary_email_recipient(action: &Action) -> Option<String> {
 }
 
 /// A transition, a deadline or a split's group.
-struct StageBranch<'a> {
-    actions: &'a [Action],
-    to: Option<usize>,
+pub(super) struct StageBranch<'a> {
+    pub actions: &'a [Action],
+    pub to: Option<usize>,
     /// Whether it happens as the customer enters the stage.
-    is_immediate: bool,
+    pub is_immediate: bool,
 }
 
-fn stage_branches(stage: &Stage) -> impl Iterator<Item = StageBranch<'_>> {
+pub(super) fn stage_branches(stage: &Stage) -> impl Iterator<Item = StageBranch<'_>> {
     let transitions = stage.transitions.iter().map(move |way| StageBranch {
         actions: &way.actions,
         to: way.to,

@@ -36,6 +36,50 @@ fn assert_problems(cases: &[(&str, &[&str])]) {
 const ENTRY: &str = "entry: [{ on: a.b }]\n";
 
 #[test]
+fn a_converting_exit_that_cannot_follow_the_last_message_is_reported() {
+    let journey = |goal: &str, to: &str, next: &str, end: &str| {
+        format!(
+            "{ENTRY}exit: [{{ on: a.paid, outcome: converted }}]\n{goal}stages:
+  - stage: s
+    enter: [{{ email: {{ to: '{to}', subject: Hi, text: Hi }} }}]
+    transitions: [{{ to: e, {next} }}]
+  - {{ stage: e, end: {end} }}"
+        )
+    };
+    let customer = "{{ customer.email }}";
+    let warning: &[&str] = &["3:exit[0] nobody can convert after the last message"];
+    assert_problems(&[
+        (&journey("", customer, "otherwise: true", "neutral"), warning),
+        (&journey("goal: { stage: e }\n", customer, "otherwise: true", "lost"), warning),
+        (&journey("", customer, "after: 7d", "neutral"), &[]),
+        (&journey("", customer, "otherwise: true", "converted"), &[]),
+        (&journey("", "staff@example.org", "otherwise: true", "neutral"), &[]),
+        (&journey("goal: { on: a.paid }\n", customer, "otherwise: true", "neutral"), &[]),
+    ]);
+}
+
+#[test]
+fn a_signal_goal_is_checked() {
+    let journey = |goal: &str| format!("goal: {goal}\n{ENTRY}stages: [{{ stage: e, end: done }}]");
+    let keyed = |goal: &str| journey(&format!("{goal}\ninstance_key: signal.data.id"));
+    assert_problems(&[
+        (&journey("{ on: [a.x, a.y], amount: signal.data.total, currency: eur }"), &[]),
+        (&journey("{ within: 7d }"), &["error 2:goal a goal needs a signal type"]),
+        (&journey("{ stage: e, on: a.x }"), &["error 2:goal a goal is either"]),
+        (
+            &journey("{ on: a.x, where: customer.vip }"),
+            &["error 2:goal.where a goal can read only"],
+        ),
+        (&journey("{ on: a.x, within: { days: 1 } }"), &["error 2:goal.within the period"]),
+        (&journey("{ on: a.x, within: 0s }"), &["error 2:goal.within a goal's `within`"]),
+        (&journey("{ on: a.x, currency: EUR }"), &["error 2:goal.currency a goal's `currency`"]),
+        (&journey("{ on: a.x, same_instance: true }"), &["error 2:goal `same_instance` needs"]),
+        (&keyed("{ on: a.x }"), &["2:goal a signal will count for the customer's latest"]),
+        (&keyed("{ on: a.x, same_instance: false }"), &[]),
+    ]);
+}
+
+#[test]
 fn unreachable_stages_and_dead_ends_are_reported() {
     let with = |text: &str| format!("{ENTRY}{text}");
     let cases: Vec<(String, &[&str])> = vec![

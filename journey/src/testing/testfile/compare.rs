@@ -9,7 +9,6 @@ use crate::executions::execution::Execution;
 use crate::executions::owed::next_due;
 use crate::executions::why::{AwaitedTrigger, why, window_closed_at};
 use crate::language::document::LocatedValue;
-use crate::testing::simulate::Key;
 use std::collections::BTreeMap;
 
 impl TestRun<'_> {
@@ -189,29 +188,6 @@ impl TestRun<'_> {
             s.facts.get(path).map(|fact| fact.value.clone())
         })?;
         Ok(wrong)
-    }
-
-    fn compare_goal(
-        &self,
-        expect: &Expect,
-        state: Option<&Execution>,
-    ) -> Result<Option<String>, String> {
-        let Some(expected) = &expect.goal else {
-            return Ok(None);
-        };
-        if !["in_time", "late", "none"].contains(&expected.as_str()) {
-            return Err(format!(
-                "`goal` is {:?}: expected in_time, late or none",
-                crate::problem::shorten(expected)
-            ));
-        }
-        let goals = &self.observations.borrow().goals;
-        let found = match state.and_then(|s| goals.get(&Key::before_merges(s))) {
-            Some(true) => "in_time",
-            Some(false) => "late",
-            None => "none",
-        };
-        Ok((found != expected).then(|| format!("goal: expected `{expected}`, found `{found}`")))
     }
 }
 

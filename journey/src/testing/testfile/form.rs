@@ -281,8 +281,10 @@ pub(super) struct Expect {
     /// The values that transitions have kept, by name.
     #[schemars(with = "Option<BTreeMap<String, Json>>")]
     pub(super) kept: Option<BTreeMap<String, LocatedValue>>,
-    /// Whether the goal was reached: `in_time`, `late` or `none`.
+    /// Whether the goal was reached: `in_time`, `before_message`, `late` or `none`.
     pub(super) goal: Option<String>,
+    /// The execution's revenue so far, under a goal with an `amount`.
+    pub(super) revenue: Option<f64>,
     /// All groups that the step credited with a success, each as `SPLIT/GROUP`.
     pub(super) credited: Option<Vec<String>>,
     /// All audiences that the customer is in.

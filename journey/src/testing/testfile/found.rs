@@ -76,14 +76,17 @@ impl TestRun<'_> {
             key.as_ref() == Some(k)
                 && events.any(|e| matches!(e.what, EventKind::GoalReached { .. }))
         });
-        if reached || expected.is_some_and(|e| e.goal.is_some()) {
-            let goals = &self.observations.borrow().goals;
-            let goal = match state.and_then(|s| goals.get(&Key::before_merges(s))) {
-                Some(true) => "in_time",
-                Some(false) => "late",
-                None => "none",
-            };
-            found.push(("goal", goal.into()));
+        let signal_goal = self.compiled.signal_goal.as_ref();
+        let is_goal_signal = signal_goal
+            .zip(step.signal.as_ref())
+            .is_some_and(|(goal, kind)| goal.on.contains(kind));
+        if reached || is_goal_signal || expected.is_some_and(|e| e.goal.is_some()) {
+            found.push(("goal", self.goal_word(state).into()));
+        }
+        if expected.is_some_and(|e| e.revenue.is_some())
+            && let Ok(revenue) = self.revenue(state)
+        {
+            found.push(("revenue", revenue.into()));
         }
         if expected.is_some_and(|e| e.credited.is_some()) {
             found.push(("credited", self.credited_groups(did).into()));

@@ -3,6 +3,7 @@
 
 use super::definition::{Card, Metric};
 use super::plan::CardPlan;
+use sojourn_journey::data::time::Span;
 
 pub(super) const SENT_ACTIVITY: &str = "email.sent";
 pub(super) const FAILED_ACTIVITY: &str = "email.failed";
@@ -18,7 +19,8 @@ pub(super) const IDENTIFYING_PROPERTIES: [&str; 6] = [
     "event.template",
 ];
 /// The default time after an email in which a purchase counts.
-const DEFAULT_PURCHASE_WINDOW: &str = "7d";
+pub(crate) const DEFAULT_PURCHASE_WINDOW: &str = "7d";
+pub(crate) const DEFAULT_PURCHASE_WINDOW_SPAN: Span = Span::from_seconds(7 * 86_400);
 
 /// Each rate's heading, the property that is 1 for the emails that it counts, and the activities
 /// that it is a share of. An email can bounce when it is offered to the relay, or after it has been

@@ -30,6 +30,7 @@ mod unit;
 mod validation;
 mod warming;
 
+pub(crate) use emails::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
 pub(crate) use register::register;
 
 use crate::limits;

@@ -1,10 +1,13 @@
 //! Computes the metrics of a split from its customers' signals.
 
-use crate::paths::{PathsService, load_assignments, run_resumable};
+use super::signal_goal;
+use crate::paths::{PathsService, load_assignments, missing_shards_error, run_resumable};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::difference_to_proto;
+use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::split::Metric;
 use sojourn_journey::reports::experiment::metric::MetricSample;
+use sojourn_journey::reports::goal::{parse_amount, period_end};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::{Case, Log};
@@ -16,8 +19,7 @@ use tonic::Status;
 
 /// The longest that a report waits for its metrics. The history goes on loading afterwards.
 const METRICS_TIMEOUT: Duration = Duration::from_secs(20);
-/// As in path reports, a larger amount is not a number, so that sums cannot overflow.
-const MAX_AMOUNT: f64 = 1e20;
+const STILL_READING_ERROR: &str = "the history is still being read; try again shortly";
 /// A metric warns if more than one in this many of a group's customers are missing. A few erasures
 /// and merges are normal.
 const MISSING_CUSTOMERS_WARNING_DIVISOR: u64 = 20;
@@ -43,12 +45,12 @@ pub(super) fn without_results(metric: &Metric) -> v1::ExperimentMetric {
         title: metric.title.clone(),
         within: within.map(|(_, text)| text.clone()).unwrap_or_default(),
         lower_is_better: metric.lower_is_better,
-        groups: Vec::new(),
+        ..Default::default()
     }
 }
 
-/// Adds the results of the experiments' metrics, or the reason that they are unavailable, in time
-/// for the call's deadline.
+/// Adds the results of the experiments' metrics and signal goals, or the reason that they are
+/// unavailable, in time for the call's deadline.
 ///
 /// # Errors
 /// They are still being computed, and the request has an ID, so its sender will try again.
@@ -68,6 +70,7 @@ pub(super) async fn add_results(
     let measuring = run_resumable(paths, &call, space, request, move |paths| {
         Box::pin(async move {
             compute_all_metrics(&paths, &call, &workspace, &journey, &mut measured).await;
+            compute_signal_goals(&paths, &call, &workspace, &journey, &mut measured).await;
             Ok(measured)
         })
     });
@@ -87,7 +90,8 @@ pub(super) async fn add_results(
 }
 
 fn set_metrics_error(experiment: &mut v1::Experiment, error: &str) {
-    for period in experiment.periods.iter_mut().filter(|period| !period.metrics.is_empty()) {
+    let periods = experiment.periods.iter_mut();
+    for period in periods.filter(|period| period.goals_unavailable || !period.metrics.is_empty()) {
         error.clone_into(&mut period.metrics_error);
     }
 }
@@ -120,8 +124,31 @@ async fn compute_all_metrics(
         match measured {
             Some(Ok(periods)) => experiment.periods = periods,
             Some(Err(status)) => set_metrics_error(experiment, status.message()),
-            None => {
-                set_metrics_error(experiment, "the history is still being read; try again shortly");
+            None => set_metrics_error(experiment, STILL_READING_ERROR),
+        }
+    }
+}
+
+async fn compute_signal_goals(
+    paths: &PathsService,
+    call: &CallContext,
+    space: &str,
+    journey: &JourneyView,
+    experiments: &mut [v1::Experiment],
+) {
+    for v1::Experiment { split, periods } in experiments {
+        for period in periods.iter_mut().filter(|period| period.goals_unavailable) {
+            // Without its metrics, a period could recommend a winner that they would rule out.
+            if !period.metrics_error.is_empty() {
+                continue;
+            }
+            let counting =
+                Box::pin(signal_goal::add_results(paths, call, space, journey, split, period));
+            let counted = paths.progress.timeout_unless_long_running(call.until, counting).await;
+            match counted {
+                Some(Ok(())) => {}
+                Some(Err(status)) => status.message().clone_into(&mut period.metrics_error),
+                None => STILL_READING_ERROR.clone_into(&mut period.metrics_error),
             }
         }
     }
@@ -144,9 +171,7 @@ async fn compute_period_metrics(
 
     let found = load_assignments(paths, call, space, &journey.name, split, expressions).await?;
     if !found.missing_shards.is_empty() {
-        return Err(Status::unavailable(
-            "some shards have no owner, so their customers' history cannot be read; try again later",
-        ));
+        return Err(missing_shards_error());
     }
 
     let dropped = found.dropped;
@@ -158,42 +183,52 @@ async fn compute_period_metrics(
     paths.compute_with_permit(call, compare).await
 }
 
-/// The reasons not to rely on a period's metrics. `dropped` is the number of signals that the log
-/// had no room for.
-fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
+/// Checks a period's winner against its metrics, and adds these reasons not to rely on them to its
+/// own. A signal goal is counted after the metrics, and then has the period assessed again.
+pub(super) fn assess_winner(period: &mut v1::ExperimentPeriod, warnings: Vec<String>) {
+    let behind = period.metrics.iter().filter(|metric| is_outperformed(metric, &period.winner));
+    period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
+
     let mut found = Vec::new();
     let has_goals = period.groups.iter().any(|group| group.goals > 0);
     for metric in period.metrics.iter().filter(|_| has_goals) {
         if metric.groups.iter().all(|g| g.signals == g.without_amount) {
             let title = &metric.title;
             found.push(format!(
-                "nothing has counted towards {title} yet, so check its `on`, `where` and `sum`"
+                "nothing has counted towards {title} yet, so check its signal types, condition and amount"
             ));
         }
     }
+    found.extend(warnings);
+    if !period.metrics_warning.is_empty() {
+        found.push(std::mem::take(&mut period.metrics_warning));
+    }
+    period.metrics_warning = found.join("; ");
+}
 
-    let measured = period.metrics.iter().take(1).flat_map(|m| &m.groups);
-    for (group, measured) in period.groups.iter().zip(measured) {
-        let missing = group.customers.saturating_sub(measured.customers);
+/// Warns about each group of whose customers too few were `measured`. `figures` names what lacks
+/// them.
+pub(super) fn missing_customers_warnings(
+    figures: &str,
+    groups: &[v1::ExperimentGroup],
+    measured: impl Iterator<Item = u64>,
+) -> Vec<String> {
+    let mut found = Vec::new();
+    for (group, measured) in groups.iter().zip(measured) {
+        let missing = group.customers.saturating_sub(measured);
         if missing * MISSING_CUSTOMERS_WARNING_DIVISOR > group.customers {
             found.push(format!(
-                "the metrics leave out {missing} of {} customers in {}, because of merges, erasures or expired history",
+                "the {figures} leave out {missing} of {} customers in {}, because of merges, erasures or expired history",
                 group.customers, group.group
             ));
         }
-    }
-
-    if dropped > 0 {
-        let text =
-            "some customers have more signals than reports keep, so their oldest ones are missing";
-        found.push(text.to_owned());
     }
     found
 }
 
 /// One group's results on one metric.
 #[derive(Clone, Default)]
-struct GroupTotals {
+pub(super) struct GroupTotals {
     /// The number of customers with each amount, by its bits. Rounding then does not depend on the
     /// order in which customers are read.
     customers_by_amount: BTreeMap<u64, u64>,
@@ -202,6 +237,26 @@ struct GroupTotals {
 }
 
 impl GroupTotals {
+    /// Adds a customer, given the amount of each of their signals.
+    pub(super) fn add_customer(&mut self, amounts: impl Iterator<Item = Option<f64>>) {
+        let mut total = 0.0;
+        for amount in amounts {
+            self.signals += 1;
+            match amount {
+                Some(amount) => total += amount,
+                None => self.without_amount += 1,
+            }
+        }
+        *self.customers_by_amount.entry(f64::to_bits(total)).or_default() += 1;
+    }
+
+    /// Adds customers without a signal, until the group has this many.
+    pub(super) fn fill_up_to(&mut self, customers: u64) {
+        let added: u64 = self.customers_by_amount.values().sum();
+        *self.customers_by_amount.entry(f64::to_bits(0.0)).or_default() +=
+            customers.saturating_sub(added);
+    }
+
     fn sample(&self) -> MetricSample {
         let mut sample = MetricSample::default();
         for (bits, customers) in &self.customers_by_amount {
@@ -253,9 +308,18 @@ impl PeriodTotals {
             metric.groups = group_results(&period.groups, totals);
         }
 
-        let behind = period.metrics.iter().filter(|metric| is_outperformed(metric, &period.winner));
-        period.winner_behind_on = behind.map(|metric| metric.title.clone()).collect();
-        period.metrics_warning = warnings(&period, dropped).join("; ");
+        let mut warnings = Vec::new();
+        // A signal goal has the same customers, and warns about the missing ones itself.
+        if period.signal_goal.is_none() {
+            let groups = period.metrics.iter().take(1).flat_map(|metric| &metric.groups);
+            let measured = groups.map(|group| group.customers);
+            warnings = missing_customers_warnings("metrics", &period.groups, measured);
+        }
+        if dropped > 0 {
+            let text = "some customers have more signals than reports keep, so their oldest ones are missing";
+            warnings.push(text.to_owned());
+        }
+        assess_winner(&mut period, warnings);
         period
     }
 }
@@ -286,40 +350,23 @@ impl<'a> MetricReader<'a> {
 
     /// Adds one customer, whose first event is their assignment.
     fn add(&self, case: &Case<'_>, counts: &mut GroupTotals) {
-        let until = self
-            .metric
-            .within
-            .as_ref()
-            .map_or(i64::MAX, |(span, _)| case.times[0].saturating_add(span.0));
-
-        let mut total = 0.0;
-        for event in 1..case.times.len() {
-            let text = |column: Option<usize>| {
-                column
-                    .map_or("", |c| self.values[case.value(event, c).uninherited_value() as usize])
-            };
-            if !self.is_selected[case.activities[event] as usize]
-                || case.times[event] > until
-                || (self.metric.condition.is_some() && text(self.condition) != "true")
-            {
-                continue;
-            }
-
-            counts.signals += 1;
-            let amount = match self.metric.sum {
-                Some(_) => sojourn_journey::data::reading::parse_finite_number(text(self.sum)),
-                None => Some(1.0),
-            };
-            match amount.filter(|amount| amount.abs() < MAX_AMOUNT) {
-                Some(amount) => total += amount,
-                None => counts.without_amount += 1,
-            }
-        }
-        *counts.customers_by_amount.entry(f64::to_bits(total)).or_default() += 1;
+        let until = period_end(self.metric.within.as_ref(), Time(case.times[0])).0;
+        let text = |event: usize, column: Option<usize>| {
+            column.map_or("", |c| self.values[case.value(event, c).uninherited_value() as usize])
+        };
+        let selected = (1..case.times.len()).filter(|&event| {
+            self.is_selected[case.activities[event] as usize]
+                && case.times[event] <= until
+                && (self.metric.condition.is_none() || text(event, self.condition) == "true")
+        });
+        counts.add_customer(selected.map(|event| match self.metric.sum {
+            Some(_) => parse_amount(text(event, self.sum)),
+            None => Some(1.0),
+        }));
     }
 }
 
-fn group_results(
+pub(super) fn group_results(
     groups: &[v1::ExperimentGroup],
     counts: &[GroupTotals],
 ) -> Vec<v1::ExperimentMetricGroup> {

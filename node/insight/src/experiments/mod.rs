@@ -1,8 +1,9 @@
 //! The Experiments service, which reports on splits from the shards' counters, and on their metrics
-//! from history.
+//! and signal goals from history.
 
 mod metrics;
 mod register;
+mod signal_goal;
 
 pub(crate) use register::register;
 
@@ -88,6 +89,14 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
     for period in &mut periods {
         let defined = metrics::period_metrics(journey, name, period);
         period.metrics = defined.iter().map(metrics::without_results).collect();
+        if let Some(goal) = signal_goal::period_goal(journey, period) {
+            period.signal_goal = Some(crate::goals::goal_to_proto(goal));
+            period.goals_unavailable = true;
+            for group in &mut period.groups {
+                group.rate = None;
+                group.difference = None;
+            }
+        }
     }
     // A version can span two periods, and only the later one still gains customers.
     for index in 1..periods.len() {

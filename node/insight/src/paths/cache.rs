@@ -103,7 +103,7 @@ impl PathCache {
                     !is_taken_over || other.is_loaded()
                 });
                 let has_room = !narrow && !self.without_extras.lock().contains(&key.workspace);
-                if has_room && key.fallback.is_none() {
+                if has_room && key.fallback.is_none() && needs.goal.is_none() {
                     has_extras |=
                         extras::add_extra_columns(&mut needs, &catalogue.types(&key.workspace));
                 }

@@ -4,8 +4,8 @@ use super::PathsService;
 use super::passes::fold_slices;
 use super::snapshot::column_indexes;
 use super::table::{
-    Column, LoadedLog, LogRequest, LogSource, RefreshError, RefreshedLog, Table, TableKey,
-    TableRequirements, TraceFallback, is_permanent_error,
+    Column, GoalSource, LoadedLog, LogRequest, LogSource, RefreshError, RefreshedLog, Table,
+    TableKey, TableRequirements, TraceFallback, is_permanent_error,
 };
 use crate::limits;
 use futures::future::try_join_all;
@@ -221,4 +221,37 @@ pub(crate) async fn load_assignments(
         missing_shards: coverage.missing_shards,
         dropped: coverage.dropped,
     })
+}
+
+/// Calls `add_slice` for each slice of a goal's log, and returns the final state. The log may lack
+/// the history before `since`.
+///
+/// # Errors
+/// Some of the history cannot be read.
+pub(crate) async fn fold_goal_log<S: Send + 'static>(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    (source, since): (GoalSource, Option<i64>),
+    state: S,
+    add_slice: fn(&mut S, &Log),
+) -> Result<S, Status> {
+    let source = LogSource::Goal(Box::new(source));
+    let wanted = LogRequest { source, since, columns: GoalSource::log_columns() };
+    let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;
+    if !coverage.missing_shards.is_empty() {
+        return Err(missing_shards_error());
+    }
+
+    let folded = fold_slices(api, call, log, (state, add_slice), |(state, add_slice), slice| {
+        add_slice(state, &slice);
+        Ok(())
+    });
+    Ok(folded.await?.0)
+}
+
+pub(crate) fn missing_shards_error() -> Status {
+    Status::unavailable(
+        "some shards have no owner, so their customers' history cannot be read; try again later",
+    )
 }

@@ -23,11 +23,13 @@ mod values;
 pub(crate) use register::register;
 
 pub use cache::PathCache;
-pub(crate) use loading::load_assignments;
+pub(crate) use loading::{fold_goal_log, load_assignments, missing_shards_error};
 pub(crate) use progress::last_erasure_time;
 pub(crate) use reports::{authorize_audience, expiry_warning, reports};
 pub(crate) use resumable::run_resumable;
-pub(crate) use table::REQUIRED_EMAIL_FIELD;
+pub(crate) use table::{
+    GoalSource, GoalSubject, Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
+};
 
 use prost::Message as _;
 use sojourn_journey::reports::marks::{Conditions, VariableSources};

@@ -8,6 +8,7 @@
 mod customers;
 mod early_signals;
 mod fallback;
+mod goal;
 mod logs;
 mod messages;
 mod records;
@@ -20,6 +21,7 @@ mod traces;
 mod writer;
 
 pub(super) use fallback::{TraceFallback, upgrading_error};
+pub(crate) use goal::{GoalSource, GoalSubject, Purchase, for_each_goal_case};
 pub(super) use messages::EMAIL_TYPES;
 pub(crate) use messages::REQUIRED_EMAIL_FIELD;
 pub(super) use slices::SlicedLog;

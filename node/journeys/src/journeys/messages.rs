@@ -93,6 +93,32 @@ pub fn stage_and_label(
     Some((message.stage, message.label))
 }
 
+/// Identifies a row of a report's message counts.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ReportedMessage {
+    /// Empty if the reported version does not have the message.
+    pub place: String,
+    pub stage: String,
+    pub label: String,
+}
+
+/// Finds the message at a place of the version `sender` in a report on the version `reported`.
+pub fn reported_message(
+    journey: &JourneyView,
+    reported: u32,
+    sender: u32,
+    place: &str,
+) -> Option<ReportedMessage> {
+    let own = message_actions(journey, sender);
+    let shown = message_actions(journey, reported);
+    let message = own.iter().find(|message| message.place == place)?;
+    let MessageAction { place, stage, label, .. } = match message.find_in(&own, &shown) {
+        Some(row) => shown[row].clone(),
+        None => MessageAction { place: String::new(), ..message.clone() },
+    };
+    Some(ReportedMessage { place, stage, label })
+}
+
 /// The counts of one version, or of all for version 0. Messages that the live version no longer has
 /// come last, without a place.
 pub(super) fn message_counts(

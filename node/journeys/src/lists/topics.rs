@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-pub(super) fn contact_policy(api: &ApiContext, workspace: &str) -> Arc<ContactPolicy> {
+pub fn contact_policy(api: &ApiContext, workspace: &str) -> Arc<ContactPolicy> {
     api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default()
 }
 

@@ -44,6 +44,7 @@ impl TraceFallback {
         };
         let variables: Option<Vec<String>> = needs.columns.iter().map(expression).collect();
         let variables = variables
+            .filter(|_| needs.goal.is_none())
             .filter(|_| !needs.messages && needs.stages != self.journey.is_empty())
             .ok_or_else(upgrading_error)?;
         Ok(v1::TracesRequest {

@@ -2,6 +2,7 @@
 //! again.
 
 use super::customers::Customers;
+use super::goal::write_goal_cases;
 use super::records::Records;
 use super::signals;
 use super::source::{Column, LogRequest, LogSource, TableRequirements};
@@ -200,6 +201,7 @@ fn write_cases(
         LogSource::Stages(source) => {
             stages::write_execution_cases(writer, customers, source, renames)
         }
+        LogSource::Goal(source) => write_goal_cases(writer, customers, source, contents.workspace),
         LogSource::Assigned(journey, split) => {
             signals::write_split_assignments(writer, customers, journey, split)
         }

@@ -1,6 +1,7 @@
 //! What a report needs from the event table: the source of its log, and the columns of its
 //! properties.
 
+use super::goal::GoalSource;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::reports::marks::field_of;
 use sojourn_paths::{Definition, Property, Query};
@@ -27,6 +28,8 @@ pub(in crate::paths) enum Column {
     /// The group of an assignment in [`LogSource::Assigned`], which is in its row rather than in a
     /// column.
     CountedGroup,
+    /// One of the values that the log of [`LogSource::Goal`] works out itself.
+    GoalValue(u8),
     /// Identifies a signal that moved several executions. Shards send it unasked.
     Shared,
     /// An expression, and the signal types that it applies to.
@@ -85,7 +88,9 @@ impl Column {
 
     fn to_wire(&self) -> v1::TableColumn {
         let kind = match self.clone() {
-            Column::CountedGroup | Column::Shared => return v1::TableColumn::default(),
+            Column::CountedGroup | Column::GoalValue(_) | Column::Shared => {
+                return v1::TableColumn::default();
+            }
             Column::Field(field) => Kind::Value(format!("event.{field}")),
             Column::Expression(text) => Kind::Value(text),
             Column::Variable(name) => Kind::Variable(name),
@@ -108,6 +113,8 @@ pub(in crate::paths) enum LogSource {
     Stages(StageSource),
     /// A case for each customer whom a journey's split counts, from their assignment on.
     Assigned(String, String),
+    /// A case for each result of a journey's signal goal.
+    Goal(Box<GoalSource>),
 }
 
 /// How signals become events.
@@ -226,6 +233,11 @@ impl LogRequest {
                 needs.stages = true;
                 needs.columns.remove(&Column::CountedGroup);
             }
+            LogSource::Goal(source) => {
+                let expressions = source.goal.expressions();
+                needs.columns = expressions.map(|text| Column::for_expression(text)).collect();
+                needs.goal = Some((source.journey.clone(), source.goal.on.clone()));
+            }
         }
         needs
     }
@@ -237,6 +249,8 @@ pub(in crate::paths) struct TableRequirements {
     pub columns: BTreeSet<Column>,
     pub stages: bool,
     pub messages: bool,
+    /// A journey and the signal types of its goal. Such a table has only the rows for that goal.
+    pub goal: Option<(String, Vec<String>)>,
     /// The earliest time to read. `None` is all history, and sorts before every time.
     pub since: Option<i64>,
 }
@@ -244,11 +258,15 @@ pub(in crate::paths) struct TableRequirements {
 impl TableRequirements {
     /// Whether it takes more than the traces and attributes in the customers' records.
     pub fn reads_history(&self) -> bool {
-        self.stages || self.messages || !self.columns.iter().all(Column::is_constant)
+        self.stages
+            || self.messages
+            || self.goal.is_some()
+            || !self.columns.iter().all(Column::is_constant)
     }
 
     pub fn covers(&self, other: &TableRequirements) -> bool {
-        self.since <= other.since
+        self.goal == other.goal
+            && self.since <= other.since
             && self.stages >= other.stages
             && self.messages >= other.messages
             && self.columns.is_superset(&other.columns)
@@ -267,16 +285,19 @@ impl TableRequirements {
             && self.columns.len() - conditions <= MAX_COLUMNS_PER_KIND
     }
 
-    /// Adds what another needs, unless that would be too much, or only one of them needs all
-    /// history. Returns whether it did.
+    /// Adds what another needs, unless that would be too much, only one of them needs all history,
+    /// or their goals differ. Returns whether it did.
     pub fn try_merge(&mut self, other: &TableRequirements) -> bool {
         let both = TableRequirements {
             columns: &self.columns | &other.columns,
             stages: self.stages || other.stages,
             messages: self.messages || other.messages,
+            goal: self.goal.clone(),
             since: self.since.min(other.since),
         };
-        let fits = both.fits_one_pass() && self.since.is_some() == other.since.is_some();
+        let fits = both.fits_one_pass()
+            && self.goal == other.goal
+            && self.since.is_some() == other.since.is_some();
         if fits {
             *self = both;
         }
@@ -292,6 +313,7 @@ impl TableRequirements {
             columns: self.columns.iter().map(Column::to_wire).collect(),
             stages: self.stages,
             messages: self.messages,
+            goal: self.goal.clone().map(|(journey, types)| v1::TableGoal { journey, types }),
             since: self.since,
         }
     }

@@ -75,6 +75,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("GetExecutionRequest", &["execution"]),
     ("GetExecutionResponse", &["execution", "position"]),
     ("GetExperimentsRequest", &["journey"]),
+    ("GetGoalRequest", &["journey"]),
     ("GetHookEventsRequest", &["name"]),
     ("GetHookRequest", &["name"]),
     ("GetHookResponse", &["hook"]),

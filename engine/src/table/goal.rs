@@ -1,0 +1,203 @@
+//! Collects the rows from which one journey's signal goal is computed: its live executions, its
+//! splits, the goal's signals and the messages that were sent. They are in the order of history,
+//! and a [`Row::Arrival`] precedes those of each decision.
+
+use super::columns::Columns;
+use super::executions::{
+    ASSIGNED_FIELD, ENDED_FIELD, STARTED_FIELD, execution_id, kind_of, to_ending,
+};
+use super::messages::{EmailEventCollector, SETTLED_FIELD};
+use super::rows::{Row, Values};
+use super::state::{Record, decode};
+use crate::convert::Unreadable;
+use crate::messages::ChannelDelivery;
+use crate::shard::decision::outline::{DecisionOutline, Part};
+use crate::shard::queries::read::ReadError;
+use crate::shard::queries::read_pages::{BatchReader, BucketSnapshot};
+use crate::shard::queries::remembered::NameInterner;
+use crate::wire::{field, fields};
+use prost::Message;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::data::time::Time;
+use sojourn_paths::Ending;
+use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
+
+// Protobuf field numbers of `v1::Signal`, `stored::Part` and `v1::event::ActionOutcome`.
+const SIGNAL_HISTORY_FIELD: u32 = 10;
+const PART_IMPORTED_AT_FIELD: u32 = 7;
+const DONE_FIELD: u32 = 1;
+
+/// Reads the goal rows of one record.
+pub(super) struct GoalRowReader<'r, 'a> {
+    pub goal: &'r v1::TableGoal,
+    pub workspace: &'r str,
+    pub columns: &'r mut Columns<'a>,
+    pub names: &'r mut NameInterner,
+}
+
+/// The result of one pass over a record's history.
+struct GoalRows {
+    rows: Vec<u8>,
+    emails: EmailEventCollector,
+    /// The earliest event time at which one of the executions started.
+    earliest_entry: i64,
+}
+
+impl GoalRows {
+    fn new() -> GoalRows {
+        let emails = EmailEventCollector::keeping_ids();
+        GoalRows { rows: Vec::new(), emails, earliest_entry: i64::MAX }
+    }
+}
+
+impl GoalRowReader<'_, '_> {
+    /// Appends the record's rows. The history before `since` is read only if a late signal has
+    /// dated an entry before it, or an email was already waiting.
+    pub fn read(
+        &mut self,
+        record: &Record<'_>,
+        taken: &BucketSnapshot,
+        pass: &mut BatchReader<'_>,
+        since: Option<Time>,
+        to: &mut Vec<u8>,
+    ) -> Result<(), ReadError> {
+        let mut found = self.collect(record, taken, pass, since)?;
+        if since.is_some_and(|since| {
+            found.earliest_entry < since.0 || found.emails.needs_earlier_history()
+        }) {
+            found = self.collect(record, taken, pass, None)?;
+        }
+
+        to.append(&mut found.rows);
+        let emails = found.emails.finish(None).into_iter();
+        for mut email in emails.filter(|event| event.kind() == Kind::Sent) {
+            if email.journey != self.goal.journey {
+                email.id.clear();
+            }
+            EMAIL_CHANNEL.clone_into(&mut email.channel);
+            Row::Message(&email.encode_to_vec()).write(to);
+        }
+        Ok(())
+    }
+
+    fn collect(
+        &mut self,
+        record: &Record<'_>,
+        taken: &BucketSnapshot,
+        pass: &mut BatchReader<'_>,
+        since: Option<Time>,
+    ) -> Result<GoalRows, ReadError> {
+        let mut found = GoalRows::new();
+        let mut rows = Vec::new();
+        pass.visit_decisions(taken, since, |decision| {
+            let outline = DecisionOutline::read(decision)?;
+            if outline.is_expiry {
+                found = GoalRows::new();
+            }
+            if !record.owns(self.workspace, &outline) {
+                return Ok(());
+            }
+            found.emails.add(decision, outline.signal)?;
+
+            self.add_signal(&outline, &mut rows)?;
+            for part in fields(decision).flatten().filter(|field| field.number == 9) {
+                if self.add_part(taken.hash, decision, &outline, part.bytes, &mut rows)? {
+                    found.earliest_entry = found.earliest_entry.min(outline.occurred);
+                }
+            }
+            if !rows.is_empty() {
+                Row::Arrival(outline.at).write(&mut found.rows);
+                found.rows.append(&mut rows);
+            }
+            Ok(())
+        })?;
+        Ok(found)
+    }
+
+    fn add_signal(
+        &mut self,
+        outline: &DecisionOutline<'_>,
+        to: &mut Vec<u8>,
+    ) -> Result<(), Unreadable> {
+        let Some(signal) = outline.signal.filter(|_| outline.is_traced) else {
+            return Ok(());
+        };
+        let kind = field(signal, 3)?.text()?;
+        if self.goal.types.iter().any(|wanted| wanted == kind) {
+            let mut values = Vec::new();
+            self.columns.evaluate_signal(signal, &mut values)?;
+            let name = self.names.intern(kind);
+            Row::Signal { name, time: outline.occurred, values: Values(&values) }.write(to);
+        }
+        Ok(())
+    }
+
+    /// Adds the rows for an encoded `stored::Part`. Returns whether it starts a live execution of
+    /// the journey.
+    fn add_part(
+        &mut self,
+        hash: u64,
+        decision: &[u8],
+        outline: &DecisionOutline<'_>,
+        bytes: &[u8],
+        to: &mut Vec<u8>,
+    ) -> Result<bool, Unreadable> {
+        let part = Part::read(bytes)?;
+        if part.journey != self.goal.journey {
+            return Ok(false);
+        }
+
+        let id = execution_id(self.workspace, hash, &part)?;
+        let time = outline.occurred;
+        let mut has_started = false;
+        for event in fields(bytes) {
+            let Some(what) = kind_of(event?)? else { continue };
+            match what.number {
+                STARTED_FIELD if !is_imported(outline, bytes)? => {
+                    let journey = self.names.intern(part.journey);
+                    let version = field(what.bytes, 2)?.value as u32;
+                    Row::Execution { journey, id, version, time }.write(to);
+                    has_started = true;
+                }
+                ASSIGNED_FIELD if field(what.bytes, 4)?.value != 0 => {
+                    let split = self.names.intern(field(what.bytes, 1)?.text()?);
+                    let group = self.names.intern(field(what.bytes, 2)?.text()?);
+                    let version = field(what.bytes, 3)?.value as u32;
+                    Row::Counted { split, group, version, time }.write(to);
+                }
+                ENDED_FIELD => {
+                    let is_merged = to_ending(&decode(what.bytes)?) == Ending::Merged;
+                    Row::Ended { id, is_merged }.write(to);
+                }
+                SETTLED_FIELD if is_sent_on_channel(decision, what.bytes)? => {
+                    let sent = MessageEvent {
+                        kind: Kind::Sent.into(),
+                        time: outline.at,
+                        id: id.to_string(),
+                        ..MessageEvent::default()
+                    };
+                    Row::Message(&sent.encode_to_vec()).write(to);
+                }
+                _ => {}
+            }
+        }
+        Ok(has_started)
+    }
+}
+
+/// Whether a part of a decision replays imported history.
+fn is_imported(outline: &DecisionOutline<'_>, part: &[u8]) -> Result<bool, Unreadable> {
+    let signal = outline.signal.unwrap_or_default();
+    let is_backdated = fields(part).flatten().any(|one| one.number == PART_IMPORTED_AT_FIELD);
+    Ok(is_backdated || field(signal, SIGNAL_HISTORY_FIELD)?.value != 0)
+}
+
+/// Whether an encoded `Settled` event is the success of a webhook or call that counted as a message
+/// to the customer, such as a text message.
+fn is_sent_on_channel(decision: &[u8], settled: &[u8]) -> Result<bool, Unreadable> {
+    let action_cause = field(field(decision, 7)?.bytes, 4)?.bytes;
+    let mut outcome = fields(field(settled, 3)?.bytes).flatten();
+    Ok(outcome.any(|one| one.number == DONE_FIELD)
+        && field(action_cause, 2)?.value == field(settled, 1)?.value
+        && ChannelDelivery::read(field(action_cause, 4)?.bytes).is_some())
+}

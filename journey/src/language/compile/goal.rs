@@ -1,0 +1,158 @@
+//! Compiles a journey's goal, which is a stage or a signal. A signal goal never affects an
+//! execution, so the journey does not listen to its types.
+
+use super::JourneyCompiler;
+use crate::feature::Feature;
+use crate::language::compiled::{CompiledJourney, Goal};
+use crate::language::definition::{self, Condition, Prose};
+use crate::language::expr::Expression;
+use crate::language::template::language::parse_currency_code;
+use crate::problem::Code;
+use crate::reports::goal::SignalGoal;
+use crate::reports::marks::{USUAL_CURRENCY_FIELDS, reads_only_signal};
+
+impl JourneyCompiler<'_> {
+    /// The outer `None` means that the goal has errors.
+    pub(super) fn compile_stage_goal(
+        &mut self,
+        journey: &definition::Journey,
+    ) -> Option<Option<Goal>> {
+        let Some(goal) = &journey.goal else {
+            return Some(None);
+        };
+        let Some(stage) = &goal.stage else {
+            if goal.on.is_none() {
+                let message = "a goal needs a signal type in `on`, or a `stage`";
+                self.problems.with_code(Code::MissingKey("on stage")).error(&goal.place, message);
+            }
+            return Some(None);
+        };
+
+        let signal_keys = [
+            ("on", goal.on.is_some()),
+            ("where", goal.where_.is_some()),
+            ("amount", goal.amount.is_some()),
+            ("currency", goal.currency.is_some()),
+            ("once_per", goal.once_per.is_some()),
+            ("same_instance", goal.same_instance.is_some()),
+        ];
+        if let Some((key, _)) = signal_keys.into_iter().find(|(_, is_present)| *is_present) {
+            self.problems.error_with_help(
+                &goal.place,
+                format!("a goal is either a stage or a signal, but this has `stage` and `{key}`"),
+                "remove one of them",
+            );
+        }
+
+        let stage = self.stage_named(stage);
+        let within = self.optional_wait(goal.within.as_ref());
+        Some(Some(Goal { stage: stage?, within: within? }))
+    }
+
+    /// Returns `None` if the goal is not a signal, or has errors.
+    pub(super) fn compile_signal_goal(
+        &mut self,
+        journey: &definition::Journey,
+    ) -> Option<SignalGoal> {
+        let goal = journey.goal.as_ref().filter(|goal| goal.stage.is_none())?;
+        let on = self.measured_types(&goal.on.as_ref()?.0, &goal.place);
+        self.features.insert(Feature::SignalGoals);
+
+        let condition = self.signal_expression("a goal", goal.where_.as_ref());
+        let amount = self.signal_expression("a goal", goal.amount.as_ref());
+        let currency = self.goal_currency(goal);
+        let once_per = self.signal_expression("a goal", goal.once_per.as_ref());
+        let within = self.goal_period(goal).and_then(|text| self.measured_period("a goal", text));
+        let default_currency = journey.currency.as_ref().map(|code| code.text.to_uppercase());
+        Some(SignalGoal {
+            on,
+            condition: condition?,
+            within: within?,
+            amount: amount?,
+            currency: currency?,
+            default_currency: default_currency.unwrap_or_default(),
+            once_per: once_per?,
+            instance_key: None,
+        })
+    }
+
+    /// Decides whether the signal goal is about the same record as each execution. By default it is
+    /// if the journey waits for its signals, because the instance key must then fit them.
+    pub(super) fn bind_goal_to_instances(
+        &mut self,
+        journey: &definition::Journey,
+        compiled: &mut CompiledJourney,
+    ) {
+        let Some((written, goal)) = journey.goal.as_ref().zip(compiled.signal_goal.as_mut()) else {
+            return;
+        };
+        let Some(key) = compiled.instance_key.as_ref() else {
+            if written.same_instance == Some(true) {
+                let message = "`same_instance` needs the journey to have an `instance_key`";
+                self.problems.error(&written.place, message);
+            }
+            return;
+        };
+
+        let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
+        let exits = compiled.exit.iter().flat_map(|exit| &exit.on);
+        let mut awaited = ways.flat_map(|way| way.trigger.firing_types()).chain(exits);
+        let is_awaited = awaited.any(|kind| goal.on.contains(kind));
+        match (written.same_instance, reads_only_signal(key)) {
+            (Some(false), _) => {}
+            (Some(true), true) => goal.instance_key = Some(key.source.clone()),
+            (None, true) if is_awaited => goal.instance_key = Some(key.source.clone()),
+            (Some(true), false) => self.problems.error(
+                &written.place,
+                "`same_instance` needs an `instance_key` that reads only `signal`, because goals are computed from stored signals",
+            ),
+            (None, _) => self.problems.warning(
+                &written.place,
+                "a signal will count for the customer's latest execution, whichever instance it is about",
+                "set `same_instance: true` if it must be about the same record, such as the same invoice, and `false` otherwise",
+            ),
+        }
+    }
+
+    /// The outer `None` means that the period has errors.
+    fn goal_period<'d>(&mut self, goal: &'d definition::Goal) -> Option<Option<&'d Prose>> {
+        match &goal.within {
+            None => Some(None),
+            Some(definition::Span::Exact(text)) => Some(Some(text)),
+            Some(calendar) => {
+                let message = "the period of a signal goal must be a fixed duration, such as `7d`";
+                self.problems.error(calendar.place(), message);
+                None
+            }
+        }
+    }
+
+    /// The expressions that may give a signal's currency, in order of precedence.
+    fn goal_currency(&mut self, goal: &definition::Goal) -> Option<Vec<String>> {
+        let Some(currency) = &goal.currency else {
+            return Some(goal.amount.as_ref().map(usual_currency_fields).unwrap_or_default());
+        };
+        if goal.amount.is_none() {
+            self.problems.error(&currency.place, "a goal's `currency` needs an `amount`");
+        }
+        if parse_currency_code(currency.text.trim()).is_ok() {
+            return Some(vec![format!("'{}'", currency.text.trim())]);
+        }
+        self.signal_expression("a goal", Some(currency)).map(Vec::from_iter)
+    }
+}
+
+/// The field `currency` beside a nested field that the amount reads, followed by the usual fields at
+/// the top of the data.
+fn usual_currency_fields(amount: &Condition) -> Vec<String> {
+    let expression = Expression::read(&amount.text).ok();
+    let paths = expression.iter().flat_map(Expression::builtins);
+    let nested = paths.filter(|path| path.0.len() > 3 && path.0[1] == "data");
+    let beside = nested.take(1).map(|path| {
+        let mut sibling = path.clone();
+        sibling.0.pop();
+        sibling.0.push("currency".to_owned());
+        sibling.to_string()
+    });
+    beside.chain(USUAL_CURRENCY_FIELDS.map(|field| format!("signal.data.{field}"))).collect()
+}

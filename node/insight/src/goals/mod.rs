@@ -1,0 +1,140 @@
+//! The Goals service, which computes the results of a journey's signal goal from history. The rules
+//! are in [`sojourn_journey::reports::goal`].
+
+mod register;
+mod totals;
+
+pub(crate) use register::register;
+
+use crate::dashboards::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
+use crate::paths::{GoalSource, PathsService, expiry_warning, fold_goal_log, run_resumable};
+use prost::Message as _;
+use sojourn_engine::catalog::JourneyView;
+use sojourn_engine::clock;
+use sojourn_journey::reports::goal::{SignalGoal, is_customer_message};
+use sojourn_node_journeys::journeys::find_published;
+use sojourn_node_journeys::lists::topics::contact_policy;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::fields::validate_workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
+use sojourn_paths::Log;
+use sojourn_proto::v1;
+use tonic::{Code, Status};
+use totals::GoalTotals;
+
+/// How long before a journey's first publication history is read, since the nodes' clocks differ.
+const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
+
+service!(GoalsService {
+    /// Reads the history.
+    paths: PathsService,
+});
+
+impl GoalsService {
+    pub(super) async fn get(
+        &self,
+        call: CallContext,
+        request: v1::GetGoalRequest,
+    ) -> Result<v1::GetGoalResponse, Status> {
+        let space = validate_workspace(&request.workspace)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
+        let version = request.version;
+        if version != 0 && !journey.versions.contains_key(&version) {
+            let text = format!("journey {} has no version {version}", journey.name);
+            return Err(with_reason(Code::NotFound, "not_found", text));
+        }
+        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
+            return Ok(v1::GetGoalResponse::default());
+        };
+
+        let workspace = space.to_owned();
+        let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();
+        let counting = run_resumable(&self.paths, &call, space, key, move |paths| {
+            Box::pin(async move {
+                let totals = GoalTotals::new(&goal, version, clock::wall());
+                let add = GoalTotals::add_slice;
+                let totals = fold(&paths, &call, &workspace, &journey, &goal, totals, add).await?;
+
+                let mut response = totals.into_response(&journey);
+                response.goal = Some(goal_to_proto(&goal));
+                DEFAULT_PURCHASE_WINDOW.clone_into(&mut response.email_window);
+                response.warnings.extend(history_warnings(&paths, &workspace, &journey, &goal));
+                Ok(response)
+            })
+        });
+        counting.await
+    }
+}
+
+/// A version's goal, if that is a signal.
+pub(crate) fn signal_goal(journey: &JourneyView, version: u32) -> Option<&SignalGoal> {
+    journey.versions.get(&version)?.compiled.as_deref().ok()?.signal_goal.as_ref()
+}
+
+pub(crate) fn goal_to_proto(goal: &SignalGoal) -> v1::SignalGoal {
+    v1::SignalGoal {
+        on: goal.on.clone(),
+        condition: goal.condition.clone().unwrap_or_default(),
+        within: goal.within.as_ref().map(|(_, text)| text.clone()).unwrap_or_default(),
+        amount: goal.amount.clone().unwrap_or_default(),
+        once_per: goal.once_per.clone().unwrap_or_default(),
+        same_instance: goal.instance_key.is_some(),
+    }
+}
+
+/// Calls `add_slice` for each slice of a goal's log, and returns the final state.
+pub(crate) async fn fold<S: Send + 'static>(
+    paths: &PathsService,
+    call: &CallContext,
+    space: &str,
+    journey: &JourneyView,
+    goal: &SignalGoal,
+    state: S,
+    add_slice: fn(&mut S, &Log),
+) -> Result<S, Status> {
+    let source = GoalSource {
+        journey: journey.name.clone(),
+        goal: goal.clone(),
+        sends_messages: sends_messages(paths, space, journey),
+        email_window: DEFAULT_PURCHASE_WINDOW_SPAN,
+    };
+    // With `once_per`, a signal of any age can show that a later one is only a repeat.
+    let since = first_publication(journey).saturating_sub(HISTORY_MARGIN_MICROS);
+    let since = goal.once_per.is_none().then_some(since);
+    fold_goal_log(paths, call, space, (source, since), state, add_slice).await
+}
+
+/// The reasons why history may lack some of the goal's signals.
+pub(crate) fn history_warnings(
+    api: &ApiContext,
+    space: &str,
+    journey: &JourneyView,
+    goal: &SignalGoal,
+) -> Vec<String> {
+    let start = first_publication(journey);
+    let discarded = api.shards.signal_types.discard_warning(space, |kind, at| {
+        at.0 >= start && goal.on.iter().any(|wanted| wanted == kind)
+    });
+    // The goal's own types have been recorded since it was published, so there is nothing to advise.
+    let discarded = discarded.map(|(message, _)| message);
+    discarded.into_iter().chain(expiry_warning(api, space, start, false)).collect()
+}
+
+fn first_publication(journey: &JourneyView) -> i64 {
+    journey.versions.values().map(|version| version.at).min().unwrap_or(i64::MIN)
+}
+
+fn sends_messages(api: &ApiContext, space: &str, journey: &JourneyView) -> bool {
+    let view = api.catalog.newest_view();
+    let workspace = view.workspace_or_empty(space);
+    let policy = contact_policy(api, space);
+    let is_channel = |name: &str| {
+        policy.names_channel(name)
+            || workspace.definitions.get(name).is_some_and(|endpoint| endpoint.has_messages())
+    };
+    let versions = journey.versions.values().filter_map(|one| one.compiled.as_deref().ok());
+    let mut actions = versions.flat_map(|compiled| compiled.actions());
+    actions.any(|action| is_customer_message(action, &is_channel))
+}
