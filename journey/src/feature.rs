@@ -326,6 +326,9 @@ pub enum Feature {
     ListAnswers,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
+    /// `require_consent`, the record of what consent rests on, and the limits that it sets on
+    /// broadcasts.
+    ConsentRules,
 }
 
 impl Feature {
@@ -508,6 +511,7 @@ impl Feature {
             Feature::FormChoices => {
                 (12, "single opt-in, optional topics, a form's language or a privacy link")
             }
+            Feature::ConsentRules => (12, "`require_consent`, or counting and recording consent"),
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),

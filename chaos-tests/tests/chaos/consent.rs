@@ -5,6 +5,7 @@ mod forms;
 mod hooks;
 mod opt_outs;
 mod repeated_imports;
+mod required;
 pub mod restores;
 mod sequences;
 mod sign_up;

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 /// `sojourn contact …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ContactCommand {
-    /// Set frequency caps and quiet hours for all journeys
+    /// Set topics, required consent, frequency caps and quiet hours for all journeys
     Put(PutArgs),
     /// Show the contact policy
     Show,
@@ -70,8 +70,12 @@ pub(super) async fn run(
         }
 
         ContactCommand::Delete(args) => {
-            client.put_contact_policy("", args.actor.name()).await?;
+            let kept = client.put_contact_policy("", args.actor.name()).await?;
             output.talk("removed all frequency caps and quiet hours");
+            if let Some(kept) = kept {
+                let settings = Vec::from_iter(kept.text.lines()).join(", ");
+                output.talk(format_args!("kept until a policy changes it: {settings}"));
+            }
         }
     }
 

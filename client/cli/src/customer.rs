@@ -1,6 +1,7 @@
 //! `customer`: finding customers, and their attributes and consent.
 
 mod columns;
+mod consent;
 mod create;
 mod downloads;
 mod enrol;
@@ -17,6 +18,8 @@ mod topics;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
+use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_proto::v1;
 use sojourn_sdk::{Identifier, Read};
 
@@ -62,6 +65,13 @@ pub enum CustomerCommand {
     Unsubscribe(ConsentArgs),
     /// Record a customer's explicit consent to be contacted again
     Subscribe(ConsentArgs),
+    /// Count the customers who have subscribed, were never asked or have not confirmed
+    Consent(consent::SelectionArgs),
+    /// Record consent that you collected elsewhere, for an audience, a tag or everyone
+    ///
+    /// It changes only the customers who were never asked. It lifts no opt-out, confirms no sign-up
+    /// and starts no journey, and is safe to run again.
+    RecordConsent(consent::RecordConsentArgs),
     /// Show which topics a customer gets, unless they have unsubscribed from everything
     Topics(ShowArgs),
     /// Link identifiers of one person, as a signal that carries all of them would
@@ -177,6 +187,8 @@ pub(super) async fn run(
             let found = client.topics(&args.customer).await;
             topics::print(&found.map_err(CliError::from_query)?, output);
         }
+        CustomerCommand::Consent(args) => consent::print_counts(&client, &args, output).await?,
+        CustomerCommand::RecordConsent(args) => consent::record(&client, &args, output).await?,
         CustomerCommand::Link(args) => linking::link(&client, &args, output).await?,
         CustomerCommand::Merge(args) => linking::merge(&client, &args, output).await?,
         CustomerCommand::Unlink(args) => linking::unlink(&client, &args, output).await?,
@@ -292,13 +304,19 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
 
     lines.push(format!("  {}", consent_text(customer.consent.as_ref())));
     lines.extend(customer.consent.iter().flat_map(evidence::consent_evidence_lines));
+    lines.extend(customer.broadcast_check.iter().map(|check| format!("  {}", check.explanation)));
+    let is_left_out = customer.broadcast_check.as_ref().is_some_and(|check| !check.receives);
     lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
         _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
+        None if is_left_out => "  journeys can still email them".to_owned(),
         None => "  can be emailed".to_owned(),
         at => format!("  can be emailed from {}", show::time(at)),
     }));
 
-    for (name, attribute) in &customer.attributes {
+    // The lines about consent say what these mean.
+    let internal = [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE];
+    let is_explained = |name: &str| customer.consent.is_some() && internal.contains(&name);
+    for (name, attribute) in customer.attributes.iter().filter(|(name, _)| !is_explained(name)) {
         lines.push(format!(
             "  {name}: {}, since {}",
             show::value(attribute.value.as_ref()),

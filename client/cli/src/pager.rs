@@ -24,6 +24,7 @@ impl_page!(
     BackfillResponse,
     ChangeTagsResponse,
     ExportCustomerResponse,
+    GetConsentCountsResponse,
     ListAudienceMembersResponse,
     ListAuditResponse,
     ListBatchResultsResponse,
@@ -36,7 +37,8 @@ impl_page!(
     ListSuppressionsResponse,
     ListTagsResponse,
     ListUnmatchedResponse,
-    PreviewAudienceResponse
+    PreviewAudienceResponse,
+    RecordConsentResponse
 );
 
 /// The position in a paged list.

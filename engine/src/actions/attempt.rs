@@ -138,13 +138,21 @@ impl Attempt {
         &self,
         read: impl FnOnce(&compiled::Action, &Customer) -> T,
     ) -> Option<T> {
+        self.with_journey(|_, defined, customer| read(defined, customer))
+    }
+
+    /// Like [`Attempt::with_definition`], with the version of the journey that defines the action.
+    pub(super) fn with_journey<T>(
+        &self,
+        read: impl FnOnce(&compiled::CompiledJourney, &compiled::Action, &Customer) -> T,
+    ) -> Option<T> {
         let known = self.snapshot()?;
         let view = self.shard.as_ref()?.view();
         let owed = known.execution.owed.iter().find(|owed| owed.number == self.number)?;
         let version = known.execution.version_of(&owed.action);
         let workspace = view.workspace(&self.customer.workspace)?;
         let compiled = Catalog::version(workspace, &self.key.journey, version)?;
-        Some(read(action_at(&compiled, &owed.action.place)?, &known.customer))
+        Some(read(&compiled, action_at(&compiled, &owed.action.place)?, &known.customer))
     }
 
     pub fn execution(&self) -> ExecutionId {

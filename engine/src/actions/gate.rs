@@ -19,10 +19,12 @@ use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
 use crate::messages::recipients;
+use crate::shard::leader::context::ShardContext;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::message::SendStatus;
+use sojourn_journey::customers::contact::permission::{ConsentRules, MessageOrigin};
 use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
 pub use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::customers::contact::screen::{ScreeningResult, SendScreen};
@@ -188,7 +190,9 @@ fn consent_inquiry<'a>(
     let inquiry = attempt.shard.as_ref().and_then(|shard| {
         let view = shard.view();
         let workspace = &*attempt.customer.workspace;
-        attempt.with_definition(|defined, _| {
+        attempt.with_journey(|journey, defined, _| {
+            let message = (MessageOrigin::of_journey(journey), customer);
+            let rules = consent_rules(context, shard, workspace, message);
             consent_inquiry_for_action(
                 context,
                 (&view, workspace),
@@ -196,6 +200,7 @@ fn consent_inquiry<'a>(
                 (defined, &attempt.action),
                 audience,
             )
+            .map(|inquiry| ConsentQuery { rules, ..inquiry })
         })
     });
     inquiry
@@ -203,7 +208,18 @@ fn consent_inquiry<'a>(
         .map_err(|error| AttemptResult::Failed { error })
 }
 
-/// Like [`consent_inquiry`], for a message that need not be pending.
+/// The consent that a customer needs for the messages of an origin.
+fn consent_rules(
+    context: &ActionContext,
+    shard: &ShardContext,
+    workspace: &str,
+    message: (MessageOrigin, &Customer),
+) -> ConsentRules {
+    let policy = context.contacts.policy(context, workspace).unwrap_or_default();
+    context.endpoints.catalog_state().consent_rules(workspace, &policy, message, shard.level())
+}
+
+/// Like [`consent_inquiry`], for a message that need not be pending. The caller adds the rules.
 fn consent_inquiry_for_action<'a>(
     context: &ActionContext,
     (view, workspace): (&View, &str),
@@ -238,6 +254,7 @@ fn consent_inquiry_for_action<'a>(
         recipients,
         reaches_customer: reader == EmailReader::Customer,
         topics: options.call_topic.into_iter().chain(options.topic).collect(),
+        rules: ConsentRules::default(),
     })
 }
 
@@ -308,7 +325,7 @@ pub async fn confirm_admission(
 
     let inquiry = consent_inquiry(context, attempt, &customer, audience)?;
     let authority = &context.authority;
-    let with_topics = !inquiry.topics.is_empty();
+    let with_topics = inquiry.needs_topics();
     let listing = authority.consent_listing(workspace, inquiry.subscriber(), with_topics);
     let (listing, ()) =
         futures::future::try_join(listing, authority.confirm_ownership(shard.shard))
@@ -413,6 +430,7 @@ fn screen_attempt(
 fn refusal_result(objection: &ConsentObjection, audience: RecipientKind) -> AttemptResult {
     let reason = match objection {
         ConsentObjection::Unsubscribed => "the customer has unsubscribed".to_owned(),
+        ConsentObjection::Missing(missing) => missing.skip_reason().to_owned(),
         ConsentObjection::Topic(choice) => {
             skip_reason(&choice.topic, choice.unsubscribed_at.is_some())
         }

@@ -21,6 +21,10 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Set in the two flag bits of an [`address_hash`] if nobody may get the email at that address.
 pub const BARRED_ADDRESS_FLAGS: u64 = 0b11;
 
+/// The two flag bits of an [`address_hash`] if the member would get the email, but was never asked
+/// for consent. From feature level 12.
+pub const NEVER_ASKED_FLAGS: u64 = 0b10;
+
 /// Whether a broadcast goes to each address once.
 pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
     let content = broadcast.content.as_ref();
@@ -99,8 +103,8 @@ fn encode_address_claim(record: u64, address: u64) -> u64 {
     record ^ ((address >> 32) | 1)
 }
 
-/// Assigns each address to one member, preferring a member who may get the email. For each shard,
-/// returns the `claim` of every chosen member and the plain record hash of every other member.
+/// Assigns each address to one member, preferring a member who may get the email, and then one who
+/// has subscribed. For each shard, returns the `claim` of every chosen member and the plain record hash of every other member.
 pub fn assign_addresses(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     let mut choices = vec![Vec::new(); reviews.len()];
     let mut members: Vec<(u64, u64, usize)> = Vec::new();
@@ -108,7 +112,8 @@ pub fn assign_addresses(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
         let own = review.addresses.into_iter().zip(review.records);
         members.extend(own.map(|(address, record)| (address, record, shard)));
     }
-    members.sort_unstable();
+    members
+        .sort_unstable_by_key(|&(address, record, _)| (address >> 2, address & 1, address, record));
     for sharing in members.chunk_by(|a, b| a.0 >> 2 == b.0 >> 2) {
         let mut is_taken =
             sharing.iter().any(|one| one.0 & BARRED_ADDRESS_FLAGS == BARRED_ADDRESS_FLAGS);
@@ -138,6 +143,12 @@ pub fn count_duplicates(mut addresses: Vec<u64>) -> usize {
     addresses.chunk_by(|a, b| a >> 2 == b >> 2).map(of_address).sum()
 }
 
+/// The part of [`count_duplicates`] who have subscribed.
+pub fn count_subscribed_duplicates(mut addresses: Vec<u64>) -> usize {
+    addresses.retain(|one| one & BARRED_ADDRESS_FLAGS != NEVER_ASKED_FLAGS);
+    count_duplicates(addresses)
+}
+
 /// Why a record must not enter the broadcast: another record was chosen for its address, or its
 /// address has changed since.
 pub(crate) fn address_exclusion_reason(
@@ -156,6 +167,20 @@ pub(crate) fn address_exclusion_reason(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_shared_address_goes_to_a_member_who_has_subscribed() {
+        let [x, y] = [2u64, 4].map(|n| n << 32);
+        let addresses = vec![x | NEVER_ASKED_FLAGS, x, x, y | 1, y | NEVER_ASKED_FLAGS];
+        assert_eq!(count_duplicates(addresses.clone()), 2);
+        assert_eq!(count_subscribed_duplicates(addresses.clone()), 1);
+
+        let records = Vec::from_iter((1..=5u64).map(|n| n << 40));
+        let review = BatchAnswer { addresses, records: records.clone(), ..BatchAnswer::default() };
+        let choices = BTreeSet::from_iter(assign_addresses(vec![review]).concat());
+        let skipped = Vec::from_iter(records.iter().map(|record| choices.contains(record)));
+        assert_eq!(skipped, [true, false, true, true, false]);
+    }
 
     #[test]
     fn only_one_customer_per_email_address_enters_a_broadcast() {

@@ -5,11 +5,13 @@ mod inherited;
 pub mod list_changes;
 mod lookup;
 pub(crate) mod resent_signals;
+mod rules;
 
 pub use evidence::add_topic_evidence;
 pub(super) use evidence::evidence_from_suppression;
 pub use inherited::{InheritedOptOuts, outlasts_erasure};
 pub use lookup::{ConsentObjection, ConsentQuery, refused_all_messages_at};
+pub use rules::explicit_topic_choices;
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};

@@ -2,6 +2,7 @@
 
 use super::Unreadable;
 use super::value::{value_from_proto, value_to_proto};
+use sojourn_journey::customers::contact::basis::ConsentBasis;
 use sojourn_journey::customers::contact::list_answers::{ListAnswer, RememberedAnswer};
 use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentConfirmationRequest};
 use sojourn_journey::customers::contact::sign_up::SignUp;
@@ -41,6 +42,7 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
             submitted_at: confirmation.submitted_at.map(Time),
             form: confirmation.form,
             ip: confirmation.ip,
+            lifts_opt_out: confirmation.lifts_opt_out,
             topics: topics_from_proto(&confirmation.topics),
             single_opt_in: confirmation.single_opt_in,
         }),
@@ -200,6 +202,25 @@ fn sign_up_from_proto(sign_up: stored::SignUp) -> Result<SignUp, Unreadable> {
     })
 }
 
+fn basis_to_proto(basis: ConsentBasis) -> stored::ConsentBasis {
+    let unconfirmed = basis == ConsentBasis::Unconfirmed;
+    let topics = match basis {
+        ConsentBasis::Topics(topics) => topics.into_iter().collect(),
+        ConsentBasis::General | ConsentBasis::Unconfirmed => Vec::new(),
+    };
+    stored::ConsentBasis { unconfirmed, topics }
+}
+
+fn basis_from_proto(basis: stored::ConsentBasis) -> ConsentBasis {
+    if basis.unconfirmed {
+        ConsentBasis::Unconfirmed
+    } else if basis.topics.is_empty() {
+        ConsentBasis::General
+    } else {
+        ConsentBasis::Topics(basis.topics.into_iter().collect())
+    }
+}
+
 pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::ConsentRecord {
     let record = record.clone();
     stored::ConsentRecord {
@@ -212,6 +233,7 @@ pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::Consent
             last_copy: choice.last_copy,
         }),
         list_answers: record.list_answers.into_iter().map(remembered_to_proto).collect(),
+        basis: record.basis.map(basis_to_proto),
         sign_ups: record.sign_ups.into_iter().map(sign_up_to_proto).collect(),
         last_request: record.last_request.map(|SentConfirmationRequest { message, form, at }| {
             stored::SentConfirmationRequest { message, form, at: at.0 }
@@ -232,6 +254,7 @@ pub(crate) fn consent_record_from_proto(
             last_copy: choice.last_copy,
         }),
         list_answers: record.list_answers.into_iter().filter_map(remembered_from_proto).collect(),
+        basis: record.basis.map(basis_from_proto),
         sign_ups: record.sign_ups.into_iter().map(sign_up_from_proto).collect::<Result<_, _>>()?,
         last_request: record.last_request.map(|request| SentConfirmationRequest {
             message: request.message,

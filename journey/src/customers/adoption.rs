@@ -216,6 +216,9 @@ pub fn merge_customer_runs(
         }
     }
 
+    if Feature::ConsentRules.is_available_at(merge.level) {
+        into.merge_consent_basis([&before, from]);
+    }
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }

@@ -5,7 +5,9 @@ mod archive;
 
 pub use archive::{Archive, ArchivedRun};
 
-use crate::customers::contact::{EMAIL_CHANNEL, consent, unconfirmed};
+use crate::customers::contact::permission::MissingConsent;
+use crate::customers::contact::state::ConsentState;
+use crate::customers::contact::{EMAIL_CHANNEL, consent};
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, gap_shifted_instant};
 use crate::data::reason::{SkipCode, SkipReason};
@@ -116,7 +118,7 @@ pub enum Exclusion {
     NoAddress,
     /// The member has opted out of all messages.
     Unsubscribed,
-    /// The member's address came from a public form, and they have not confirmed it.
+    /// The member has signed up, here or according to a list, and has not confirmed.
     Unconfirmed,
     /// The send time has already passed in the member's time zone.
     TimePassed,
@@ -129,7 +131,7 @@ impl Exclusion {
             Exclusion::Excluded => "excluded",
             Exclusion::NoAddress => "no_address",
             Exclusion::Unsubscribed => "unsubscribed",
-            Exclusion::Unconfirmed => "unconfirmed",
+            Exclusion::Unconfirmed => MissingConsent::Unconfirmed.code(),
             Exclusion::TimePassed => "time_passed",
         }
     }
@@ -140,7 +142,7 @@ impl Exclusion {
             Exclusion::Excluded => "in an excluded audience",
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
-            Exclusion::Unconfirmed => "sign-up not confirmed",
+            Exclusion::Unconfirmed => MissingConsent::Unconfirmed.label(),
             Exclusion::TimePassed => "their local time has passed",
         }
     }
@@ -227,10 +229,10 @@ impl Schedule {
         let has_passed = |due: Time| due < self.starts_at || due.plus(ENTRY_GRACE) < now;
         if !customer.address(EMAIL_CHANNEL).is_some_and(|to| to.contains('@')) {
             Some(Exclusion::NoAddress)
+        } else if customer.consent_state() == ConsentState::Pending {
+            Some(Exclusion::Unconfirmed)
         } else if consent::unsubscribed_at(customer).is_some() {
             Some(Exclusion::Unsubscribed)
-        } else if unconfirmed::blocks_messages(customer, None) {
-            Some(Exclusion::Unconfirmed)
         } else if self.local.is_some() && has_passed(self.due(customer)) {
             Some(Exclusion::TimePassed)
         } else {

@@ -1,12 +1,15 @@
 //! The rules for contacting customers. This file has a workspace's frequency caps and quiet hours.
 
+pub mod basis;
 pub mod broken_links;
 pub mod class;
 pub mod consent;
 pub mod delivery_report;
+pub mod kept_settings;
 pub mod list_answers;
 mod membership;
 pub mod message;
+pub mod permission;
 pub mod queue;
 pub mod reader;
 pub mod request;
@@ -93,6 +96,9 @@ pub struct ContactPolicy {
     pub caps: Vec<FrequencyCap>,
     /// The hours in which customers may not be contacted.
     pub quiet: Vec<QuietHours>,
+    /// Which messages go only to customers who have subscribed. Omitting it keeps the saved value.
+    #[schemars(with = "Option<String>", regex(pattern = "^(none|broadcasts|all)$"))]
+    pub require_consent: Option<permission::RequiredConsent>,
     /// The kinds of message that customers can unsubscribe from separately.
     pub topics: Option<Vec<topic::Topic>>,
 }

@@ -186,6 +186,9 @@ pub fn plan_with_entry_caps(
         let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time, level);
         change.attributes.extend(mark);
     }
+    if Feature::ConsentRules.is_available_at(level) {
+        crate::customers::contact::basis::record_basis(&customer, stated, time, &mut change);
+    }
     // Sojourn's own edits can reach a node that has yet to learn that the upgrade is finished.
     if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
         change.list_times.0.clear();

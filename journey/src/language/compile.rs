@@ -265,6 +265,9 @@ impl<'k> JourneyCompiler<'k> {
             self.features.insert(Feature::ZoneAndLookback);
         }
         self.set_journey_topic(definition.topic.as_ref());
+        if definition.require_consent.is_some() {
+            self.features.insert(Feature::ConsentRules);
+        }
         let base = self.evaluation_settings(definition);
 
         self.check_split_names(definition);
@@ -327,6 +330,7 @@ impl<'k> JourneyCompiler<'k> {
             reentry: reentry?,
             lookback: lookback?,
             reorder_within,
+            requires_consent: definition.require_consent == Some(true),
             variables: variables?,
             listens: std::mem::take(&mut self.listens),
             happened: std::mem::take(&mut self.texts.happened),

@@ -54,6 +54,8 @@ pub struct CompiledJourney {
     /// For how long after its arrival an execution can [catch up](crate::executions::catch_up) on a
     /// signal. If `None`, signals count only when they arrive.
     pub reorder_within: Option<Span>,
+    /// Whether its ordinary messages need consent even if the contact policy does not say so.
+    pub requires_consent: bool,
     pub variables: Vec<Variable>,
     /// The signal types named by entry rules, exit rules, transitions and variables, including the
     /// internal types behind `joins` and `leaves`.

@@ -77,6 +77,9 @@ document! {
         /// The default topic of the journey's messages, such as `promotions`. The contact policy
         /// defines topics.
         "topic" topic: Option<Slug>,
+        /// Whether the journey's ordinary messages go only to customers who have subscribed.
+        /// Default: the contact policy decides.
+        "require_consent" require_consent: Option<bool>,
         /// The colleague who looks after the customer: an expression such as
         /// `customer.owner_email`, or an address.
         "owner" owner: Option<Prose>,

@@ -37,6 +37,43 @@ pub struct EmailBeforeConfirmation<'a> {
     pub template_paths: VisitorControlledPaths,
 }
 
+/// The emails to the customer that an execution can send before they confirm, if a form's signal of
+/// this type started it.
+pub fn emails_after_submission<'a>(
+    journey: &'a CompiledJourney,
+    signal_type: &str,
+) -> Vec<&'a Action> {
+    let entries = journey.entry.iter().filter(|rule| rule.on.iter().any(|on| on == signal_type));
+    let first_stages = entries.map(|rule| rule.stage).collect();
+    let is_unconfirmed = reachable_stages(journey, first_stages, next_stages_without_confirmation);
+
+    let is_early_email = |action: &&Action| {
+        let Place { stage, part, .. } = Place::parse(&action.place);
+        let stage = stage.and_then(|name| journey.by_name.get(name).copied());
+        let has_fixed_address = action.to.as_ref().is_some_and(Template::is_plain);
+        action.kind.has_destination(Destination::Relay)
+            && !action.options.internal.unwrap_or(has_fixed_address)
+            && can_run_before_confirmation(journey, &is_unconfirmed, stage, part)
+    };
+    journey.actions().filter(is_early_email).collect()
+}
+
+/// Whether the actions of a part of a journey can run, given the stages that need no confirmation.
+fn can_run_before_confirmation(
+    journey: &CompiledJourney,
+    is_unconfirmed: &[bool],
+    stage: Option<usize>,
+    part: Part<'_>,
+) -> bool {
+    match (stage, part) {
+        (Some(stage), Part::Transition(number)) => {
+            is_unconfirmed[stage] && !needs_confirmation(&journey.stages[stage].transitions[number])
+        }
+        (Some(stage), _) => is_unconfirmed[stage],
+        (None, _) => is_unconfirmed.contains(&true),
+    }
+}
+
 impl VisitorControlledFields {
     /// Follows a form's fields through the `signal` actions of a workspace's journeys.
     pub fn trace(
@@ -126,15 +163,7 @@ impl VisitorControlledFields {
             let Place { stage, part, .. } = Place::parse(&action.place);
             let stage = stage.and_then(|name| journey.by_name.get(name).copied());
             let types = triggering_signal_types(journey, stage, part);
-            let can_run = match (stage, part) {
-                (Some(stage), Part::Transition(number)) => {
-                    is_unconfirmed[stage]
-                        && !needs_confirmation(&journey.stages[stage].transitions[number])
-                }
-                (Some(stage), _) => is_unconfirmed[stage],
-                (None, _) => is_unconfirmed.contains(&true),
-            };
-
+            let can_run = can_run_before_confirmation(journey, &is_unconfirmed, stage, part);
             if can_run || types.iter().any(|kind| self.fields.contains_key(*kind)) {
                 found.push((
                     action,

@@ -1,6 +1,8 @@
 //! The consent states, requests to confirm, and what waits for a confirmation, as described in
 //! docs/reference/consent-rules.md.
 
+mod broadcasts;
+
 use crate::helper::{World, at, parse_span, signal};
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::ContactPolicy;

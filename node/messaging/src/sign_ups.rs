@@ -116,6 +116,7 @@ impl SingleOptIn<'_> {
             ip: String::new(),
             topics: answers_with_unticked(topics, &topics.unsubscribe),
             single_opt_in: true,
+            lifts_opt_out: false,
         };
         let data = serde_json::json!({
             "form": self.form_name,

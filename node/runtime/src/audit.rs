@@ -51,6 +51,7 @@ impl RecordingMode {
                 | "Cluster.Transfer"
                 | "Customers.ChangeTags"
                 | "Customers.Import"
+                | "Customers.RecordConsent"
                 | "Dashboards.Send"
                 | "EmailSetup.SendTest"
                 | "EmailSetup.TestRelay"

@@ -1,5 +1,5 @@
 //! Takes random steps for many people on a real server. After each round, the relay must have
-//! received exactly the emails that a model of the manual allows.
+//! received exactly the emails that a model of the manual allows, and that the reviews counted.
 //!
 //! `SOJOURN_SEEDS=2..50` runs other seeds in the slow test.
 
@@ -8,12 +8,12 @@ pub mod publisher;
 
 use anyhow::{Context, Result, ensure};
 use model::{Consent, ConsentCell, Step};
-use publisher::{ORDINARY_SUBJECT, Publisher, TOPIC_SUBJECT};
+use publisher::{ORDINARY_SUBJECT, Publisher, Recipients, TOPIC_SUBJECT};
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{SeedableRng, rngs::StdRng};
 
 /// Each step, and its relative frequency.
-const STEP_WEIGHTS: [(Step, u32); 15] = [
+const STEP_WEIGHTS: [(Step, u32); 16] = [
     (Step::Submit, 16),
     (Step::Confirm, 20),
     (Step::Import(ConsentCell::Yes), 4),
@@ -21,10 +21,11 @@ const STEP_WEIGHTS: [(Step, u32); 15] = [
     (Step::Import(ConsentCell::Pending), 3),
     (Step::Import(ConsentCell::Blank), 4),
     (Step::ImportTopic, 4),
-    (Step::Order, 3),
+    (Step::Order, 6),
+    (Step::Vouch, 2),
     (Step::OptOut, 4),
     (Step::Subscribe, 3),
-    (Step::LeaveTopic, 3),
+    (Step::LeaveTopic, 6),
     (Step::Block, 1),
     (Step::Merge { other_opted_out: false }, 3),
     (Step::Merge { other_opted_out: true }, 2),
@@ -59,7 +60,12 @@ struct Person {
 
 impl Person {
     /// Chooses a step, and takes the model through the round.
-    fn plan_round(&mut self, end: RoundEnd, rng: &mut StdRng) -> Result<(String, Step)> {
+    fn plan_round(
+        &mut self,
+        end: RoundEnd,
+        is_consent_required: bool,
+        rng: &mut StdRng,
+    ) -> Result<(String, Step)> {
         let (step, _) = *STEP_WEIGHTS.choose_weighted(rng, |&(step, weight)| {
             let is_lost = end == RoundEnd::Restore && !step.outlives_backup();
             if self.consent.can_take(step) && !is_lost { weight } else { 0 }
@@ -72,7 +78,7 @@ impl Person {
         }
 
         self.allowed.requests = self.consent.requests;
-        self.allowed.ordinary += usize::from(self.consent.gets_ordinary_email());
+        self.allowed.ordinary += usize::from(self.consent.gets_ordinary_email(is_consent_required));
         self.allowed.on_topic += usize::from(self.consent.gets_topic());
         Ok((self.address.clone(), step))
     }
@@ -93,6 +99,19 @@ impl Person {
     }
 }
 
+/// The recipients of the broadcast without a topic, and of the one with it.
+fn expected_recipients(people: &[Person], is_consent_required: bool) -> [Recipients; 2] {
+    let mut ordinary = Recipients::default();
+    let mut on_topic = Recipients::default();
+    for consent in people.iter().map(|person| &person.consent) {
+        let gets_ordinary = consent.gets_ordinary_email(is_consent_required);
+        ordinary.subscribed += u64::from(gets_ordinary && consent.is_subscribed());
+        ordinary.never_asked += u64::from(gets_ordinary && !consent.is_subscribed());
+        on_topic.subscribed += u64::from(consent.gets_topic());
+    }
+    [ordinary, on_topic]
+}
+
 async fn check_seed(seed: u64, population: usize, rounds: usize) -> Result<()> {
     let mut rng = StdRng::seed_from_u64(seed);
     let mut ends = vec![RoundEnd::HistoryExpires, RoundEnd::Restore];
@@ -111,9 +130,10 @@ async fn check_seed(seed: u64, population: usize, rounds: usize) -> Result<()> {
 
     let mut mismatches = Vec::new();
     for (round, end) in ends.into_iter().enumerate() {
+        let is_consent_required = round % 3 == 2;
         let steps = people
             .iter_mut()
-            .map(|person| person.plan_round(end, &mut rng))
+            .map(|person| person.plan_round(end, is_consent_required, &mut rng))
             .collect::<Result<Vec<_>>>()?;
 
         if end == RoundEnd::Restore {
@@ -126,7 +146,12 @@ async fn check_seed(seed: u64, population: usize, rounds: usize) -> Result<()> {
             RoundEnd::HistoryExpires => publisher.expire_history().await?,
             RoundEnd::Restore => publisher.restore().await?,
         }
-        publisher.broadcast(round).await?;
+        publisher.require_consent(is_consent_required).await?;
+        let reviewed = publisher.broadcast(round).await?;
+        let expected = expected_recipients(&people, is_consent_required);
+        if people.len() == population && reviewed != expected {
+            mismatches.push(format!("round {round} reviewed {reviewed:?}, not {expected:?}"));
+        }
 
         // A person drops out at their first mismatch, so that one run reports every kind.
         people.retain(|person| {

@@ -2,6 +2,7 @@
 
 use super::{connections, settings, stream};
 use sha2::{Digest as _, Sha256};
+use sojourn_journey::customers::contact::kept_settings::keep_omitted_settings;
 use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -97,8 +98,8 @@ impl Object {
         !names.any(|(name, _)| name.trim().eq_ignore_ascii_case("subject"))
     }
 
-    /// Returns a copy in which the workspace settings that the file omits are filled in from
-    /// `current`.
+    /// Returns a copy in which the settings that the workspace's file or the contact policy omits are
+    /// filled in from `current`.
     pub fn with_omitted_settings(&self, current: Option<&Object>) -> Object {
         let mut object = self.clone();
         let current = current.map(|current| &current.content);
@@ -106,6 +107,11 @@ impl Object {
             (&mut object.content, current)
         {
             settings::fill_omitted_workspace_settings(new, old);
+        }
+        if self.kind == AppliedKind::ContactPolicy
+            && let (Content::Text(new), Some(Content::Text(old))) = (&mut object.content, current)
+        {
+            *new = keep_omitted_settings(new, old);
         }
         object
     }

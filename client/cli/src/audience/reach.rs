@@ -47,6 +47,8 @@ pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
         "dry_run": true,
         "members": reach.members,
         "reached": reach.reached,
+        "subscribed": reach.consent.map(|consent| consent.subscribed),
+        "never_asked": reach.consent.map(|consent| consent.never_asked),
         "excluded": Vec::from_iter(reach.excluded.iter().map(row)),
         "notes": Vec::from_iter(reach.notes.iter().map(row)),
     })
@@ -58,6 +60,13 @@ pub(crate) fn reach_table(reach: &v1::AudienceReach, reached: &str) -> Table {
     let members = show::count(reach.members);
     let mut table = Table::new(&[("members", Align::Left), (&members, Align::Right)]);
     table.row([reached.to_owned(), show::count(reach.reached)]);
+    if let Some(consent) = reach.consent.filter(|all| all.subscribed + all.never_asked > 0) {
+        table.row(["  recipients who have subscribed".to_owned(), show::count(consent.subscribed)]);
+        table.row([
+            "  recipients who were never asked".to_owned(),
+            show::count(consent.never_asked),
+        ]);
+    }
     for one in &reach.excluded {
         table.row([one.reason.clone(), show::count(one.count)]);
     }

@@ -53,6 +53,9 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         "attributes": attributes,
         "tags": c.tags,
         "consent": c.consent.as_ref().map(consent),
+        "broadcast_check": c.broadcast_check.as_ref().map(|check| json!({
+            "receives": check.receives, "code": check.code, "explanation": check.explanation,
+        })),
         "email_check": c.email_check.as_ref().map(|check| json!({
             "code": check.code, "reason": check.reason, "delayed_until": time_to_json(check.delayed_until),
         })),

@@ -6,10 +6,13 @@
 //!
 //! Predictions use this node's copy of the suppression list. They may read history, so they block.
 
-use super::{RecipientKind, consent_inquiry_for_action, request};
+use super::{RecipientKind, consent_inquiry_for_action, consent_rules, request};
 use crate::actions::attempt::ActionContext;
 use crate::actions::email;
-use crate::catalog::consent::{ConsentObjection, ConsentQuery, addresses_of};
+use crate::catalog::consent::{
+    ConsentObjection, ConsentQuery, addresses_of, explicit_topic_choices, refused_all_messages_at,
+};
+use crate::catalog::topics::Subscriber;
 use crate::messages::recipients::{self, email_address};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
@@ -17,9 +20,11 @@ use crate::shard::replica::customer::CustomerState;
 use sojourn_email::template::{Library, Recipient};
 use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::contact::message::SendStatus;
+use sojourn_journey::customers::contact::permission::{MessageOrigin, has_consented};
 use sojourn_journey::customers::contact::screen::{
     ScreeningResult, SendScreen, channel, reads_only_customer,
 };
+use sojourn_journey::customers::contact::state::ConsentState;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, message, unconfirmed};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reading;
@@ -31,11 +36,14 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{self, CompiledJourney};
 use sojourn_journey::language::expr::Scope;
 use sojourn_journey::language::template::Template;
-use sojourn_proto::v1::{ImportedTopicChanges, SuppressionReason};
+use sojourn_proto::v1::{self, ImportedTopicChanges, SuppressionReason};
 use std::sync::Arc;
 
 /// When a message would be sent, or why it would not be.
 pub type Prediction = Result<Time, Refusal>;
+
+/// What would send a message, and its execution if that has started.
+type Sender<'a> = (MessageOrigin, Option<&'a Execution>);
 
 /// Why a message would not be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +88,7 @@ impl From<ConsentObjection> for Refusal {
                 Exclusion::Unsubscribed.into()
             }
             ConsentObjection::Topic(_) => Refusal::new("topic", "not subscribed to the topic"),
+            ConsentObjection::Missing(missing) => Refusal::new(missing.code(), missing.label()),
         }
     }
 }
@@ -118,10 +127,35 @@ impl Forecast<'_> {
     /// The customer's history cannot be read.
     pub fn predict_generic_email(&self) -> Result<Prediction, ReadError> {
         let inquiry = ConsentQuery::new(self.customer, self.address(), None);
-        match self.check_deliverability(&inquiry, None, true, true) {
+        let origin = MessageOrigin::Journey { requires_consent: false };
+        match self.check_deliverability(inquiry, (origin, None), true, true) {
             Ok(()) => self.predict_send_time(EMAIL_CHANNEL),
             Err(refusal) => Ok(Err(refusal)),
         }
+    }
+
+    /// Checks whether the customer's address and consent allow a broadcast on this topic.
+    ///
+    /// # Errors
+    /// The reason why they don't.
+    pub fn check_broadcast_consent(&self, topic: Option<&str>) -> Result<(), Refusal> {
+        let address = self.address().ok_or(Exclusion::NoAddress)?;
+        let inquiry = ConsentQuery::new(self.customer, Some(address), topic);
+        self.check_deliverability(inquiry, (MessageOrigin::Broadcast, None), false, true)
+    }
+
+    /// Whether the customer has subscribed, overall or to the topic of one of a journey's messages.
+    pub fn has_consented_to(&self, journey: &CompiledJourney) -> bool {
+        let policy = self.policy();
+        let mut topics =
+            journey.actions().filter_map(|defined| policy.topic_of(&defined.options)).peekable();
+        let listed = match topics.peek() {
+            Some(_) => self.listing(&Subscriber::from_customer(self.customer), true).topics,
+            None => Vec::new(),
+        };
+
+        let choices = explicit_topic_choices(&listed);
+        topics.map(Some).chain([None]).any(|topic| has_consented(self.customer, topic, &choices))
     }
 
     /// Predicts each of a journey's messages to the customer. Messages pending in the new execution
@@ -135,6 +169,7 @@ impl Forecast<'_> {
         journey: &CompiledJourney,
         started: Option<&Execution>,
     ) -> Result<Vec<Prediction>, ReadError> {
+        let sender = (MessageOrigin::of_journey(journey), started);
         let mut all = Vec::new();
         let mut has_bypassed = false;
         for defined in journey.actions() {
@@ -168,9 +203,9 @@ impl Forecast<'_> {
                         has_bypassed = true;
                         continue;
                     }
-                    None => self
-                        .check_future_message(defined, ahead.as_ref(), started)
-                        .map(|()| self.at),
+                    None => {
+                        self.check_future_message(defined, ahead.as_ref(), sender).map(|()| self.at)
+                    }
                 });
             }
         }
@@ -206,12 +241,12 @@ impl Forecast<'_> {
         let is_email = action.kind.has_destination(Destination::Relay);
 
         // Consent comes first, because its refusals have more specific codes.
-        let checked = self.check_recipient((defined, action), audience, Some(execution)).and(
-            match send_status {
+        let sender = (MessageOrigin::of_journey(journey), Some(execution));
+        let checked =
+            self.check_recipient((defined, action), audience, sender).and(match send_status {
                 SendStatus::Withdrawn(reason) => Err(Refusal::new("withdrawn", reason.text())),
                 SendStatus::Wanted | SendStatus::Queued | SendStatus::Paused(_) => Ok(()),
-            },
-        );
+            });
         let departure = match (checked, channel(action)) {
             (Ok(()), Some(channel)) if audience.has_contact_limits() => {
                 self.predict_send_time(channel)?
@@ -247,12 +282,12 @@ impl Forecast<'_> {
         screen.check_message(journey, defined, owed)
     }
 
-    /// Checks the recipient of a rendered message from the execution `sender`.
+    /// Checks the recipient of a rendered message.
     fn check_recipient(
         &self,
         (defined, action): (&compiled::Action, &Action),
         audience: RecipientKind,
-        sender: Option<&Execution>,
+        sender: Sender<'_>,
     ) -> Result<(), Refusal> {
         let view = self.shard.view();
         let place = (&*view, self.workspace);
@@ -265,7 +300,7 @@ impl Forecast<'_> {
             audience,
         )
         .map_err(|error| Refusal::unrenderable(&error))?;
-        self.check_deliverability(&inquiry, sender, is_email, is_email)
+        self.check_deliverability(inquiry, sender, is_email, is_email)
     }
 
     /// Renders a later message as if it were due now; `None` if that does not reveal its recipient.
@@ -288,7 +323,7 @@ impl Forecast<'_> {
         &self,
         defined: &compiled::Action,
         rendered: Option<&Action>,
-        sender: Option<&Execution>,
+        sender: Sender<'_>,
     ) -> Result<(), Refusal> {
         let is_email = defined.kind.has_destination(Destination::Relay);
         let audience = recipient_kind_of(defined);
@@ -301,49 +336,63 @@ impl Forecast<'_> {
         inquiry.audience = audience;
         if !is_email {
             inquiry.recipients = addresses_of(self.customer, "phone");
-            return self.check_deliverability(&inquiry, sender, false, false);
+            return self.check_deliverability(inquiry, sender, false, false);
         }
 
         let lacks_own_address =
             defined.to.iter().flat_map(Template::expressions).all(reads_only_customer);
-        self.check_deliverability(&inquiry, sender, true, lacks_own_address)?;
+        self.check_deliverability(inquiry, sender, true, lacks_own_address)?;
         Err(Refusal::new(
             Refusal::RECIPIENT_UNKNOWN,
             "may be contacted, at an address that is not known yet",
         ))
     }
 
-    /// The consent check before sending, as it will be once `topic_changes` are stored.
-    fn consent_objection(&self, inquiry: &ConsentQuery<'_>) -> Option<ConsentObjection> {
+    /// What the suppression list will say about a person once `topic_changes` are stored.
+    fn listing(&self, who: &Subscriber, with_topics: bool) -> v1::ConsentListing {
         let catalog = self.context.endpoints.catalog_state();
-        let policy = self.policy();
-        let Some(changes) = self.topic_changes else {
-            return catalog.objection(self.workspace, &policy, inquiry);
-        };
+        let policy = with_topics.then(|| self.policy());
+        let mut listing = catalog.consent_listing(self.workspace, who, policy.as_deref());
+        let Some(changes) = self.topic_changes else { return listing };
 
-        let mut listing =
-            catalog.consent_listing(self.workspace, &inquiry.subscriber(), Some(&*policy));
         for choice in &mut listing.topics {
-            choice.subscribed |= changes.subscribed.contains(&choice.topic);
-            choice.subscribed &= !changes.unsubscribed.contains(&choice.topic);
-            choice.subscribed &= !changes.without_consent.contains(&choice.topic);
+            if changes.unsubscribed.contains(&choice.topic)
+                || changes.without_consent.contains(&choice.topic)
+            {
+                choice.subscribed = false;
+                choice.set_state(v1::ConsentState::OptedOut);
+            } else if changes.subscribed.contains(&choice.topic) {
+                choice.subscribed = true;
+                choice.set_state(v1::ConsentState::Subscribed);
+            }
         }
-        inquiry.objection(&listing)
+        listing
     }
 
     /// Checks consent, the address and the relay, none of which depend on the message's time or
     /// content.
     fn check_deliverability(
         &self,
-        inquiry: &ConsentQuery<'_>,
-        sender: Option<&Execution>,
+        mut inquiry: ConsentQuery<'_>,
+        (origin, execution): Sender<'_>,
         is_email: bool,
         needs_address: bool,
     ) -> Result<(), Refusal> {
-        if let Some(objection) = self.consent_objection(inquiry) {
+        let message = (origin, self.customer);
+        inquiry.rules = consent_rules(self.context, self.shard, self.workspace, message);
+        let listing = self.listing(&inquiry.subscriber(), inquiry.needs_topics());
+        let objection = inquiry.objection(&listing);
+
+        // A list's pending answer is stored like an opt-out, but is not one.
+        let is_pending_in_list = objection == Some(ConsentObjection::Unsubscribed)
+            && self.customer.consent_state() == ConsentState::Pending
+            && refused_all_messages_at(self.customer, &listing).is_none();
+        if is_pending_in_list {
+            Err(Exclusion::Unconfirmed.into())
+        } else if let Some(objection) = objection {
             Err(objection.into())
         } else if inquiry.audience == RecipientKind::Customer
-            && unconfirmed::blocks_messages(self.customer, sender)
+            && unconfirmed::blocks_messages(self.customer, execution)
         {
             Err(Exclusion::Unconfirmed.into())
         } else if needs_address && inquiry.recipients.is_empty() {

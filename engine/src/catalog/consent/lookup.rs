@@ -4,10 +4,11 @@
 //! [`ConsentQuery::objection`] judges it. The steps are separate because the check before sending
 //! gets its listing from the catalog's owner.
 
-use super::{addresses_of, inherited, suppression_applies};
+use super::{addresses_of, explicit_topic_choices, inherited, suppression_applies};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
 use crate::convert::consent::state_to_proto;
+use sojourn_journey::customers::contact::permission::{ConsentRules, MissingConsent};
 use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
@@ -28,6 +29,8 @@ pub struct ConsentQuery<'a> {
     pub reaches_customer: bool,
     /// The message's candidate topics. The first known topic applies.
     pub topics: Vec<String>,
+    /// The consent that the message needs beyond the absence of an opt-out.
+    pub rules: ConsentRules,
 }
 
 /// Why a message must not be sent.
@@ -40,6 +43,8 @@ pub enum ConsentObjection {
     Listed(Suppression),
     /// The person is not subscribed to the message's topic.
     Topic(TopicChoice),
+    /// The customer has not opted out, but lacks the consent that the message needs.
+    Missing(MissingConsent),
 }
 
 fn is_opt_out(entry: &Suppression) -> bool {
@@ -85,7 +90,13 @@ impl<'a> ConsentQuery<'a> {
             recipients: to.into_iter().collect(),
             reaches_customer: true,
             topics: topic.map(str::to_owned).into_iter().collect(),
+            rules: ConsentRules::default(),
         }
+    }
+
+    /// Whether the listing must include the person's topics.
+    pub fn needs_topics(&self) -> bool {
+        !self.topics.is_empty() || self.rules.depends_on_topics()
     }
 
     /// The identifiers and addresses to look up in the suppression list.
@@ -122,9 +133,23 @@ impl<'a> ConsentQuery<'a> {
         if let Some(entry) = entries.min_by_key(|entry| is_opt_out(entry)) {
             return Some(ConsentObjection::Listed(entry.clone()));
         }
-        let choice_of = |name: &String| listing.topics.iter().find(|one| one.topic == *name);
-        let choice = self.topics.iter().find_map(choice_of)?;
-        (needs_consent && !choice.subscribed).then(|| ConsentObjection::Topic(choice.clone()))
+        if needs_consent { self.objection_short_of_opt_out(&listing.topics) } else { None }
+    }
+
+    fn objection_short_of_opt_out(&self, topics: &[TopicChoice]) -> Option<ConsentObjection> {
+        let choice_of = |name: &String| topics.iter().find(|one| one.topic == *name);
+        let choice = self.topics.iter().find_map(choice_of);
+        let topic = choice.map(|choice| choice.topic.as_str());
+        let missing =
+            self.rules.missing_consent(self.customer, topic, &explicit_topic_choices(topics));
+
+        // A missing confirmation is named first, because it also explains the missing topic.
+        match choice.filter(|choice| !choice.subscribed) {
+            Some(choice) if missing != Some(MissingConsent::Unconfirmed) => {
+                Some(ConsentObjection::Topic(choice.clone()))
+            }
+            _ => missing.map(ConsentObjection::Missing),
+        }
     }
 
     /// The opt-outs that later consent has replaced, given a listing that raised no objection.
@@ -175,7 +200,7 @@ impl CatalogState {
         policy: &ContactPolicy,
         inquiry: &ConsentQuery<'_>,
     ) -> Option<ConsentObjection> {
-        let policy = (!inquiry.topics.is_empty()).then_some(policy);
+        let policy = inquiry.needs_topics().then_some(policy);
         inquiry.objection(&self.consent_listing(workspace, &inquiry.subscriber(), policy))
     }
 

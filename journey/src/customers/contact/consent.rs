@@ -58,6 +58,11 @@ pub(super) fn parse_flag(value: &Value) -> OptOutFlag {
     }
 }
 
+/// Whether a value is false, in any of the spellings that `unsubscribed` accepts.
+pub(super) fn says_no(value: &Value) -> bool {
+    parse_flag(value) == OptOutFlag::No
+}
+
 /// Whether `name` is `unsubscribed`. Ignores case, because column headings and CRM fields vary.
 pub(super) fn is_opt_out_attribute(name: &str) -> bool {
     name.eq_ignore_ascii_case(UNSUBSCRIBED)

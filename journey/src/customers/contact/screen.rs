@@ -2,6 +2,7 @@
 //! both use it.
 
 use super::message::{self, SendStatus};
+use super::permission::{MessageOrigin, MissingConsent};
 use super::queue::postponed_until;
 use super::request::{ConfirmationRequest, ConfirmationRequestCandidate, TemplateTextLookup};
 use super::{EMAIL_CHANNEL, consent, unconfirmed};
@@ -195,7 +196,7 @@ impl SendScreen<'_> {
             Some("the customer has unsubscribed")
         } else {
             unconfirmed::blocks_messages(self.customer, Some(self.execution))
-                .then_some("the customer has not confirmed their sign-up")
+                .then_some(MissingConsent::Unconfirmed.skip_reason())
         }
     }
 
@@ -204,6 +205,11 @@ impl SendScreen<'_> {
         let version = self.version_of(owed)?;
         let defined = message::action_at(&version, &owed.action.place)?;
         policy.topic_of(&defined.options).map(str::to_owned)
+    }
+
+    /// What sends one of the execution's pending messages.
+    pub(crate) fn origin(&self, owed: &PendingAction) -> Option<MessageOrigin> {
+        self.version_of(owed).map(|version| MessageOrigin::of_journey(&version))
     }
 
     fn version_of(&self, owed: &PendingAction) -> Option<Arc<CompiledJourney>> {

@@ -5,6 +5,7 @@
 
 mod combine;
 
+use super::basis::ConsentBasis;
 use super::consent::{displayed_consent_time, resubscribed_at, unsubscribed_at};
 use super::list_answers::RememberedAnswer;
 use super::request::SentConfirmationRequest;
@@ -77,6 +78,8 @@ pub struct ConsentRecord {
     pub tracking: Option<TrackingRecord>,
     /// The latest answers of imported lists, sorted by topic.
     pub list_answers: Vec<RememberedAnswer>,
+    /// Absent unless a form or a confirmation has been involved, from feature level 12.
+    pub basis: Option<ConsentBasis>,
     /// The unconfirmed submissions, oldest first.
     pub sign_ups: Vec<SignUp>,
     pub last_request: Option<SentConfirmationRequest>,
@@ -88,6 +91,7 @@ static EMPTY_RECORD: ConsentRecord = ConsentRecord {
     topics: BTreeMap::new(),
     tracking: None,
     list_answers: Vec::new(),
+    basis: None,
     sign_ups: Vec::new(),
     last_request: None,
 };

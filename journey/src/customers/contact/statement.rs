@@ -44,6 +44,8 @@ pub struct Confirmation {
     pub submitted_at: Option<Time>,
     pub form: String,
     pub ip: String,
+    /// Whether the customer had opted out, which only the suppression list may know.
+    pub lifts_opt_out: bool,
     pub topics: BTreeMap<String, ConsentState>,
     /// Whether the form has completed the sign-up by itself.
     pub single_opt_in: bool,

@@ -1,5 +1,5 @@
 //! Customers who exist only because someone typed their address into a public form, and the
-//! messages that they may get.
+//! journeys' messages that they may get. Their [basis](super::basis) decides about broadcasts.
 
 use super::consent::{PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL, opts_out};
 use super::delivery_report::may_be_delivery_report;
@@ -39,6 +39,11 @@ pub(super) fn cleared_form_only_attribute(occurred: Time) -> (String, Attribute)
 /// Whether the attributes of a record or of a change confirm a customer whom a form created.
 pub fn is_form_only_cleared(attributes: &std::collections::BTreeMap<String, Attribute>) -> bool {
     attributes.get(FORM_ONLY_ATTRIBUTE).is_some_and(|mark| mark.value != Value::Bool(true))
+}
+
+/// Whether the attributes of a change mark a customer whom a form creates.
+pub(super) fn is_form_only_set(attributes: &std::collections::BTreeMap<String, Attribute>) -> bool {
+    attributes.get(FORM_ONLY_ATTRIBUTE).is_some_and(|mark| mark.value == Value::Bool(true))
 }
 
 /// Whether the customer is known only from a public form. A second identifier, as after a merge,

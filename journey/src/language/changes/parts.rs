@@ -129,6 +129,7 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         setting("currency", &journey.base.formats.currency),
         lookback.into_iter().collect(),
         setting("reorder_within", &journey.reorder_within.map(|period| period.to_string())),
+        setting("require_consent", &journey.requires_consent.then(|| "true".to_owned())),
         Vec::from_iter(owner.map(|owner| Part::new("owner", "owner", vec![owner]))),
         action_parts("every move", &journey.on_move),
         journey.variables.iter().map(variable_part).collect(),

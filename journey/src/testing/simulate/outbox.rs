@@ -4,6 +4,7 @@
 use super::topics::{SimulatedSubscriptions, TopicChoices, topic_choice_of};
 use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
 use crate::customers::contact::message::SendStatus;
+use crate::customers::contact::permission::{ConsentRules, MessageOrigin};
 use crate::customers::contact::queue::QueuePosition;
 use crate::customers::contact::request::ConfirmationRequest;
 use crate::customers::contact::screen::{RecipientKind, ScreeningResult, SendScreen, channel};
@@ -63,6 +64,22 @@ impl Outbox {
         let is_opt_in = self.policy.topic(topic).is_some_and(Topic::is_opt_in);
         (!chosen.unwrap_or(!is_opt_in))
             .then(|| ContactVerdict::Skip { why: skip_reason(topic, chosen.is_some()) })
+    }
+
+    /// Returns a skip verdict if the message needs consent that the customer has not given.
+    fn check_consent(
+        &self,
+        customer: &Customer,
+        origin: MessageOrigin,
+        topic: Option<&str>,
+    ) -> Option<ContactVerdict> {
+        let names = self.policy.topics().iter().map(|topic| topic.topic.as_str());
+        let choices = names
+            .filter_map(|name| Some((name, topic_choice_of(&self.topics, customer, name)?)))
+            .collect();
+        let rules = ConsentRules::new(origin, &self.policy, customer, &|_| Vec::new());
+        let missing = rules.missing_consent(customer, topic, &choices)?;
+        Some(ContactVerdict::Skip { why: missing.skip_reason().to_owned() })
     }
 
     fn decide_send(
@@ -288,6 +305,12 @@ impl Simulation<'_> {
                     SendStatus::Wanted => screen
                         .topic(owed, &outbox.policy)
                         .and_then(|topic| outbox.check_topic(&record.customer, &topic))
+                        .or_else(|| {
+                            let is_ordinary = audience == RecipientKind::Customer;
+                            let origin = screen.origin(owed).filter(|_| is_ordinary)?;
+                            let topic = screen.topic(owed, &outbox.policy);
+                            outbox.check_consent(&record.customer, origin, topic.as_deref())
+                        })
                         .unwrap_or_else(|| {
                             let name = channel(&owed.action).unwrap_or_default();
                             let all = record.all_executions();

@@ -248,18 +248,22 @@ impl EnrolmentSettings {
             topic_changes: topics.as_ref(),
         };
         let mut messages = Vec::new();
+        let mut has_consented = false;
         let mut executions = Vec::from_iter(decisions.iter().map(|(_, execution)| execution));
         for journey in &affected {
             let place = executions.iter().position(|one| one.journey == journey.name);
             let execution = place.map(|place| executions.remove(place));
             messages.extend(forecast.predict_messages(journey, execution)?);
+            has_consented |= forecast.has_consented_to(journey);
         }
+        let delivery = DeliveryPrediction::of_messages(messages);
 
         Ok(v1::Enrolment {
             other_journeys: others.into_iter().collect(),
             lost_items: overwritten_list_items(known.as_deref(), signal, &plan.customer),
             topics,
-            ..accepted_result(DeliveryPrediction::of_messages(messages))
+            subscribed: has_consented && delivery.is_contacted(),
+            ..accepted_result(delivery)
         })
     }
 
@@ -357,7 +361,10 @@ fn accepted_result(outlook: DeliveryPrediction) -> v1::Enrolment {
             result.contacted = true;
             result.recipient_unknown = true;
         }
-        DeliveryPrediction::Refused(why) => result.reason = why.reason,
+        DeliveryPrediction::Refused(why) => {
+            result.code = why.code.to_owned();
+            result.reason = why.reason;
+        }
         DeliveryPrediction::NoMessages => {}
     }
     result

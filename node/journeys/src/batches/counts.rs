@@ -8,6 +8,7 @@ use prost::Message;
 use sojourn_engine::actions::gate::Refusal;
 use sojourn_proto::stored::{BatchAnswer, CountMembers};
 use sojourn_proto::v1::AudienceExclusion;
+use sojourn_proto::v1::RecipientConsent;
 use std::collections::HashMap;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -94,6 +95,7 @@ impl UnfinishedCounts {
                     total.notes.extend(part.notes);
                     total.addresses.extend(part.addresses);
                     total.records.extend(part.records);
+                    add_recipient_consent(&mut total.consent, part.consent);
                     total.next = part.next;
                 }
                 Err(why) => obstacle = Some(UnfinishedReason::Failed(why)),
@@ -122,6 +124,17 @@ impl UnfinishedCounts {
         let mut all = self.0.lock().await;
         all.retain(|_, (used, _)| used.elapsed() < limits::UNFINISHED_COUNT_LIFETIME);
         all.remove(key).map(|(_, totals)| totals)
+    }
+}
+
+pub(super) fn add_recipient_consent(
+    total: &mut Option<RecipientConsent>,
+    more: Option<RecipientConsent>,
+) {
+    if let Some(more) = more {
+        let total = total.get_or_insert_default();
+        total.subscribed += more.subscribed;
+        total.never_asked += more.never_asked;
     }
 }
 

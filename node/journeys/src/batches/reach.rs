@@ -2,7 +2,7 @@
 //! them.
 
 use super::BatchesService;
-use super::counts::{UnfinishedReason, add_exclusion_count};
+use super::counts::{UnfinishedReason, add_exclusion_count, add_recipient_consent};
 use super::review::{review_members, should_continue};
 use crate::executions::target::run_blocking_read;
 use crate::{limits, spare_cores};
@@ -141,6 +141,7 @@ fn sum_reach(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceR
     for answer in answers {
         reach.members += answer.total;
         addresses.extend(answer.addresses);
+        add_recipient_consent(&mut reach.consent, answer.consent);
         for (all, more) in
             [(&mut reach.excluded, answer.excluded), (&mut reach.notes, answer.notes)]
         {
@@ -150,7 +151,12 @@ fn sum_reach(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceR
         }
     }
 
-    let copies = once::count_duplicates(addresses);
+    let copies = once::count_duplicates(addresses.clone());
+    if let Some(consent) = reach.consent.as_mut().filter(|_| once_per_address && copies > 0) {
+        let subscribed = once::count_subscribed_duplicates(addresses);
+        consent.subscribed = consent.subscribed.saturating_sub(subscribed as u64);
+        consent.never_asked = consent.never_asked.saturating_sub((copies - subscribed) as u64);
+    }
     if copies > 0 {
         let (all, reason) = if once_per_address {
             (&mut reach.excluded, SHARED_ADDRESS_REASON)

@@ -24,6 +24,7 @@ use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::template::language;
 use sojourn_journey::limits::MAX_ACTIVE_EXECUTIONS;
@@ -61,6 +62,10 @@ pub(super) fn review_members(
     let compares_addresses =
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
 
+    if shard.context.has(Feature::ConsentRules) {
+        answer.consent.get_or_insert_default();
+    }
+
     while let Some(from) = answer.next {
         let review = |hash: u64,
                       record: &CustomerState,
@@ -94,9 +99,13 @@ pub(super) fn review_members(
                 templates: broadcast.as_ref().map(|broadcast| &broadcast.templates),
             };
             if let Some(broadcast) = &broadcast {
-                let is_reached = broadcast.review(&member, &mut answer)?;
+                let flags = if broadcast.review(&member, &mut answer)? {
+                    count_recipient(&member, &broadcast.journey, &mut answer)
+                } else {
+                    1
+                };
                 if let Some(address) = once::address_hash(&record.customer) {
-                    answer.addresses.push(address | u64::from(!is_reached));
+                    answer.addresses.push(address | flags);
                     answer.records.extend(list.as_ref().map(|_| hash));
                 }
             } else if let Some(enrol) = &wanted.enrol {
@@ -120,6 +129,23 @@ pub(super) fn review_members(
         }
     }
     Ok(answer)
+}
+
+/// Counts a member who would get a message by their consent, and returns the flags for their
+/// address.
+fn count_recipient(
+    member: &Forecast<'_>,
+    journey: &CompiledJourney,
+    answer: &mut BatchAnswer,
+) -> u64 {
+    let Some(counts) = &mut answer.consent else { return 0 };
+    if member.has_consented_to(journey) {
+        counts.subscribed += 1;
+        0
+    } else {
+        counts.never_asked += 1;
+        once::NEVER_ASKED_FLAGS
+    }
 }
 
 /// The first events of a member's new execution.
@@ -160,9 +186,14 @@ fn review_enrolment(
         let events = predict_entry_events(member, enrolment, &journey, start)?;
         let messages = member.predict_messages(&journey, Execution::replay(&events).as_ref())?;
 
+        let delivery = DeliveryPrediction::of_messages(messages);
+        if delivery.is_contacted() {
+            count_recipient(member, &journey, answer);
+        }
+
         let mut note =
             |code: &str, reason: &str| add_exclusion_count(&mut answer.notes, code, reason, 1);
-        match (DeliveryPrediction::of_messages(messages), predicted_incident(&events)) {
+        match (delivery, predicted_incident(&events)) {
             (DeliveryPrediction::Refused(why), _) => {
                 note(why.code, &format!("not contacted ({})", why.reason))
             }

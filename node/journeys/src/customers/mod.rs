@@ -1,6 +1,8 @@
 //! The Customers service, which looks up, tags and exports customers.
 
 mod archived;
+mod broadcast_check;
+mod consent;
 mod find;
 pub(crate) mod list;
 mod messages;
@@ -18,6 +20,8 @@ use crate::linking::convert::{conflict_to_proto, link_to_proto};
 use sojourn_engine::actions::gate::Forecast;
 use sojourn_engine::convert::event::status_to_proto;
 use sojourn_engine::convert::value::{identifier_to_proto, value_to_proto};
+use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
@@ -42,8 +46,13 @@ fn customer_response(
     let mut customer = customer_to_proto(api, &known.workspace, &record.customer);
     archived::fill_times_from_history(known, &mut customer.runs)
         .map_err(|e| read_error_status(&e))?;
+
+    let forecast = forecast_for(api, &known.shard, record);
+    let policy = api.actions.contacts.policy(&api.actions, &known.workspace).unwrap_or_default();
+    let consent = customer.consent.as_ref();
     Ok(v1::GetCustomerResponse {
-        email_check: customer.consent.as_ref().and_then(|_| predict_email_delivery(api, known)),
+        email_check: consent.and_then(|_| predict_email_delivery(&forecast)),
+        broadcast_check: consent.map(|consent| broadcast_check::check(&forecast, &policy, consent)),
         position: Some(seen.position),
         age_ms: seen.age_ms,
         audiences: membership::all_to_proto(&index, &current),
@@ -51,18 +60,26 @@ fn customer_response(
     })
 }
 
-fn predict_email_delivery(api: &ApiContext, known: &FoundCustomer) -> Option<v1::EmailCheck> {
-    let forecast = Forecast {
+/// The forecast for messages to a stored customer that are due now.
+fn forecast_for<'a>(
+    api: &'a ApiContext,
+    shard: &'a Shard,
+    record: &'a CustomerState,
+) -> Forecast<'a> {
+    Forecast {
         templates: None,
         context: &api.actions,
-        shard: &known.shard.context,
-        workspace: &known.workspace,
-        record: Some(&known.customer),
-        customer: &known.customer.customer,
+        shard: &shard.context,
+        workspace: &record.workspace,
+        record: Some(record),
+        customer: &record.customer,
         at: sojourn_engine::clock::wall(),
         deadline: None,
         topic_changes: None,
-    };
+    }
+}
+
+fn predict_email_delivery(forecast: &Forecast<'_>) -> Option<v1::EmailCheck> {
     let mut check = v1::EmailCheck::default();
     match forecast.predict_generic_email().ok()? {
         Ok(leaves) => check.delayed_until = (leaves > forecast.at).then_some(leaves.0),

@@ -13,6 +13,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
         Get => CustomersService::get, Receiver, ExecutionsRead;
         ChangeTags => CustomersService::change_tags, Receiver, ExecutionsAct, needs Tags;
         ListTags => CustomersService::list_tags, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
+        GetConsentCounts => CustomersService::get_consent_counts, Receiver, ExecutionsRead, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
+        RecordConsent => CustomersService::record_consent, Receiver, ExecutionsAct, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
         ListRows => CustomersService::list_rows, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
     });
     let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };

@@ -184,7 +184,7 @@ fn tagging_signal(request: &v1::ChangeTagsRequest) -> Result<v1::Signal, Status>
     })
 }
 
-fn to_tag_failure(customer: v1::Identifier, error: v1::ItemError) -> v1::TagFailure {
+pub(super) fn to_tag_failure(customer: v1::Identifier, error: v1::ItemError) -> v1::TagFailure {
     let is_final = matches!(
         Code::from(error.code),
         Code::InvalidArgument | Code::FailedPrecondition | Code::NotFound

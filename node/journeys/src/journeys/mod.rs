@@ -28,6 +28,7 @@ mod stranded;
 pub mod template_values;
 pub mod templates;
 pub mod trial;
+mod unconfirmed_warnings;
 pub mod visitor_warnings;
 pub(crate) mod ways;
 
@@ -149,6 +150,7 @@ impl JourneysService {
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
             sender_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
             visitor_warnings::add_to_journey(&api, &space, &text, &mut checked);
+            unconfirmed_warnings::add_to_journey(&api, &space, &text, &mut checked);
             Ok(checked)
         };
         tokio::task::spawn_blocking(compile)

@@ -1,9 +1,10 @@
 //! Warns of emails that repeat a form's fields to an unconfirmed address. That takes a form, a
 //! journey and perhaps a template, so saving any of them asks here.
 
-use super::templates;
+use super::{templates, unconfirmed_warnings};
 use prost::Message;
 use sojourn_email::template::{Library, layout_name};
+use sojourn_engine::catalog::View;
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::place::Place;
@@ -52,7 +53,8 @@ impl EmailWithVisitorText {
 /// The warnings for a hook; none unless it is a form.
 pub fn for_form(api: &ApiContext, space: &str, hook: &v1::Hook) -> Vec<String> {
     let exposures = find_emails_with_visitor_text(api, space, std::slice::from_ref(hook), None);
-    exposures.iter().map(EmailWithVisitorText::to_warning).collect()
+    let warnings = exposures.iter().map(EmailWithVisitorText::to_warning);
+    warnings.chain(unconfirmed_warnings::for_form(api, space, hook)).collect()
 }
 
 /// The warnings for a saved template or layout.
@@ -97,7 +99,7 @@ pub(super) fn add_to_journey(
     }
 }
 
-fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
+pub(super) fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
     let catalog = api.catalog.state();
     let hooks = catalog.hooks.in_workspace(space);
     hooks
@@ -106,7 +108,22 @@ fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
         .collect()
 }
 
-/// Examines the journeys that customers can enter, with `draft` in place of its published versions.
+/// The journeys that customers can enter, with `draft` in place of its published versions.
+pub(super) fn journeys_with_draft<'a>(
+    view: &'a View,
+    space: &str,
+    draft: Option<&'a CompiledJourney>,
+) -> Vec<&'a CompiledJourney> {
+    let mut journeys = Vec::from_iter(draft);
+    for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
+        if draft.is_none_or(|draft| draft.name != journey.name) {
+            let versions = templates::versions_in_use(space, journey, &Tally::default());
+            journeys.extend(versions.into_iter().map(|(_, compiled)| compiled));
+        }
+    }
+    journeys
+}
+
 fn find_emails_with_visitor_text(
     api: &ApiContext,
     space: &str,
@@ -119,13 +136,7 @@ fn find_emails_with_visitor_text(
 
     let library = api.actions.templates(space);
     let view = api.catalog.newest_view();
-    let mut journeys = Vec::from_iter(draft);
-    for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
-        if draft.is_none_or(|draft| draft.name != journey.name) {
-            let versions = templates::versions_in_use(space, journey, &Tally::default());
-            journeys.extend(versions.into_iter().map(|(_, compiled)| compiled));
-        }
-    }
+    let journeys = journeys_with_draft(&view, space, draft);
 
     let mut found = BTreeSet::new();
     for hook in hooks {

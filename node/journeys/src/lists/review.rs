@@ -17,6 +17,11 @@ pub(crate) enum DeliveryPrediction {
 }
 
 impl DeliveryPrediction {
+    /// Whether a review counts the person as a recipient.
+    pub fn is_contacted(&self) -> bool {
+        matches!(self, DeliveryPrediction::Contacted | DeliveryPrediction::RecipientUnknown(_))
+    }
+
     pub fn of_messages(messages: Vec<Prediction>) -> DeliveryPrediction {
         if messages.iter().any(Result::is_ok) {
             return DeliveryPrediction::Contacted;

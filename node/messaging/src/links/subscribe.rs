@@ -173,7 +173,7 @@ impl<'a> SubscriptionOffer<'a> {
         }
 
         if !self.is_confirmed_already() {
-            self.send_confirmed_signal(&request, &unticked, ip).await?;
+            self.send_confirmed_signal(&request, &unticked, ip, opted_out_at.is_some()).await?;
         }
         if opted_out_at.is_some() {
             let removal = v1::RemoveSuppressionRequest {
@@ -220,6 +220,7 @@ impl<'a> SubscriptionOffer<'a> {
         topics: &v1::SetTopicsRequest,
         unticked: &[String],
         ip: Option<IpAddr>,
+        lifts_opt_out: bool,
     ) -> Result<(), Status> {
         let LinkVisit { api, link, recipient, .. } = self.visit;
         let Some(recipient) = recipient else { return Ok(()) };
@@ -231,6 +232,7 @@ impl<'a> SubscriptionOffer<'a> {
             ip: ip.unwrap_or_default(),
             topics: answers_with_unticked(topics, unticked),
             single_opt_in: false,
+            lifts_opt_out,
         };
 
         let data = serde_json::json!({ "form": confirmation.form, "topics": topics.subscribe });

@@ -11,16 +11,17 @@ mod usage;
 pub(crate) use register::register;
 
 use sojourn_engine::actions::contact::CONTACT_POLICY_NAME;
-use sojourn_engine::catalog::TextKind;
 use sojourn_engine::catalog::address::dialling::Country;
+use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::kept_settings::keep_omitted_settings;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
+use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit};
 use sojourn_node_runtime::service;
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
@@ -33,12 +34,13 @@ service!(TemplatesService {
 });
 
 fn policy_to_proto(policy: &SavedText) -> v1::ContactPolicy {
+    let required = ContactPolicy::read(&policy.text).ok().and_then(|read| read.require_consent);
     v1::ContactPolicy {
         text: policy.text.clone(),
         revision: policy.revision,
         actor: policy.actor.clone(),
         saved_at: policy.at,
-        require_consent: String::new(),
+        require_consent: required.map(|setting| setting.name().to_owned()).unwrap_or_default(),
     }
 }
 
@@ -60,6 +62,9 @@ impl TemplatesService {
         }
         if policy.tracking.is_some() {
             self.api.require_feature(Feature::TrackingChoice)?;
+        }
+        if policy.require_consent.is_some() {
+            self.api.require_feature(Feature::ConsentRules)?;
         }
         if let Some(country) = &policy.country {
             self.api.require_feature(Feature::Country)?;
@@ -104,12 +109,18 @@ impl TemplatesService {
             workspace: space,
             name: CONTACT_POLICY_NAME,
         };
-        let outcome = if request.text.trim().is_empty() {
-            delete_text(&self.api, call, by, id, None).await?
-        } else {
-            let policy = Box::new(SavedText { text: request.text.clone(), ..Default::default() });
-            commit_text_edit(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
+        let decide = |all: &SavedTexts, _: u64| {
+            let saved = all.get(space, CONTACT_POLICY_NAME);
+            let text = keep_omitted_settings(&request.text, saved.map_or("", |s| s.text.as_str()));
+            Ok(match saved {
+                _ if !text.trim().is_empty() => {
+                    TextEdit::Save(Box::new(SavedText { text, ..Default::default() }))
+                }
+                Some(_) => TextEdit::Delete,
+                None => TextEdit::Unchanged,
+            })
         };
+        let outcome = commit_text_edit(&self.api, call, by, id, decide).await?;
         Ok(v1::PutContactPolicyResponse {
             policy: outcome.current.as_deref().map(policy_to_proto),
             warnings,

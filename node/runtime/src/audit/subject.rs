@@ -62,6 +62,14 @@ pub(super) fn row_for_call(
             row.detail =
                 format!("{whom}: {} added, {} removed", request.add.len(), request.remove.len());
         }
+        "Customers.RecordConsent" => {
+            let request: v1::RecordConsentRequest = request.transcode_to().ok()?;
+            row.detail = match request.audience.as_str() {
+                "" if request.everyone => "everyone".to_owned(),
+                "" => "the customers with a tag".to_owned(),
+                audience => format!("audience {audience}"),
+            };
+        }
         "Customers.Import" => {
             row.detail = format!("list of {}", field("customers")?.as_list()?.len());
         }

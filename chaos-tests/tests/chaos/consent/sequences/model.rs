@@ -22,6 +22,8 @@ pub enum Step {
     ImportTopic,
     /// An application's signal with attributes.
     Order,
+    /// An application's signal with `only_from_form: false`.
+    Vouch,
     OptOut,
     Subscribe,
     LeaveTopic,
@@ -38,7 +40,12 @@ impl Step {
     pub fn outlives_backup(self) -> bool {
         matches!(
             self,
-            Step::Confirm | Step::OptOut | Step::Subscribe | Step::LeaveTopic | Step::Block
+            Step::Confirm
+                | Step::Vouch
+                | Step::OptOut
+                | Step::Subscribe
+                | Step::LeaveTopic
+                | Step::Block
         )
     }
 }
@@ -63,6 +70,17 @@ enum Record {
     Merged,
 }
 
+/// Where the person's present standing comes from, if that limits broadcasts.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum Origin {
+    #[default]
+    Other,
+    /// The form created them, and they have not consented.
+    Submission,
+    /// Confirming the topic is their only consent.
+    Confirmation,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Link {
     Valid,
@@ -73,6 +91,7 @@ enum Link {
 pub struct Consent {
     state: State,
     record: Record,
+    origin: Origin,
     /// Whether they have joined or left the topic, if either.
     wants_topic: Option<bool>,
     /// The link in the latest request, until it is used.
@@ -88,12 +107,26 @@ pub struct Consent {
 }
 
 impl Consent {
-    pub fn gets_ordinary_email(&self) -> bool {
+    pub fn is_subscribed(&self) -> bool {
+        self.state == State::Subscribed
+    }
+
+    fn is_contactable(&self) -> bool {
         matches!(self.state, State::NotAsked | State::Subscribed) && !self.is_blocked
     }
 
+    /// Whether they get a broadcast without a topic.
+    pub fn gets_ordinary_email(&self, is_consent_required: bool) -> bool {
+        let is_allowed = match self.origin {
+            Origin::Submission => false,
+            Origin::Confirmation => self.wants_topic != Some(false),
+            Origin::Other => self.is_subscribed() || !is_consent_required,
+        };
+        self.is_contactable() && is_allowed
+    }
+
     pub fn gets_topic(&self) -> bool {
-        self.gets_ordinary_email() && self.wants_topic == Some(true)
+        self.is_contactable() && self.wants_topic == Some(true)
     }
 
     pub fn start_new_day(&mut self) {
@@ -105,6 +138,10 @@ impl Consent {
         match step {
             Step::Submit | Step::Import(_) | Step::ImportTopic | Step::Order | Step::Block => true,
             Step::Confirm => self.link.is_some(),
+            Step::Vouch => {
+                self.origin == Origin::Submission
+                    && matches!(self.state, State::PendingFromForm | State::NotAsked)
+            }
             Step::Merge { .. } => self.record == Record::Present,
             Step::OptOut | Step::Subscribe | Step::LeaveTopic | Step::Erase => {
                 self.record != Record::Absent
@@ -124,7 +161,7 @@ impl Consent {
             }
             Step::Order => self.become_customer(),
             Step::OptOut => self.opt_out(),
-            Step::Subscribe => self.subscribe(),
+            Step::Subscribe | Step::Vouch => self.subscribe(),
             Step::LeaveTopic => self.wants_topic = Some(false),
             Step::Block => self.is_blocked = true,
             Step::Merge { other_opted_out } => {
@@ -139,6 +176,9 @@ impl Consent {
     }
 
     fn submit(&mut self) {
+        if self.record == Record::Absent {
+            self.origin = Origin::Submission;
+        }
         self.create_record();
         self.state = match self.state {
             State::Unknown => State::PendingFromForm,
@@ -155,7 +195,11 @@ impl Consent {
 
     fn confirm(&mut self) {
         if self.link.take() == Some(Link::Valid) && !self.is_blocked {
+            let has_other_consent = self.is_subscribed() && self.origin == Origin::Other;
             self.subscribe();
+            if !has_other_consent {
+                self.origin = Origin::Confirmation;
+            }
             self.wants_topic = Some(true);
         }
     }
@@ -173,6 +217,11 @@ impl Consent {
         }
         if matches!(cell, Yes | No) {
             self.is_refused_by_list = cell == No;
+        }
+
+        let has_left = self.origin == Origin::Confirmation && self.wants_topic == Some(false);
+        if cell == Yes && !has_left {
+            self.origin = Origin::Other;
         }
 
         self.create_record();
@@ -194,6 +243,7 @@ impl Consent {
 
     fn subscribe(&mut self) {
         self.state = State::Subscribed;
+        self.origin = Origin::Other;
         self.is_erased = false;
     }
 
@@ -208,6 +258,7 @@ impl Consent {
             _ => State::Unknown,
         };
         self.record = Record::Absent;
+        self.origin = Origin::Other;
         self.wants_topic.take_if(|is_subscribed| *is_subscribed);
         self.link = self.link.and(Some(Link::Revoked));
         self.was_asked_today = false;

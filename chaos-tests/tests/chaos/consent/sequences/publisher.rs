@@ -20,12 +20,20 @@ pub const ORDINARY_SUBJECT: &str = "Offer";
 pub const TOPIC_SUBJECT: &str = "Newsletter";
 
 const PUBLIC_URL: &str = "http://sojourn.test";
+const TOPICS: &str = "topics: [{ topic: news, default: unsubscribed }]";
 const FORM_SETTINGS: &str = "news --form --type news.submitted --hosted --confirm --topic news \
     --field page --per-address 1000 --per-source 10000";
 
 fn setup() -> Setup {
     let setup = Setup { shards: 2, ..Setup::default() };
     setup.with_faults().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL)
+}
+
+/// The people whom a broadcast reaches.
+#[derive(Debug, Default, PartialEq)]
+pub struct Recipients {
+    pub subscribed: u64,
+    pub never_asked: u64,
 }
 
 pub struct Publisher {
@@ -40,8 +48,7 @@ impl Publisher {
         let mut publisher = Publisher { shop, form_url: String::new(), files: TempDir::new()? };
 
         publisher.run("identity put crm email").await?;
-        let policy = "topics: [{ topic: news, default: unsubscribed }]";
-        let policy = publisher.write_file("contact.yaml", policy)?;
+        let policy = publisher.write_file("contact.yaml", TOPICS)?;
         publisher.run(&format!("contact put {policy}")).await?;
         for (name, subject) in [("offer", ORDINARY_SUBJECT), ("news", TOPIC_SUBJECT)] {
             let text = format!("Subject: {subject}\n\n[Unsubscribe](unsubscribe:)");
@@ -72,6 +79,10 @@ impl Publisher {
                     let order = signal("shop.ordered", person, &unique);
                     send(client, order.attributes(&json!({ "order": round }))?).await?;
                 }
+                Step::Vouch => {
+                    let verified = signal("crm.verified", person, &unique);
+                    send(client, verified.attributes(&json!({ "only_from_form": false }))?).await?;
+                }
                 Step::OptOut | Step::Subscribe => {
                     client.set_consent(person, *step == Step::Subscribe, "test").await?;
                 }
@@ -99,13 +110,40 @@ impl Publisher {
         wait_until_all_settled(client).await
     }
 
-    /// Sends everyone one email without a topic and one with it.
-    pub async fn broadcast(&self, round: usize) -> Result<()> {
-        for content in ["offer --template offer", "news --template news --topic news"] {
-            let line = format!("broadcast send r{round}_{content} --everyone --at-most 999 --wait");
-            self.run(&line).await?;
-        }
-        wait_until_all_settled(&self.shop.client).await
+    pub async fn require_consent(&self, is_required: bool) -> Result<()> {
+        let setting = if is_required { "broadcasts" } else { "none" };
+        let policy = format!("{TOPICS}\nrequire_consent: {setting}");
+        self.shop.client.put_contact_policy(&policy, "test").await?;
+        Ok(())
+    }
+
+    /// Sends everyone one email without a topic and one with it, and returns their reviews.
+    pub async fn broadcast(&self, round: usize) -> Result<[Recipients; 2]> {
+        let ordinary = format!("r{round}_offer --template offer");
+        let on_topic = format!("r{round}_news --template news --topic news");
+        Ok([
+            self.review_and_send(&ordinary, ORDINARY_SUBJECT).await?,
+            self.review_and_send(&on_topic, TOPIC_SUBJECT).await?,
+        ])
+    }
+
+    /// Sends a broadcast, and checks that the relay gets as many emails as its review counted.
+    async fn review_and_send(&self, content: &str, subject: &str) -> Result<Recipients> {
+        let count_received = || {
+            let received = self.shop.relay.received();
+            received.iter().filter(|mail| mail.header("Subject") == subject).count() as u64
+        };
+        let line = format!("broadcast send {content} --everyone");
+        let review = self.shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
+
+        let before = count_received();
+        self.run(&format!("{line} --at-most 999 --wait")).await?;
+        wait_until_all_settled(&self.shop.client).await?;
+        let sent = count_received() - before;
+        ensure!(review["reached"] == sent, "{content} sent {sent} emails after {review}");
+
+        let count = |name: &str| review[name].as_u64().context("the review lacks a count");
+        Ok(Recipients { subscribed: count("subscribed")?, never_asked: count("never_asked")? })
     }
 
     pub fn skip_days(&self, days: u64) -> Result<()> {

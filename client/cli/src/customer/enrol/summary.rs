@@ -18,6 +18,10 @@ pub(super) struct EnrolmentSummary {
     /// get it.
     to_enrolled: bool,
     contacted: u64,
+    /// Those of `contacted` who have consented.
+    subscribed: u64,
+    /// The enrolled people who get no message, by the reason's code and text.
+    not_contacted: BTreeMap<(String, String), u64>,
     /// Those of `contacted` whose address depends on later data.
     unknown_recipients: u64,
     /// The reasons behind `already_enrolled`.
@@ -54,6 +58,10 @@ impl EnrolmentSummary {
             EnrolmentStatus::Enrolled => {
                 self.enrolled += 1;
                 self.contacted += u64::from(result.contacted);
+                self.subscribed += u64::from(result.subscribed);
+                if !result.code.is_empty() {
+                    *self.not_contacted.entry((result.code, result.reason)).or_default() += 1;
+                }
                 self.unknown_recipients += u64::from(result.recipient_unknown);
                 for list in result.lost_items {
                     *self.losing_items.entry(list.attribute).or_default() += 1;
@@ -90,6 +98,14 @@ impl EnrolmentSummary {
             show::count(self.rejected.len() as u64),
         );
 
+        if self.contacted > 0 {
+            let subscribed = show::count(self.subscribed);
+            let never_asked = show::count(self.contacted - self.subscribed);
+            text += &format!("\nrecipients: {subscribed} subscribed, {never_asked} never asked");
+        }
+        for ((_, reason), count) in &self.not_contacted {
+            text += &format!("\nnot contacted ({reason}): {}", show::count(*count));
+        }
         if self.unknown_recipients > 0 {
             let count = show::count(self.unknown_recipients);
             text += &format!(
@@ -134,11 +150,17 @@ impl EnrolmentSummary {
             .rejected
             .iter()
             .map(|(line, key, why)| json!({ "line": line, "key": key, "reason": why }));
+        let not_contacted = self.not_contacted.iter().map(
+            |((code, reason), count)| json!({ "code": code, "reason": reason, "count": count }),
+        );
         json!({
             "dry_run": dry_run,
             "columns": columns::to_json(columns),
             "enrolled": self.enrolled,
             "contacted": self.contacted,
+            "subscribed": self.subscribed,
+            "never_asked": self.contacted - self.subscribed,
+            "not_contacted": Vec::from_iter(not_contacted),
             "already_enrolled": self.already_enrolled,
             "skipped": self.skipped,
             "unknown_recipients": self.unknown_recipients,

@@ -131,6 +131,10 @@ impl Customer {
             record.close_sign_ups(&sign_up.form);
         }
 
+        let consent_time = |record: &ConsentRecord| record.overall.as_ref().map(|e| e.at);
+        if logged.basis.is_some() && consent_time(&logged) >= consent_time(&record) {
+            record.basis.clone_from(&logged.basis);
+        }
         record.add_newer_evidence(&logged);
         if let Some(evidence) = record.overall.as_ref().filter(|e| e.single_opt_in) {
             change.attributes.extend(single_opt_in::answered_flag(self, evidence.at));

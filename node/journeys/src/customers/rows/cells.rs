@@ -3,6 +3,7 @@
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::consent::suppression_applies;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
+use sojourn_journey::customers::contact::basis::ConsentBasis;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
@@ -56,7 +57,11 @@ pub(super) fn customer_cells(
     }
 
     let consent = catalog.describe_consent(workspace, customer);
-    let overall = consent_label(consent.state(), "subscribed", "unsubscribed");
+    // Another system must not take an unconfirmed sign-up for someone who was never asked.
+    let is_unconfirmed = consent.state() == ConsentState::NotAsked
+        && customer.consent_basis(&|_| Vec::new()) == ConsentBasis::Unconfirmed;
+    let state = if is_unconfirmed { ConsentState::Pending } else { consent.state() };
+    let overall = consent_label(state, "subscribed", "unsubscribed");
     cells.push(cell(ColumnGroup::Consent, "Email marketing (consent)", overall));
     cells.extend(suppression_cells(catalog, workspace, customer));
     cells

@@ -1,0 +1,56 @@
+//! Finds the [`ConsentRules`] for a customer, and applies them to what the suppression list says.
+
+use super::{ConsentObjection, ConsentQuery};
+use crate::catalog::CatalogState;
+use sojourn_journey::customers::contact::permission::{
+    ConsentRules, ExplicitTopicChoices, MessageOrigin,
+};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::feature::Feature;
+use sojourn_proto::v1::{ConsentState, TopicChoice};
+
+/// The topics that a person has joined or left, without those that they get by default.
+pub fn explicit_topic_choices(topics: &[TopicChoice]) -> ExplicitTopicChoices<'_> {
+    let explicit = topics.iter().filter(|choice| choice.state() != ConsentState::NotAsked);
+    explicit.map(|choice| (choice.topic.as_str(), choice.subscribed)).collect()
+}
+
+impl CatalogState {
+    /// The consent that a customer needs for the messages of an origin, at a feature level.
+    pub fn consent_rules(
+        &self,
+        workspace: &str,
+        policy: &ContactPolicy,
+        (origin, customer): (MessageOrigin, &Customer),
+        level: u32,
+    ) -> ConsentRules {
+        // A node may have the setting before it learns of the level, so the setting always applies.
+        if !Feature::ConsentRules.is_available_at(level) && !origin.requires_consent(policy) {
+            return ConsentRules::default();
+        }
+
+        let form_topics = |name: &str| {
+            self.hooks.public_form(workspace, name).map(|form| form.topics).unwrap_or_default()
+        };
+        ConsentRules::new(origin, policy, customer, &form_topics)
+    }
+
+    /// Why a customer's consent would stop a broadcast without a topic, according to this replica.
+    pub fn broadcast_objection(
+        &self,
+        workspace: &str,
+        policy: &ContactPolicy,
+        customer: &Customer,
+        level: u32,
+    ) -> Option<ConsentObjection> {
+        let address = customer.address(EMAIL_CHANNEL);
+        let to = address.and_then(|address| crate::catalog::address::normalize(&address).ok());
+        let message = (MessageOrigin::Broadcast, customer);
+        let query = ConsentQuery {
+            rules: self.consent_rules(workspace, policy, message, level),
+            ..ConsentQuery::new(customer, to, None)
+        };
+        self.objection(workspace, policy, &query)
+    }
+}

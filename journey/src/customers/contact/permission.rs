@@ -1,0 +1,160 @@
+//! The consent that an ordinary message needs, beyond the absence of an opt-out. The server and the
+//! simulator both use it.
+
+use super::ContactPolicy;
+use super::basis::{ConsentBasis, FormTopicLookup};
+use super::state::ConsentState;
+use crate::customers::broadcast::broadcast_of_journey;
+use crate::customers::customer::Customer;
+use crate::language::compiled::CompiledJourney;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// Which messages go only to customers who have subscribed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RequiredConsent {
+    None,
+    Broadcasts,
+    All,
+}
+
+impl RequiredConsent {
+    /// The value as a policy writes it.
+    pub fn name(self) -> &'static str {
+        match self {
+            RequiredConsent::None => "none",
+            RequiredConsent::Broadcasts => "broadcasts",
+            RequiredConsent::All => "all",
+        }
+    }
+}
+
+/// What sends a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MessageOrigin {
+    Broadcast,
+    Journey { requires_consent: bool },
+}
+
+impl MessageOrigin {
+    pub fn of_journey(journey: &CompiledJourney) -> MessageOrigin {
+        match broadcast_of_journey(&journey.name) {
+            Some(_) => MessageOrigin::Broadcast,
+            None => MessageOrigin::Journey { requires_consent: journey.requires_consent },
+        }
+    }
+
+    /// Whether its ordinary messages go only to customers who have subscribed.
+    pub fn requires_consent(self, policy: &ContactPolicy) -> bool {
+        match (self, policy.require_consent) {
+            (_, Some(RequiredConsent::All)) => true,
+            (MessageOrigin::Broadcast, setting) => setting == Some(RequiredConsent::Broadcasts),
+            (MessageOrigin::Journey { requires_consent }, _) => requires_consent,
+        }
+    }
+}
+
+/// Why a customer who has not opted out must not get a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MissingConsent {
+    Unconfirmed,
+    LeftTopics,
+    NeverAsked,
+}
+
+impl MissingConsent {
+    /// The name in the API.
+    pub fn code(self) -> &'static str {
+        match self {
+            MissingConsent::Unconfirmed => "unconfirmed",
+            MissingConsent::LeftTopics => "left_topics",
+            MissingConsent::NeverAsked => "no_consent",
+        }
+    }
+
+    /// The label in a review.
+    pub fn label(self) -> &'static str {
+        match self {
+            MissingConsent::Unconfirmed => "sign-up not confirmed",
+            MissingConsent::LeftTopics => "left the topics that they signed up for",
+            MissingConsent::NeverAsked => "never asked, and consent is required",
+        }
+    }
+
+    /// The timeline's reason for skipping the message.
+    pub fn skip_reason(self) -> &'static str {
+        match self {
+            MissingConsent::Unconfirmed => "the customer has not confirmed their sign-up",
+            MissingConsent::LeftTopics => {
+                "the customer has left the topics that they signed up for"
+            }
+            MissingConsent::NeverAsked => "the customer has not given the consent that is required",
+        }
+    }
+}
+
+/// The topics that a customer has explicitly joined (true) or left (false).
+pub type ExplicitTopicChoices<'a> = BTreeMap<&'a str, bool>;
+
+/// Whether a customer has subscribed, overall or to a message's topic.
+pub fn has_consented(
+    customer: &Customer,
+    topic: Option<&str>,
+    choices: &ExplicitTopicChoices<'_>,
+) -> bool {
+    customer.consent_state() == ConsentState::Subscribed
+        || topic.is_some_and(|topic| choices.get(topic) == Some(&true))
+}
+
+/// The consent that one customer needs for the messages of one origin. The default needs none.
+#[derive(Clone, Debug, Default)]
+pub struct ConsentRules {
+    is_required: bool,
+    /// Limits only broadcasts, so it is general for a journey.
+    basis: ConsentBasis,
+}
+
+impl ConsentRules {
+    pub fn new(
+        origin: MessageOrigin,
+        policy: &ContactPolicy,
+        customer: &Customer,
+        form_topics: FormTopicLookup<'_>,
+    ) -> ConsentRules {
+        let basis = match origin {
+            MessageOrigin::Broadcast => customer.consent_basis(form_topics),
+            MessageOrigin::Journey { .. } => ConsentBasis::General,
+        };
+        ConsentRules { is_required: origin.requires_consent(policy), basis }
+    }
+
+    /// Whether even a message without a topic depends on the customer's topics.
+    pub fn depends_on_topics(&self) -> bool {
+        matches!(self.basis, ConsentBasis::Topics(_))
+    }
+
+    /// The consent that the customer lacks for a message on this topic, if any.
+    pub fn missing_consent(
+        &self,
+        customer: &Customer,
+        topic: Option<&str>,
+        choices: &ExplicitTopicChoices<'_>,
+    ) -> Option<MissingConsent> {
+        let lacks_consent = || !has_consented(customer, topic, choices);
+        match &self.basis {
+            ConsentBasis::Topics(confirmed) => {
+                let has_left = |topic: &String| choices.get(topic.as_str()) == Some(&false);
+                let has_another = choices.values().any(|is_joined| *is_joined);
+                (confirmed.iter().all(has_left) && !has_another)
+                    .then_some(MissingConsent::LeftTopics)
+            }
+            ConsentBasis::Unconfirmed => lacks_consent().then_some(MissingConsent::Unconfirmed),
+            ConsentBasis::General if !self.is_required || !lacks_consent() => None,
+            ConsentBasis::General => match customer.consent_basis(&|_| Vec::new()) {
+                ConsentBasis::Unconfirmed => Some(MissingConsent::Unconfirmed),
+                ConsentBasis::General | ConsentBasis::Topics(_) => Some(MissingConsent::NeverAsked),
+            },
+        }
+    }
+}

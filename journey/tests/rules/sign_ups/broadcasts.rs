@@ -1,0 +1,244 @@
+//! The consent that broadcasts and journeys need, as described in docs/messages/consent.md.
+
+use super::{CONFIRMATION_JOURNEY, History, MARKETING_JOURNEY, THANK_YOU_JOURNEY, ann};
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::permission::MissingConsent::{
+    self, LeftTopics, NeverAsked, Unconfirmed,
+};
+use sojourn_journey::customers::contact::permission::{ConsentRules, MessageOrigin};
+use sojourn_journey::customers::contact::state::{ConsentSource, ConsentState};
+use sojourn_journey::customers::contact::statement::{
+    Confirmation, ConsentAnswers, ConsentStatement,
+};
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
+use sojourn_journey::linking::Settings;
+
+const SYNC: &str = r#"crm.synced attributes={"lifecycle":"lead"}"#;
+const VOUCH: &str = r#"crm.synced attributes={"only_from_form":false}"#;
+
+/// Takes the steps of [`History`], and those that concern topics. The steps before `upgrade` are
+/// taken at the previous feature level.
+fn history_after(journeys: &[&str], policy: &str, steps: &str) -> History {
+    let mut history = History::from_steps(journeys, "wait");
+    history.world.simulation.use_outbox(ContactPolicy::read(policy).expect("a policy"));
+    if steps.contains("upgrade") {
+        history.world.simulation.set_level(Feature::ConsentRules.min_level() - 1);
+    }
+
+    for step in steps.split(' ') {
+        match step.split_once(':').unwrap_or((step, "")) {
+            ("upgrade", _) => history.world.simulation.set_level(NEWEST_LEVEL),
+            ("sync", _) => history.send(SYNC, None),
+            ("vouch", _) => history.send(VOUCH, None),
+            ("confirm", topics) if !topics.is_empty() => confirm_topics(&mut history, topics),
+            ("join", topic) => choose_topic(&mut history, topic, ConsentState::Subscribed),
+            ("leave", topic) => choose_topic(&mut history, topic, ConsentState::OptedOut),
+            ("yes", _) => {
+                let overall = ConsentState::Subscribed;
+                let source = ConsentSource::Import;
+                let answers = ConsentAnswers { overall, source, ..Default::default() };
+                history.send("customer.imported", Some(&ConsentStatement::Answers(answers)));
+            }
+            _ => history.take_step(step),
+        }
+        history.now = history.now.plus(crate::helper::parse_span("1h"));
+        history.world.simulation.advance(history.now);
+    }
+    history
+}
+
+fn confirm_topics(history: &mut History, topics: &str) {
+    let topics = topics.split('+').map(|topic| (topic.to_owned(), ConsentState::Subscribed));
+    let confirmation = ConsentStatement::Confirmation(Confirmation {
+        submitted_at: history.first_submission.take(),
+        form: "news".to_owned(),
+        topics: topics.collect(),
+        ..Confirmation::default()
+    });
+    history.send("email.subscription.confirmed", Some(&confirmation));
+}
+
+fn choose_topic(history: &mut History, topic: &str, state: ConsentState) {
+    let topics = [(topic.to_owned(), state)].into();
+    let answers = ConsentAnswers { source: ConsentSource::Link, topics, ..Default::default() };
+    history.send("email.preferences.changed", Some(&ConsentStatement::Answers(answers)));
+}
+
+/// What a customer lacks for a broadcast on a topic. The form offers the topic `news`.
+fn missing_for_broadcast(
+    customer: &Customer,
+    policy: &str,
+    topic: Option<&str>,
+) -> Option<MissingConsent> {
+    let policy = ContactPolicy::read(policy).expect("a policy");
+    let chosen = customer.consent_record().topics.iter();
+    let choices = chosen.map(|(name, e)| (name.as_str(), e.state == ConsentState::Subscribed));
+    let form_topics = |_: &str| vec!["news".to_owned()];
+    let rules = ConsentRules::new(MessageOrigin::Broadcast, &policy, customer, &form_topics);
+    rules.missing_consent(customer, topic, &choices.collect())
+}
+
+fn customer_after(steps: &str) -> Customer {
+    history_after(&[CONFIRMATION_JOURNEY, THANK_YOU_JOURNEY], "{}", steps).customer()
+}
+
+#[test]
+fn a_customer_whom_a_form_created_gets_broadcasts_only_after_consenting() {
+    for (steps, expected) in [
+        ("submit", Some(Unconfirmed)),
+        ("submit sync", Some(Unconfirmed)),
+        ("submit shop.ordered sync", Some(Unconfirmed)),
+        ("submit customer.imported", Some(Unconfirmed)),
+        ("submit join:news", Some(Unconfirmed)),
+        ("submit sync submit submit submit submit submit submit", Some(Unconfirmed)),
+        ("submit sync confirm", None),
+        ("submit sync email.subscribed", None),
+        ("submit sync yes", None),
+        ("submit vouch", None),
+        ("submit sync vouch", None),
+        ("sync submit", None),
+        ("sync submit sync", None),
+        ("sync submit vouch", None),
+        ("submit upgrade sync", Some(Unconfirmed)),
+        ("submit sync upgrade", Some(Unconfirmed)),
+        ("submit sync upgrade vouch", None),
+        ("sync submit sync upgrade", None),
+    ] {
+        assert_eq!(missing_for_broadcast(&customer_after(steps), "{}", None), expected, "{steps}");
+    }
+    assert_eq!(
+        missing_for_broadcast(&customer_after("submit join:news"), "{}", Some("news")),
+        None
+    );
+}
+
+#[test]
+fn clearing_only_from_form_subscribes_only_someone_who_signed_up_and_has_not_opted_out() {
+    for (steps, expected) in [
+        ("submit vouch", ConsentState::Subscribed),
+        ("sync vouch", ConsentState::NotAsked),
+        ("submit email.unsubscribed vouch", ConsentState::OptedOut),
+        ("no submit vouch", ConsentState::OptedOut),
+        ("submit pending vouch", ConsentState::Pending),
+    ] {
+        assert_eq!(customer_after(steps).consent_state(), expected, "{steps}");
+    }
+}
+
+#[test]
+fn consent_that_only_a_confirmation_gave_ends_with_its_last_topic() {
+    for (steps, expected) in [
+        ("submit confirm:news", None),
+        ("submit confirm:news leave:news", Some(LeftTopics)),
+        ("sync submit confirm:news leave:news sync", Some(LeftTopics)),
+        ("submit confirm:news leave:offers", None),
+        ("submit confirm:news+events leave:news", None),
+        ("submit confirm:news+events leave:news leave:events", Some(LeftTopics)),
+        ("submit confirm:news submit confirm:events leave:events", None),
+        ("submit confirm:news join:events leave:news", None),
+        ("submit confirm:news leave:news join:news", None),
+        ("submit confirm leave:news", None),
+        ("yes submit confirm:news leave:news", None),
+        ("submit confirm:news yes leave:news", None),
+        ("submit confirm:news leave:news yes", Some(LeftTopics)),
+        ("submit confirm:news leave:news email.subscribed", None),
+        ("yes no submit confirm:news leave:news", Some(LeftTopics)),
+        ("submit confirm:news leave:news upgrade", Some(LeftTopics)),
+        ("submit confirm:news upgrade yes leave:news", None),
+        ("yes submit confirm:news leave:news upgrade", None),
+    ] {
+        let customer = customer_after(steps);
+        assert_eq!(customer.consent_state(), ConsentState::Subscribed, "{steps}");
+        assert_eq!(missing_for_broadcast(&customer, "{}", None), expected, "{steps}");
+    }
+}
+
+#[test]
+fn required_consent_leaves_out_those_who_were_never_asked() {
+    for (setting, steps, topic, expected) in [
+        ("none", "sync", None, None),
+        ("broadcasts", "sync", None, Some(NeverAsked)),
+        ("all", "sync", None, Some(NeverAsked)),
+        ("broadcasts", "sync yes", None, None),
+        ("broadcasts", "sync join:news", None, Some(NeverAsked)),
+        ("broadcasts", "sync join:news", Some("news"), None),
+        ("broadcasts", "sync join:news", Some("offers"), Some(NeverAsked)),
+    ] {
+        let policy = format!("require_consent: {setting}");
+        let missing = missing_for_broadcast(&customer_after(steps), &policy, topic);
+        assert_eq!(missing, expected, "{setting}: {steps}");
+    }
+}
+
+#[test]
+fn a_journey_needs_consent_only_if_it_or_the_policy_asks_for_it() {
+    let with_key = |value: &str| {
+        THANK_YOU_JOURNEY.replace("entry:", &format!("require_consent: {value}, entry:"))
+    };
+    let receipt = with_key("true").replace("text: x", "text: x, required: true");
+
+    for (journey, setting, steps, subjects) in [
+        (THANK_YOU_JOURNEY, "broadcasts", "submit shop.ordered", "Confirm Thanks"),
+        (
+            THANK_YOU_JOURNEY,
+            "none",
+            "submit confirm:news leave:news shop.ordered",
+            "Confirm Thanks",
+        ),
+        (THANK_YOU_JOURNEY, "all", "shop.ordered", ""),
+        (THANK_YOU_JOURNEY, "all", "submit confirm shop.ordered", "Confirm Thanks"),
+        (MARKETING_JOURNEY, "all", "submit", "Confirm"),
+        (&with_key("true"), "none", "shop.ordered", ""),
+        (&with_key("true"), "none", "yes shop.ordered", "Thanks"),
+        (&with_key("false"), "all", "shop.ordered", ""),
+        (&receipt, "all", "shop.ordered", "Thanks"),
+    ] {
+        let policy = format!("require_consent: {setting}");
+        let history = history_after(&[CONFIRMATION_JOURNEY, journey], &policy, steps);
+        assert_eq!(history.subjects(), subjects, "{setting}: {steps}");
+    }
+}
+
+#[test]
+fn a_merge_restricts_nobody_who_could_be_emailed_and_confirms_no_sign_up() {
+    let other = Identifier::new("crm", "7").expect("an identifier");
+    for (steps, attributes, expected) in [
+        ("submit", r#"{"stage":"lead"}"#, Some(Unconfirmed)),
+        ("submit", r#"{"email":"ann@example.org"}"#, None),
+        ("submit upgrade", r#"{"stage":"lead"}"#, Some(Unconfirmed)),
+        ("submit confirm:news leave:news", r#"{"stage":"lead"}"#, Some(LeftTopics)),
+    ] {
+        let mut history = history_after(&[CONFIRMATION_JOURNEY], "{}", steps);
+        let simulation = &mut history.world.simulation;
+        let names = vec!["crm".to_owned(), "email".to_owned()];
+        simulation.link_identifiers(Settings { names, ..Settings::default() });
+
+        let text = format!("crm.created attributes={attributes}");
+        let mut created = crate::helper::signal(&text, "created", history.now);
+        created.identifiers = vec![other.clone()];
+        simulation.signal(&created);
+        simulation.merge(&ann(), &other).expect("a merge");
+
+        let merged = simulation.customer(&other).expect("a record");
+        assert_eq!(missing_for_broadcast(merged, "{}", None), expected, "{steps} {attributes}");
+    }
+}
+
+#[test]
+fn a_restore_brings_back_what_consent_rests_on() {
+    for (backed_up, later, expected) in [
+        ("submit upgrade", "sync", Some(Unconfirmed)),
+        ("submit sync", "vouch", None),
+        ("submit confirm:news leave:news", "sync", Some(LeftTopics)),
+        ("submit confirm:news", "yes leave:news", None),
+    ] {
+        let latest = customer_after(&format!("{backed_up} {later}"));
+        let logged = latest.consent_record().without_personal_data();
+
+        let mut restored = customer_after(backed_up);
+        restored.apply(&restored.change_to_restore_logged_evidence(&logged, true));
+        assert_eq!(missing_for_broadcast(&restored, "{}", None), expected, "{backed_up}, {later}");
+    }
+}

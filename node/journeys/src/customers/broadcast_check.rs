@@ -1,0 +1,98 @@
+//! Says in one sentence why a customer does or does not get broadcasts.
+
+use sojourn_engine::actions::gate::{Forecast, Refusal};
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::topic::Topic;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_proto::v1::{self, ConsentSource, ConsentState, SuppressionReason};
+
+/// `consent` is the customer's, with its evidence.
+pub(super) fn check(
+    forecast: &Forecast<'_>,
+    policy: &ContactPolicy,
+    consent: &v1::CustomerConsent,
+) -> v1::BroadcastCheck {
+    let (allowed, refused): (Vec<&Topic>, Vec<&Topic>) = (policy.topics().iter())
+        .partition(|topic| forecast.check_broadcast_consent(Some(&topic.topic)).is_ok());
+
+    let (code, explanation) = match forecast.check_broadcast_consent(None) {
+        Ok(()) => {
+            let why = reason_to_send(consent);
+            let exceptions = match list_titles(&refused) {
+                Some(titles) => format!(", but they are not subscribed to {titles}"),
+                None => String::new(),
+            };
+            ("", format!("Gets broadcasts, because {why}{exceptions}."))
+        }
+        Err(refusal) => {
+            let why = reason_to_skip(&refusal, forecast.customer, consent);
+            match list_titles(&allowed) {
+                Some(titles) => {
+                    ("", format!("Gets {titles}, but no other broadcasts, because {why}."))
+                }
+                None => (refusal.code, format!("Does not get broadcasts, because {why}.")),
+            }
+        }
+    };
+    v1::BroadcastCheck { receives: code.is_empty(), code: code.to_owned(), explanation }
+}
+
+fn list_titles(topics: &[&Topic]) -> Option<String> {
+    let titles = Vec::from_iter(topics.iter().map(|topic| format!("“{}”", topic.title(""))));
+    Some(match titles.split_last()? {
+        (only, []) => only.clone(),
+        (last, others) => format!("{} and {last}", others.join(", ")),
+    })
+}
+
+fn reason_to_send(consent: &v1::CustomerConsent) -> String {
+    if consent.state() != ConsentState::Subscribed {
+        return "this person was never asked and the contact policy does not require consent"
+            .into();
+    }
+
+    let evidence = consent.evidence.as_deref().cloned().unwrap_or_default();
+    match evidence.source() {
+        ConsentSource::Form => format!("this person subscribed with the form {}", evidence.form),
+        ConsentSource::Link => "this person subscribed with a link in an email".into(),
+        ConsentSource::Import => "an imported list says that this person has subscribed".into(),
+        ConsentSource::Operator => "this person's consent was recorded manually".into(),
+        ConsentSource::Signal => "an application reported this person's consent".into(),
+        ConsentSource::SuppressionList | ConsentSource::Unspecified => {
+            "this person has subscribed".into()
+        }
+    }
+}
+
+fn reason_to_skip(refusal: &Refusal, customer: &Customer, consent: &v1::CustomerConsent) -> String {
+    match refusal.code {
+        "no_address" => "this person has no valid email address".into(),
+        "no_consent" => {
+            "this person was never asked and the contact policy requires consent".into()
+        }
+        "left_topics" => "this person has left the topics that they signed up for".into(),
+        "unconfirmed" => match customer.open_sign_ups().next() {
+            Some(sign_up) if sign_up.awaits_confirmation() => {
+                format!("this person has not confirmed their sign-up on the form {}", sign_up.form)
+            }
+            Some(sign_up) => {
+                format!("this person came from the form {} and has not subscribed", sign_up.form)
+            }
+            None => "this person has not confirmed their sign-up".into(),
+        },
+        "suppressed" => {
+            let email_block = consent.blocks.iter().find(|entry| entry.address.contains('@'));
+            match email_block.map(v1::Suppression::reason) {
+                Some(SuppressionReason::HardBounce) => "an email to this address bounced".into(),
+                Some(SuppressionReason::Complaint) => {
+                    "this person reported an email as spam".into()
+                }
+                _ => "this address is on the suppression list".into(),
+            }
+        }
+        _ if consent.state() == ConsentState::NoConsent => {
+            "an imported list left this person's consent blank".into()
+        }
+        _ => "this person has unsubscribed".into(),
+    }
+}
