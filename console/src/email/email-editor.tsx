@@ -1,5 +1,5 @@
 // Edits the text of a template: as blocks if they can represent it, and otherwise as code beside its preview.
-import { Activity, Suspense, lazy, useState } from "react";
+import { Activity, Suspense, lazy, use, useState } from "react";
 import { useDebounced, useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Button, ChoiceGroup, Dialog, Icon, LoadingSkeleton, MutedText, Notice, Panel } from "../components";
@@ -11,6 +11,7 @@ import style from "./email.module.css";
 import { type FieldsProps, LayoutFields, TemplateFields } from "./fields";
 import { splitVariantName } from "./language";
 import { TemplatePreview } from "./preview";
+import { SendingJourneyContext } from "./sending-journey";
 import { useEditedEmail } from "./use-email";
 
 const Designer = lazy(() => import("./designer/designer"));
@@ -25,9 +26,17 @@ const views = [
 
 type View = (typeof views)[number][0];
 
+interface WarningCountProps {
+  workspace: string;
+  name: string;
+  text: string;
+  show: () => void;
+}
+
 /** Counts what the preview has to say while it is out of sight. */
-function WarningCount({ workspace, text, show }: { workspace: string; text: string; show: () => void }) {
-  const request = { workspace, text: useDebounced(text, CHECK_DELAY_MS) };
+function WarningCount({ workspace, name, text, show }: WarningCountProps) {
+  const settled = useDebounced(text, CHECK_DELAY_MS);
+  const request = { workspace, name, text: settled, journeyText: use(SendingJourneyContext)?.(settled) };
   const { data } = useRead(Templates.method.preview, request, { every: false, keep: 2 });
   if (!data) return null;
 
@@ -107,7 +116,7 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
             <MutedText>This email is edited as code, because blocks cannot represent {unsupported}.</MutedText>
           )}
           {view === "design" && (
-            <WarningCount workspace={workspace} text={previewText} show={() => chooseView("preview")} />
+            <WarningCount workspace={workspace} name={name} text={previewText} show={() => chooseView("preview")} />
           )}
           {view === "design" && <DesignsButton {...form} />}
         </div>

@@ -1,7 +1,7 @@
 // All the emails of a journey, for the reviews before publishing and enrolling.
 import { useState } from "react";
 import { call, Journeys, toApiError, useApiQuery, useRead } from "../api";
-import { Templates } from "../api/messaging/templates";
+import { PreviewTemplateResponse_ExampleGap as ExampleGap, Templates } from "../api/messaging/templates";
 import { MutedText, ReadResult } from "../components";
 import { EmailView } from "../components/email/email";
 import { parsePlainValue, type Value } from "../document";
@@ -9,12 +9,23 @@ import { isComputed, type JourneyEmail, journeyEmails } from "../document/emails
 import { emailWithSamples, fillWithSamples } from "../document/samples";
 import { pluralise } from "../format/numbers";
 import { templateTitle } from "./language";
+import { PreviewSource } from "./preview-source";
 import { EmailFailure, EmailWarnings } from "./review";
 import style from "./review.module.css";
 import { type ReviewedEmail, reviewEmail } from "./reviewed-email";
+import { fieldsShownIn } from "./value-sources";
 
 /** The texts of templates that are not saved yet, by name. */
 type UnsavedTemplates = Readonly<Record<string, string>>;
+
+/** What is known about a journey's emails besides their actions. */
+interface ReviewContext {
+  workspace: string;
+  unsaved: UnsavedTemplates;
+  journeyText: string;
+  /** Whether the latest real signals supply the values. */
+  useExamples: boolean;
+}
 
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
 
@@ -32,13 +43,13 @@ async function reviewInlineEmail(workspace: string, { subject, text, html }: Jou
     email: { ...own, text: shownText, from: email?.from ?? "", to: "", replyTo: "" },
     error: "",
     warnings: isMarketing ? [...contentWarnings, ...warnings] : contentWarnings,
+    sources: { examples: [], exampleGap: ExampleGap.UNSPECIFIED, invented: fieldsShownIn(subject + text + html) },
   };
 }
 
 async function reviewAction(
-  workspace: string,
+  { workspace, unsaved, journeyText, useExamples }: ReviewContext,
   action: JourneyEmail,
-  unsaved: UnsavedTemplates,
   signal: AbortSignal,
 ): Promise<ReviewedEmail> {
   const { template: name, subject, vars } = action;
@@ -48,7 +59,8 @@ async function reviewAction(
 
   const text = Object.hasOwn(unsaved, name) ? unsaved[name] : undefined;
   try {
-    const { email, ...rest } = await reviewEmail({ workspace, name, text, vars: JSON.stringify(vars) }, signal);
+    const request = { workspace, name, text, vars: JSON.stringify(vars), journeyText, useExamples };
+    const { email, ...rest } = await reviewEmail(request, signal);
     return { ...rest, email: email && subject ? { ...email, subject: fillWithSamples(subject) } : email };
   } catch (error) {
     if (toApiError(error).cause !== "not_found") throw error;
@@ -58,17 +70,12 @@ async function reviewAction(
 
 type ListedEmail = ReviewedEmail & { key: string; title: string };
 
-async function reviewJourneyEmails(
-  workspace: string,
-  actions: readonly JourneyEmail[],
-  unsaved: UnsavedTemplates,
-  signal: AbortSignal,
-) {
+async function reviewJourneyEmails(context: ReviewContext, actions: readonly JourneyEmail[], signal: AbortSignal) {
   const all: ListedEmail[] = [];
   for (const action of actions) {
     // One at a time, because the server renders only a few previews at once.
     // oxlint-disable-next-line no-await-in-loop
-    const reviewed = await reviewAction(workspace, action, unsaved, signal);
+    const reviewed = await reviewAction(context, action, signal);
     const title = reviewed.email?.subject ?? templateTitle(fillWithSamples(action.template));
     all.push({ ...reviewed, key: JSON.stringify(action), title: title || "No subject" });
   }
@@ -99,6 +106,7 @@ function EmailList({ emails }: { emails: readonly ListedEmail[] }) {
           ))}
         </ul>
       )}
+      <PreviewSource sources={shown.sources} />
       {shown.email && <EmailView email={shown.email} />}
     </>
   );
@@ -109,15 +117,16 @@ interface JourneyEmailsProps {
   /** The journey's definition. */
   text: string;
   unsaved?: UnsavedTemplates;
-  /** The data of the signal that starts the journey, as JSON. */
+  /** The data of the signal that starts the journey, as JSON. Without it, the latest real signal is shown. */
   entryData?: string;
 }
 
-export function JourneyEmails({ workspace, text, unsaved = {}, entryData = "{}" }: JourneyEmailsProps) {
-  const actions = journeyEmails(parsePlainValue(text) ?? null, JSON.parse(entryData) as Value);
+export function JourneyEmails({ workspace, text, unsaved = {}, entryData }: JourneyEmailsProps) {
+  const actions = journeyEmails(parsePlainValue(text) ?? null, JSON.parse(entryData ?? "{}") as Value);
+  const context = { workspace, unsaved, journeyText: text, useExamples: entryData === undefined };
   const read = useApiQuery(
     ["journey emails", workspace, text, entryData, unsaved],
-    (signal) => reviewJourneyEmails(workspace, actions, unsaved, signal),
+    (signal) => reviewJourneyEmails(context, actions, signal),
     { every: false, keep: 3 },
   );
   if (actions.length === 0) return null;
@@ -140,11 +149,11 @@ export function JourneyEmails({ workspace, text, unsaved = {}, entryData = "{}" 
   );
 }
 
-/** The emails of a journey's live version. */
+/** The emails of a journey's live version, for people who are enrolled rather than started by a signal. */
 export function LiveJourneyEmails({
   workspace,
   journey,
-  entryData,
+  entryData = "{}",
 }: {
   workspace: string;
   journey: string;

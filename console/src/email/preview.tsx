@@ -1,5 +1,5 @@
 // The server's rendering of a template for a chosen customer, and test sends.
-import { useId, useState } from "react";
+import { use, useId, useState } from "react";
 import { type Identifier, Link } from "../routing";
 import { Button, ConfirmDialog, Notice, Panel, MutedText, ReadResult, TextField, ErrorBox } from "../components";
 import { EmailView } from "../components/email/email";
@@ -27,9 +27,12 @@ import { type SendTestEmailResponse, Templates } from "../api/messaging/template
 import { withBodyLineNumber } from "./draft";
 import { splitVariantName } from "./language";
 import style from "./email.module.css";
+import { PreviewSource } from "./preview-source";
 import { EmailWarnings } from "./review";
 import type { PreviewRequest } from "./reviewed-email";
+import { SendingJourneyContext } from "./sending-journey";
 import { useJourneys } from "./use-journeys";
+import { lacksOnlySamples } from "./value-sources";
 
 /** Long enough for a slow SMTP server. */
 const SEND_TIMEOUT_MS = 60_000;
@@ -85,7 +88,7 @@ function SendTestDialog({
       />
       <p>
         Sends the preview, including unsaved changes, to this address only. Nothing is sent to the customer or added to
-        their timeline.
+        their timeline. It includes any real data that the preview shows.
       </p>
     </ConfirmDialog>
   );
@@ -152,13 +155,27 @@ function parseSampleValue(text: string): unknown {
   }
 }
 
+/** Renders a preview. Without a customer, `samples` fill in for the variables that have no real or entered value. */
+async function previewWithSamples(first: PreviewRequest, samples: object, signal: AbortSignal) {
+  const response = await call(Templates.method.preview, first, signal);
+  const entered = JSON.parse(first.vars ?? "{}") as object;
+  const needed = Object.entries(first.customer ? {} : samples).filter(
+    ([name]) => !response.providedVars.includes(name) && !Object.hasOwn(entered, name),
+  );
+  if (needed.length === 0) return { request: first, sampled: [], ...response };
+
+  const request = { ...first, vars: JSON.stringify({ ...Object.fromEntries(needed), ...entered }) };
+  const sampled = needed.map(([name]) => `vars.${name}`);
+  return { request, sampled, ...(await call(Templates.method.preview, request, signal)) };
+}
+
 interface TemplatePreviewProps {
   workspace: string;
   name: string;
   text: string;
   /** The form already shows what is wrong with the text. */
   explained: boolean;
-  /** The sample customer's variables, unless others are entered. */
+  /** Made-up variables for the sample customer, unless there are real or entered ones. */
   sampleVariables?: object;
   /** The message class whose relay carries a test email. */
   messageClass?: string;
@@ -181,17 +198,20 @@ export function TemplatePreview({
   if (/\{[{%][^}]*(?<!\|\s*)\bround\b/.test(text) && !variables.includes("round")) variables.push("round");
   const given = Object.entries(samples).filter(([name, value]) => variables.includes(name) && value.trim() !== "");
   const entered = Object.fromEntries(given.map(([name, value]) => [name, parseSampleValue(value.trim())]));
-  const vars = JSON.stringify({ ...(customer.trim() === "" && sampleVariables), ...entered });
+  const vars = JSON.stringify(entered);
+  const draftFor = use(SendingJourneyContext);
+  const useExamples = messageClass !== "broadcast";
   const recent = useLatestRecordForTemplate(workspace, template);
   const recentCustomer = recent?.customer && formatIdentifier(recent.customer);
   const journey = customer.trim() === recentCustomer ? recent?.journey : "";
-  const current = JSON.stringify([text, customer.trim(), vars, journey]);
+  const current = JSON.stringify([text, customer.trim(), vars, journey, sampleVariables ?? {}]);
   const settled = useDebounced(current, 300);
   const read = useApiQuery(
     ["preview", workspace, variant, settled],
     async (signal) => {
-      const [text, who, vars, journey] = JSON.parse(settled) as [string, string, string, string];
-      const request: PreviewRequest = { workspace, name: template, language, text, vars };
+      const [text, who, vars, journey, lists] = JSON.parse(settled) as [string, string, string, string, object];
+      const request: PreviewRequest = { workspace, name: template, language, text, vars, useExamples };
+      request.journeyText = draftFor?.(text);
       try {
         // The preview needs the primary identifier, and any of them may have been typed.
         if (who !== "") request.customer = (await getCustomer(workspace, parseIdentifier(who), signal)).identifiers[0];
@@ -202,7 +222,7 @@ export function TemplatePreview({
       if (request.customer === undefined) request.attributes = JSON.stringify({ email: "sample@example.org" });
       else request.journey = journey;
       const unknownCustomer = who !== "" && request.customer === undefined;
-      return { request, unknownCustomer, ...(await call(Templates.method.preview, request, signal)) };
+      return { unknownCustomer, ...(await previewWithSamples(request, lists, signal)) };
     },
     { every: false, keep: 2 },
   );
@@ -210,11 +230,8 @@ export function TemplatePreview({
   const { errors, rest } = fieldErrors(read.error, { text: "text" });
   const error = errors.text ?? data?.error;
   // The sample customer has no attributes and is in no journey, so lacking them says nothing about real messages.
-  const needsSamples =
-    data !== undefined &&
-    !data.request.customer &&
-    data.missing.length > 0 &&
-    data.missing.every((name) => /^(?:vars|customer)\b/.test(name));
+  const needsSamples = data !== undefined && !data.request.customer && lacksOnlySamples(data);
+  const sources = data && { ...data, invented: [...data.sampled, ...(needsSamples ? data.missing : [])] };
   const required = data?.missing.filter((name) => name.startsWith("customer")) ?? [];
   const sendable =
     data !== undefined &&
@@ -251,6 +268,7 @@ export function TemplatePreview({
             <TextField
               key={name}
               label={`Sample ${name.replaceAll("_", " ")}`}
+              placeholder={data?.providedVars.includes(name) ? "From the journey" : undefined}
               value={Object.hasOwn(samples, name) ? samples[name] : ""}
               onChange={({ target }) => setSamples({ ...samples, [name]: target.value })}
             />
@@ -266,10 +284,10 @@ export function TemplatePreview({
             )}
           </Notice>
         )}
+        <PreviewSource sources={sources} />
         {needsSamples && (
           <MutedText>
-            Some values are placeholders. To send a test, {required.length === 0 && "enter samples or "}preview as a
-            real customer.
+            To send a test, {required.length === 0 && "enter samples or "}preview as a real customer.
             {required.length > 0 &&
               ` Add a default for ${formatList(required)} if some customers have no value, or they will not get this email.`}
           </MutedText>

@@ -4,6 +4,7 @@ import { EmailView } from "../components/email/email";
 import { InlineCode } from "../components/inline-code";
 import { fillWithSamples } from "../document/samples";
 import { toSentence } from "../format/states";
+import { PreviewSource } from "./preview-source";
 import style from "./review.module.css";
 import { type PreviewRequest, useReviewedEmail } from "./reviewed-email";
 
@@ -32,10 +33,11 @@ export const EmailFailure = ({ error }: { error: string }) =>
 export function EmailReview({ request, subject }: { request: PreviewRequest; subject?: string }) {
   return (
     <ReadResult read={useReviewedEmail(request)} lines={8}>
-      {({ email, error, warnings }) => (
+      {({ email, error, warnings, sources }) => (
         <div className={style.review}>
           <EmailFailure error={error} />
           <EmailWarnings warnings={warnings} />
+          <PreviewSource sources={sources} />
           {email && <EmailView email={subject ? { ...email, subject: fillWithSamples(subject) } : email} />}
         </div>
       )}

@@ -5,6 +5,7 @@ import { type PreviewTemplateRequestSchema, Templates } from "../api/messaging/t
 import type { RenderedEmail } from "../components/email/email";
 import { emailWithSamples } from "../document/samples";
 import { languageName, variantsOf } from "./language";
+import { lacksOnlySamples, type ValueSources } from "./value-sources";
 
 export type PreviewRequest = MessageInitShape<typeof PreviewTemplateRequestSchema>;
 
@@ -13,6 +14,7 @@ export interface ReviewedEmail {
   /** Why sending would fail; empty if it would not. */
   error: string;
   warnings: string[];
+  sources?: ValueSources;
 }
 
 /** Only an address, so that the review finds every other attribute that has no fallback. */
@@ -34,9 +36,10 @@ async function translationWarnings({ workspace, name, text }: PreviewRequest): P
 export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal): Promise<ReviewedEmail> {
   const isSample = !request.customer && !request.execution;
   const sent = isSample ? { ...request, attributes: request.attributes ?? SAMPLE_ATTRIBUTES } : request;
-  const { email, error, missing, warnings, contentWarnings } = await call(Templates.method.preview, sent, signal);
+  const response = await call(Templates.method.preview, sent, signal);
+  const { email, error, missing, warnings, contentWarnings, examples, exampleGap } = response;
 
-  const needsSamples = isSample && missing.length > 0 && missing.every((name) => /^(?:vars|customer)\b/.test(name));
+  const needsSamples = isSample && lacksOnlySamples(response);
   const attributes = needsSamples ? missing.filter((name) => name.startsWith("customer")) : [];
   const undelivered = attributes.map(
     (name) => `customers without \`${name}\` will not get this email: give it a fallback`,
@@ -45,6 +48,7 @@ export async function reviewEmail(request: PreviewRequest, signal?: AbortSignal)
     email: email && { ...(needsSamples ? emailWithSamples(email) : email), to: isSample ? "" : email.to },
     error: needsSamples ? "" : error,
     warnings: [...undelivered, ...contentWarnings, ...warnings, ...(await translationWarnings(request))],
+    sources: { examples, exampleGap, invented: needsSamples ? missing : [] },
   };
 }
 

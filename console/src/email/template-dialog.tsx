@@ -10,6 +10,7 @@ import { loadDraft, storeDraft } from "./draft";
 import style from "./email.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
 import type { PlainMessage } from "./plain-message";
+import { SendingJourneyContext } from "./sending-journey";
 import { TemplateForm } from "./template-form";
 import { JourneyVariablesContext } from "./use-fields";
 import { useSenders } from "./use-senders";
@@ -21,6 +22,8 @@ export interface TemplateDialogProps {
   plainMessage?: PlainMessage;
   /** The variables of the journey that sends it. */
   variables?: readonly string[];
+  /** The text of the draft journey that sends it, given the template's text. */
+  journey?: (templateText: string) => string;
   onSaved: (name: string) => void;
   close: () => void;
 }
@@ -44,6 +47,7 @@ export default function TemplateDialog({
   name,
   plainMessage,
   variables,
+  journey,
   onSaved,
   close,
 }: TemplateDialogProps) {
@@ -72,14 +76,16 @@ export default function TemplateDialog({
       >
         <div className={style.sheet}>
           <JourneyVariablesContext value={variables}>
-            <TemplateForm
-              workspace={workspace}
-              name={name}
-              bar={bar}
-              plainMessage={plainMessage}
-              saveLabel="Save email"
-              onSaved={finish}
-            />
+            <SendingJourneyContext value={journey}>
+              <TemplateForm
+                workspace={workspace}
+                name={name}
+                bar={bar}
+                plainMessage={plainMessage}
+                saveLabel="Save email"
+                onSaved={finish}
+              />
+            </SendingJourneyContext>
           </JourneyVariablesContext>
         </div>
         <div className={style.toasts}>

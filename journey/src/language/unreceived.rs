@@ -111,6 +111,9 @@ impl<'a> FieldTracer<'a> {
         rule_types: &BTreeSet<&'a str>,
     ) -> Option<UnreceivedField> {
         let path = self.through_with(&read.path)?;
+        if let Some(dropped) = self.check_built_list(read, &path) {
+            return Some(dropped);
+        }
         let origin = self.origin_of(&path, rule_types)?;
 
         // Of several types, the one that comes closest to having the field is the one meant.
@@ -130,6 +133,22 @@ impl<'a> FieldTracer<'a> {
             source: read.source.clone(),
             help: advice(&gap, fields),
             is_named_in_journey: gap.step < origin.named_steps,
+        })
+    }
+
+    /// Finds a field that is not among those that a variable keeps of each item.
+    fn check_built_list(&self, read: &FieldRead, path: &[Step]) -> Option<UnreceivedField> {
+        let (name, [Step::Item, Step::Field(field), ..]) = split_variable(path)? else {
+            return None;
+        };
+        let variable = self.journey.variables.iter().find(|variable| variable.name == name)?;
+        let kept = variable.from.as_ref()?.built_item_fields()?;
+        let is_missing = !kept.contains(&field.as_str()) && field != "size";
+        is_missing.then(|| UnreceivedField {
+            message: format!("the items of `vars.{name}` have no `{field}`"),
+            source: read.source.clone(),
+            help: format!("the journey keeps only `{}`", kept.join("`, `")),
+            is_named_in_journey: false,
         })
     }
 

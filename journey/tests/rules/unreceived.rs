@@ -14,6 +14,7 @@ variables:
   any: { from: signal.data.lines }
   paid: { from: "signal.data.lines.filter(line, line.price > 0)", on: checkout.started }
   renamed: { from: 'signal.data.lines.map(line, {"name": line.title})', on: checkout.started }
+  guarded: { from: "signal.data.lines != null ? signal.data.lines : {}.unchanged", on: checkout.started }
   address: { from: signal.data.address, on: checkout.started }
   coupons: { from: signal.data.coupons, on: checkout.started }
   later: { from: signal.data.lines, on: cart.emptied }
@@ -23,7 +24,7 @@ stages:
       - email:
           to: "{{ customer.email }}"
           template: cart
-          with: { passed: "{{ signal.data.lines | json }}", whole: "{{ signal.data | json }}", fixed: [{ name: x }] }
+          with: { guarded: "{{ vars.guarded | default: null | json }}", passed: "{{ signal.data.lines | json }}", whole: "{{ signal.data | json }}", fixed: [{ name: x }] }
     transitions: [{ to: done, after: 1d }]
   - { stage: done, end: neutral }
 "#;
@@ -65,6 +66,7 @@ fn a_template_is_traced_to_the_signal_that_lacks_its_field() {
         (each("vars.any", name), "lines[].name"),
         (each("vars.paid", name), "lines[].name"),
         (each("vars.passed", name), "lines[].name"),
+        (each("vars.guarded", name), "lines[].name"),
         (each("vars.whole.lines", name), "lines[].name"),
         (each("vars.items", "{{ item['name'] | default: 'Item' }}"), "lines[].name"),
         (each("vars.items", "{% if item.image %}x{% endif %}"), "lines[].image"),
@@ -97,6 +99,10 @@ fn the_warning_names_the_fields_that_there_are() {
         "it reads `item.titel`, but no `checkout.started` signal has had `lines[].titel`: did you mean `title`?",
     ];
     assert_eq!(found, expected);
+
+    let found = check_template(&each("vars.renamed", "{{ item.price }}"), &shop());
+    let expected = "it reads `item.price`, but the items of `vars.renamed` have no `price`: the journey keeps only `name`";
+    assert_eq!(found, [expected]);
 }
 
 #[test]

@@ -2,7 +2,10 @@
 export {
   type ContactPolicy,
   type InboxMessage,
+  type PreviewExample,
   type PreviewTemplateRequestSchema,
+  type PreviewTemplateResponse,
+  PreviewTemplateResponse_ExampleGap,
   type SendTestEmailResponse,
   type Template,
   TemplateError_Part as Part,

@@ -65,6 +65,10 @@ pub fn run_with_examples(
     let passed = action.map(|action| run.passed_values(action, &signals)).unwrap_or_default();
     let mut execution = run.deciding.state;
     execution.vars.extend(passed);
+    if run.signal_types.is_empty() {
+        // These nulls are only defaults for values that a signal would supply.
+        execution.vars.retain(|_, value| *value != Value::Null);
+    }
     ExampleRun { execution, signal_types: run.signal_types, warnings: run.warnings }
 }
 

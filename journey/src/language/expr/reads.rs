@@ -15,8 +15,31 @@ impl Expression {
 
     /// The path of the value that the expression returns, if it only copies one or filters a list.
     pub(crate) fn copied_path(&self) -> Option<ValuePath> {
-        collect(&self.node, None, &mut Vec::new())
+        collect(unguarded(&self.node), None, &mut Vec::new())
     }
+
+    /// The fields of each item, if the expression builds a list as `lines.map(l, {"name": l.title})`
+    /// does.
+    pub(crate) fn built_item_fields(&self) -> Option<Vec<&str>> {
+        let Node::Macro(each) = unguarded(&self.node) else { return None };
+        let (MacroKind::Map, Node::Map(entries)) = (each.kind, &each.body) else { return None };
+        let names = entries.iter().map(|(key, _)| match key {
+            Node::Literal(Value::String(name)) => Some(name.as_str()),
+            _ => None,
+        });
+        names.collect()
+    }
+}
+
+/// The value in `guard ? value : null`, or in `guard ? value : {}.name`, which is otherwise unknown.
+fn unguarded(node: &Node) -> &Node {
+    let Node::If(parts) = node else { return node };
+    let has_no_alternative = match &parts[2] {
+        Node::Literal(value) => *value == Value::Null,
+        Node::Select(from, _) => matches!(**from, Node::Literal(_) | Node::Map(_)),
+        _ => false,
+    };
+    if has_no_alternative { unguarded(&parts[1]) } else { node }
 }
 
 /// Whether a path with this root is a fact, rather than a built-in name such as `customer`.

@@ -5,6 +5,7 @@ import { type Path, isMap, textOf, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { TemplateDialog } from "../../../email";
+import { draftSending } from "../../../email/sending-journey";
 import { useRoute } from "../../../routing";
 import { useForm } from "./context";
 import { withoutFooter } from "./email-fields";
@@ -54,6 +55,7 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
           name={openName}
           plainMessage={{ subject: textAtKey("subject"), text: withoutFooter(textAtKey("text")) }}
           variables={isMap(variables) ? Object.keys(variables) : []}
+          journey={() => JSON.stringify(draftSending(value, path, openName))}
           onSaved={(name) => name !== template && choose(name)}
           close={() => setOpenName(undefined)}
         />

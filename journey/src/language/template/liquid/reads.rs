@@ -47,13 +47,11 @@ impl Template {
     /// The path of the value that the template passes on whole, as `{{ vars.items | json }}` does.
     pub(crate) fn copied_path(&self) -> Option<ValuePath> {
         let Some(program) = self.program() else {
-            let mut placeholders = self.placeholders();
-            let only = placeholders.next().filter(|first| first.json && !first.has_fallback())?;
-            return only
-                .expressions()
-                .next()
-                .filter(|_| placeholders.next().is_none())?
-                .copied_path();
+            let [only] = Vec::from_iter(self.placeholders())[..] else { return None };
+            let mut alternatives = only.expressions();
+            let first = alternatives.next()?;
+            let is_copy = only.json && alternatives.all(|fallback| fallback.constant().is_some());
+            return first.copied_path().filter(|_| is_copy);
         };
 
         let printing = Vec::from_iter(program.nodes.iter().filter(|node| !node.is_blank()));
@@ -149,9 +147,9 @@ impl<'t> ReadSearch<'t> {
         for call in &pipeline.calls {
             let name = call.filter.name;
             let first = call.arguments.first();
-            if name == "default"
-                && matches!(first, Some(Operand::Path(_) | Operand::Expression(..)))
-            {
+            let has_computed_argument =
+                matches!(first, Some(Operand::Path(_) | Operand::Expression(..)));
+            if name == "default" && has_computed_argument {
                 self.found.truncate(start);
             }
             self.visit_operands(call.arguments.iter().chain(&call.option));
@@ -164,9 +162,10 @@ impl<'t> ReadSearch<'t> {
                 self.found.push(FieldRead { source: pipeline.source.trim().to_owned(), path });
             }
 
+            let keeps_value = name == "json" || (name == "default" && !has_computed_argument);
             if ITEM_FILTERS.contains(&name) {
                 result = item;
-            } else if name != "json" && !LIST_FILTERS.contains(&name) {
+            } else if !keeps_value && !LIST_FILTERS.contains(&name) {
                 result = None;
             }
         }
