@@ -2,10 +2,40 @@
 
 export type TextControl = HTMLInputElement | HTMLTextAreaElement;
 
+export interface FieldOption {
+  expression: string;
+  example?: string;
+  /** Shown instead of a name that is derived from the expression. */
+  title?: string;
+  /** The Liquid filters with which it is inserted. */
+  format?: string;
+  /** Undefined if that is not known. */
+  isList?: boolean;
+  /** The fields of a list's items, whose expressions are relative to an item. */
+  items?: readonly FieldOption[];
+}
+
 export interface FieldGroup {
   name: string;
-  fields: readonly { expression: string; example?: string }[];
+  fields: readonly FieldOption[];
 }
+
+/** Precedes `money` for an amount in cents. */
+export const FROM_CENTS = "divided_by: 100.0 | ";
+
+export const findField = (groups: readonly FieldGroup[], expression: string) =>
+  groups.flatMap(({ fields }) => fields).find((field) => field.expression === expression);
+
+/** What an input shows in place of each titled field's expression, such as "Trigger: Total". */
+export const fieldTitles = (groups: readonly FieldGroup[]) =>
+  new Map(
+    groups.flatMap(({ name, fields }) =>
+      fields.flatMap(({ expression, title }) => (title ? [[expression, `${name}: ${title}`] as const] : [])),
+    ),
+  );
+
+export const findTitledField = (titles: ReadonlyMap<string, string>, typed: string) =>
+  [...titles].find(([, title]) => title === typed)?.[0];
 
 /** Replaces a range as typing would, so that the control reports the change and Ctrl Z undoes it. */
 export function typeInto(control: TextControl, from: number, to: number, text: string) {
@@ -17,7 +47,9 @@ export function typeInto(control: TextControl, from: number, to: number, text: s
 }
 
 /** Attributes get a default, because a message fails for every customer who lacks one of its values. */
-export function fieldPlaceholder(expression: string): string {
+export function fieldPlaceholder(expression: string, groups: readonly FieldGroup[] = []): string {
+  const format = findField(groups, expression)?.format;
+  if (format) return `{{ ${expression} | ${format} }}`;
   if (!/^customer\b/.test(expression) || /^customer\.(?:id|email)$/.test(expression)) return `{{ ${expression} }}`;
   return `{{ ${expression} | default: "${/^customer\.(?:first_?)?name$/i.test(expression) ? "there" : ""}" }}`;
 }
@@ -37,7 +69,7 @@ export function FieldPicker({ groups, target, className, url }: FieldPickerProps
     const { value } = control;
     const from = control.selectionStart ?? value.length;
     const gap = !url && from === value.length && /[\p{L}\d,]$/u.test(value) ? " " : "";
-    typeInto(control, from, control.selectionEnd ?? from, gap + fieldPlaceholder(expression));
+    typeInto(control, from, control.selectionEnd ?? from, gap + fieldPlaceholder(expression, groups));
   };
   return <FieldSelect groups={groups} className={className} insert={insert} />;
 }
@@ -46,24 +78,25 @@ export function FieldPicker({ groups, target, className, url }: FieldPickerProps
 export function FieldSelect({
   groups,
   className,
+  label = "Insert field",
   insert,
-}: Pick<FieldPickerProps, "groups" | "className"> & { insert: (expression: string) => void }) {
+}: Pick<FieldPickerProps, "groups" | "className"> & { label?: string; insert: (expression: string) => void }) {
   return (
     <select
       data-secondary
       className={className}
-      aria-label="Insert field"
+      aria-label={label}
       value=""
       onChange={(event) => insert(event.target.value)}
     >
-      <option value="">Insert field</option>
+      <option value="">{label}</option>
       {groups
         .filter(({ fields }) => fields.length > 0)
         .map(({ name, fields }) => (
           <optgroup key={name} label={name}>
-            {fields.map(({ expression, example }) => (
+            {fields.map(({ expression, example, title }) => (
               <option key={expression} value={expression}>
-                {expression.replace(/^(?:customer|vars|signal\.data)\./, "")}
+                {title ?? expression.replace(/^(?:customer|vars|signal\.data)\./, "")}
                 {example && ` (${example.length > 30 ? `${example.slice(0, 29)}…` : example})`}
               </option>
             ))}

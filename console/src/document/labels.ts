@@ -10,6 +10,7 @@ import {
   parseMembership,
   operatorSymbols,
 } from "./condition";
+import { type CustomerChange, attributeToSet, customerChangeOf, customerChanges } from "./customer-changes";
 import { spellOutDuration } from "./duration";
 import type { Value } from "./nodes";
 import { type CompletionCondition, toCompletionCondition, parseCompletionCondition } from "./results";
@@ -31,6 +32,7 @@ export function humaniseId(name: string): string {
 export function fieldLabel(field: string): string {
   const [, action, part] = /^action\.(\w+)\.([\w.]+)$/.exec(field) ?? [];
   if (action && part) return `${humaniseId(action)} ${part === "result" ? "outcome" : part.replace(/^result\./, "")}`;
+  if (field.startsWith("vars.trigger_")) return field.slice("vars.trigger_".length).replaceAll(/_+/g, " ");
   return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK_PLACEHOLDER;
 }
 
@@ -243,12 +245,21 @@ export function triggerLabel(
   return tests.length > 0 ? `${trigger}, if ${tests.join(" and ")}` : trigger;
 }
 
+/** "Set plan to pro". */
+function customerChangeLabel(change: CustomerChange, body: Value | undefined): string {
+  const [name, value] = attributeToSet(body) ?? [];
+  if (name === undefined) return customerChanges[change].label;
+  return `Set ${name} to ${fillWithSamples(textOf(value)) || BLANK_PLACEHOLDER}`;
+}
+
 /** "Email: Cart reminder". */
 export function actionLabel(action: Value | undefined): string {
   const kind = actionKindOf(action);
   if (kind === undefined) return "Unknown action";
   const body = valueAt(action, [kind]);
   const text = (key: string) => textOf(valueAt(body, [key]));
+  const change = kind === "signal" && customerChangeOf(body);
+  if (change) return customerChangeLabel(change, body);
   let detail = text("to");
   if (isTagAction(kind)) detail = toStringList(isMap(body) ? body["tags"] : body).join(", ");
   else if (!isMap(body)) detail = textOf(body);

@@ -26,10 +26,10 @@ const toggleBold = toggleEmphasis(2, "bold text");
 const toggleItalic = toggleEmphasis(1, "italic text");
 
 const insertField =
-  (expression: string): FormatCommand =>
+  (placeholder: string): FormatCommand =>
   ({ text, from, to }) => {
     const gap = from === text.length && /[\p{L}\d,]$/u.test(text) ? " " : "";
-    return { from, to, insert: gap + fieldPlaceholder(expression) };
+    return { from, to, insert: gap + placeholder };
   };
 
 /** A new template has an empty paragraph between its greeting and its footer. Other texts continue at their end. */
@@ -169,7 +169,11 @@ export function MarkdownField({
     <div className={style.markdown}>
       <div className={style.caption}>
         {label}
-        <FieldSelect className={style.picker} groups={fields} insert={(expression) => apply(insertField(expression))} />
+        <FieldSelect
+          className={style.picker}
+          groups={fields}
+          insert={(expression) => apply(insertField(fieldPlaceholder(expression, fields)))}
+        />
       </div>
       <div className={style.box} data-invalid={error !== undefined}>
         <div className={style.toolbar} role="group" aria-label="Formatting">

@@ -4,6 +4,7 @@ import { createPortal } from "react-dom";
 import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Announcer, ConfirmDialog, Dialog, MutedText } from "../components";
+import type { FieldGroup } from "../components/field-picker";
 import { formatList } from "../format/numbers";
 import { journeyTitle } from "../format/states";
 import { loadDraft, storeDraft } from "./draft";
@@ -12,7 +13,7 @@ import { languageName, templateTitle, variantsOf } from "./language";
 import type { PlainMessage } from "./plain-message";
 import { SendingJourneyContext } from "./sending-journey";
 import { TemplateForm } from "./template-form";
-import { JourneyVariablesContext } from "./use-fields";
+import { JourneyFieldsContext } from "./use-fields";
 import { useSenders } from "./use-senders";
 
 export interface TemplateDialogProps {
@@ -20,8 +21,8 @@ export interface TemplateDialogProps {
   /** A template that does not exist starts as a new email. */
   name: string;
   plainMessage?: PlainMessage;
-  /** The variables of the journey that sends it. */
-  variables?: readonly string[];
+  /** The fields of the journey that sends it. */
+  fields?: readonly FieldGroup[];
   /** The text of the draft journey that sends it, given the template's text. */
   journey?: (templateText: string) => string;
   onSaved: (name: string) => void;
@@ -37,6 +38,7 @@ function SaveImpactNotice({ workspace, name }: { workspace: string; name: string
   return (
     <MutedText>
       {senders.length > 0 && `Saving takes effect at once in ${formatList(senders)}, without publishing. `}
+      {senders.length > 0 && "Customers who have already entered have no value for a signal’s field that you add. "}
       {languages.length > 0 && `Change the ${formatList(languages)} text under Templates.`}
     </MutedText>
   );
@@ -46,7 +48,7 @@ export default function TemplateDialog({
   workspace,
   name,
   plainMessage,
-  variables,
+  fields,
   journey,
   onSaved,
   close,
@@ -75,7 +77,7 @@ export default function TemplateDialog({
         close={() => (loadDraft(workspace, name) ? setDiscarding(true) : close())}
       >
         <div className={style.sheet}>
-          <JourneyVariablesContext value={variables}>
+          <JourneyFieldsContext value={fields}>
             <SendingJourneyContext value={journey}>
               <TemplateForm
                 workspace={workspace}
@@ -86,7 +88,7 @@ export default function TemplateDialog({
                 onSaved={finish}
               />
             </SendingJourneyContext>
-          </JourneyVariablesContext>
+          </JourneyFieldsContext>
         </div>
         <div className={style.toasts}>
           <Announcer />

@@ -1,25 +1,20 @@
-// The fields that a template can show: the customer's, and the variables of each journey.
+// The fields that a template can show: the customer's, and those of the journeys that can send it.
 import { createContext, use } from "react";
 import type { FieldGroup } from "../components/field-picker";
 import { useCatalogue } from "../api/signals/catalogue";
 import { customerFields } from "../api/customers/customer-fields";
 import { useJourneys } from "./use-journeys";
 
-/** The variables of the journey whose email is being edited. Elsewhere, those of every live journey are offered. */
-export const JourneyVariablesContext = createContext<readonly string[] | undefined>(undefined);
+/** The fields of the journey whose email is being edited. Elsewhere, the variables of every live journey are offered. */
+export const JourneyFieldsContext = createContext<readonly FieldGroup[] | undefined>(undefined);
 
 export function usePersonalisationFields(workspace: string): FieldGroup[] {
   const catalogue = useCatalogue(workspace, 60_000).data;
-  const own = use(JourneyVariablesContext);
-  const live = useJourneys(workspace);
-  const journeys = own ? [{ title: "this journey", variables: own }] : live;
-  const variables = journeys.map((journey) => ({
-    name: `Variables of ${journey.title}`,
-    fields: journey.variables.map((name) => ({ expression: `vars.${name}` })),
-  }));
+  const own = use(JourneyFieldsContext);
+  const live = useJourneys(workspace).map(({ title, fields }) => ({ name: `Variables of ${title}`, fields }));
   return [
     { name: "Customer", fields: customerFields(catalogue) },
-    ...variables,
+    ...(own ?? live),
     { name: "Repeats and reminders", fields: [{ expression: "round" }] },
   ];
 }

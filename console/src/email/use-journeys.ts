@@ -1,4 +1,5 @@
 // The live journeys, as far as they matter to a template: their variables, and the templates that they send.
+import type { FieldOption } from "../components/field-picker";
 import { allActionPaths } from "../document/actions";
 import type { Value } from "../document/nodes";
 import { isMap, textOf, valueAt } from "../document/values";
@@ -7,6 +8,13 @@ import { Journeys, call, useApiQuery } from "../api";
 
 /** Each journey takes a call, so only this many are read. */
 const MAX_JOURNEYS = 50;
+
+/** A list that `map` has reshaped has only the fields that it copies. */
+function toField(name: string, variable: Value): FieldOption {
+  const copied = textOf(valueAt(variable, ["from"])).matchAll(/"(\w+)": (?:has\()?item\.((?:\w+\.)*\1)\b/g);
+  const items = [...copied].map(([, , path = ""]) => ({ expression: path }));
+  return { expression: `vars.${name}`, ...(items.length > 0 && { items }) };
+}
 
 async function readJourneys(workspace: string, signal: AbortSignal) {
   const { journeys } = await call(Journeys.method.list, { workspace }, signal);
@@ -17,7 +25,7 @@ async function readJourneys(workspace: string, signal: AbortSignal) {
     return {
       name: journey.name,
       title: journeyTitle(journey),
-      variables: isMap(variables) ? Object.keys(variables) : [],
+      fields: Object.entries(isMap(variables) ? variables : {}).map(([name, body]) => toField(name, body)),
       templates: allActionPaths(root).map((path) => textOf(valueAt(root, [...path, "email", "template"]))),
     };
   });

@@ -126,6 +126,7 @@ test(
     const { user, page, panel, card, tests, addBlock, select, publish } = await blankCanvas(workspace);
     await fillField(panel, "Name", "Webinar 2027");
     await fillField(panel, "Signal", "webinar.registered");
+    await panel.getByText("More options").last().click();
     await button(panel, "Add variable").click();
     await fillField(panel, "Variable name", "starts");
     await chooseOption(panel, "Type", "Date and time");

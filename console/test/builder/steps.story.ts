@@ -1,15 +1,12 @@
 // Series are built step by step with the mouse, and a relay gets their emails at the right times.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import { afterEach, expect, onTestFinished, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { Audiences } from "../../src/api/audiences/audiences";
 import { blankCanvas, button, chooseOption, fillField, field, startPlainEmail } from "../support/canvas";
-import { createClock } from "../support/clock";
-import { type Mail, startRelay } from "../support/relay";
-import { startProductionServer } from "../support/server";
+import type { Mail } from "../support/relay";
+import { header, startSendingServer } from "../support/sending-server";
 import { releaseAllUsers, type User } from "../support/user";
 import { send } from "../support/world";
 
@@ -18,30 +15,6 @@ afterEach(releaseAllUsers);
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const workspace = "default";
-
-const header = ({ text }: Mail, name: string) => new RegExp(`^${name}: (.*)`, "m").exec(text)?.[1] ?? "";
-
-async function startSendingServer() {
-  const folder = mkdtempSync(join(tmpdir(), "sojourn-steps-"));
-  const relay = await startRelay("acme", "violet kettle");
-  const clock = createClock(folder);
-  const env = {
-    ...clock.env,
-    SOJOURN_LISTEN__PUBLIC_URL: "http://127.0.0.1",
-    SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${relay.port}?tls=none`,
-    SOJOURN_EMAIL__FROM: "hello@example.com",
-    SOJOURN_EMAIL__USER: "acme",
-    SOJOURN_EMAIL__PASSWORD_ENV: "RELAY_PASSWORD",
-    RELAY_PASSWORD: "violet kettle",
-  };
-  const server = await startProductionServer(join(folder, "data"), env, "--bootstrap", "--shards", "2");
-  onTestFinished(async () => {
-    await server.stop();
-    relay.stop();
-    rmSync(folder, { recursive: true });
-  });
-  return { server, clock, received: relay.received };
-}
 
 async function checkAccessibility(user: User, name: string) {
   await user.page.locator('[data-settled="true"]').waitFor();

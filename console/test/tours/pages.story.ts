@@ -201,7 +201,7 @@ test("Home, the diagram and the builder stay within their download budgets", asy
   // React Flow accounts for most of this page's size.
   expect(await load(page("journey"))).toBeLessThan(116_000);
   expect(await load(page("paths"))).toBeLessThan(35_000);
-  expect(await load(page("builder"))).toBeLessThan(208_000);
+  expect(await load(page("builder"))).toBeLessThan(237_000);
 });
 
 test(

@@ -1,11 +1,11 @@
 // Summarises unmatched signals, and suggests corrections for misspelt types.
 import type { NoMatchSample, UnmatchedSignal } from "../generated/sojourn/v1/signals_pb";
+import { ATTRIBUTE_EDIT_TYPE } from "../../document/customer-changes";
 
 /** The signal with which the console edits attributes. No journey is expected to match it. */
-export const ATTRIBUTE_EDIT_SIGNAL = { source: "console", type: "console.attribute.edited" } as const;
+export const ATTRIBUTE_EDIT_SIGNAL = { source: "console", type: ATTRIBUTE_EDIT_TYPE } as const;
 
-export const isAttributeEdit = ({ signal }: NoMatchSample) =>
-  signal?.source === ATTRIBUTE_EDIT_SIGNAL.source && signal.type === ATTRIBUTE_EDIT_SIGNAL.type;
+export const isAttributeEdit = ({ signal }: NoMatchSample) => signal?.type === ATTRIBUTE_EDIT_TYPE;
 
 export interface TypeRow {
   type: string;

@@ -8,6 +8,7 @@ import {
   type FieldCondition,
   canIncludeMissing,
   emailVerbs,
+  isCustomerField,
   isField,
   isNumber,
   operandKindOf,
@@ -37,6 +38,7 @@ import {
 } from "../../document/subscriber-tests";
 import { Button, IconButton } from "../button";
 import { Checkbox } from "../field";
+import { type FieldGroup, FieldSelect, fieldTitles, findTitledField } from "../field-picker";
 import { Icon } from "../icon";
 import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import { OperatorSelect } from "./operator-select";
@@ -56,6 +58,8 @@ export interface ConditionVocabulary {
   values: ReadonlyMap<string, readonly string[]>;
   /** A field's type, if it is known. A property's type can differ between signals. */
   typeOf: (field: string, signals?: readonly string[]) => FieldType | undefined;
+  /** The fields of a journey's signals, which are shown by title and chosen from a menu. */
+  signalFields?: readonly FieldGroup[];
   /** A journey's variables. */
   variables?: readonly string[];
   /** The names and titles of the audiences that a journey can test. */
@@ -93,28 +97,43 @@ interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
   commit: (field: string) => void;
 }
 
-function FieldInput({ item: field, subject, known: { fields, variables }, label, commit }: FieldInputProps) {
+function FieldInput({ item: field, subject, known, label, commit }: FieldInputProps) {
+  const { fields, variables, signalFields = [] } = known;
+  const titles = fieldTitles(signalFields);
   const qualifyFieldName = (name: string) => {
+    const titled = findTitledField(titles, name);
+    if (titled !== undefined) return titled;
     if (name === "" || /[.[]/.test(name) || fields.includes(name)) return name;
     if (subject === "customer" && variables?.includes(name)) return `vars.${name}`;
     return withKnownSpelling(`${subject}.${name}`, fields);
   };
+  const customer = { name: "Customer", fields: fields.filter(isCustomerField).map((expression) => ({ expression })) };
   return (
-    <CommittingInput
-      code
-      whole
-      className={style.lead}
-      aria-label={label}
-      placeholder={subject !== "customer" ? "Signal property" : variables ? "Attribute or variable" : "Attribute"}
-      suggestions={fields}
-      value={field}
-      validate={(name) =>
-        name === "" || isField(qualifyFieldName(name))
-          ? undefined
-          : "Enter only the field’s name, using letters, digits, underscores and dots."
-      }
-      commit={(name) => commit(qualifyFieldName(name))}
-    />
+    <>
+      {signalFields.length > 0 && subject === "customer" && (
+        <FieldSelect
+          className={style.menu}
+          label="Choose a field"
+          groups={[...signalFields, customer]}
+          insert={commit}
+        />
+      )}
+      <CommittingInput
+        code={!titles.has(field)}
+        whole
+        className={style.lead}
+        aria-label={label}
+        placeholder={subject !== "customer" ? "Signal property" : variables ? "Attribute or other field" : "Attribute"}
+        suggestions={[...fields, ...titles.values()]}
+        value={titles.get(field) ?? field}
+        validate={(name) =>
+          name === "" || isField(qualifyFieldName(name))
+            ? undefined
+            : "Enter only the field’s name, using letters, digits, underscores and dots."
+        }
+        commit={(name) => commit(qualifyFieldName(name))}
+      />
+    </>
   );
 }
 

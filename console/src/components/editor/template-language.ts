@@ -62,7 +62,7 @@ export function completeField(
     options: [...examples].map(([label, detail]) => ({
       label,
       detail: detail?.slice(0, 30),
-      apply: isAlone ? (view) => replaceBraces(view, fieldPlaceholder(label)) : label,
+      apply: isAlone ? (view) => replaceBraces(view, fieldPlaceholder(label, groups)) : label,
     })),
   };
 }

@@ -1,9 +1,9 @@
 // The blocks that can be added, and their names.
 import type { JSONContent } from "@tiptap/core";
 import type { IconName } from "../../components";
-import { DEFAULT_ITEM_NAME } from "../blocks/items";
+import type { FieldGroup } from "../../components/field-picker";
 import { type Block, createBlock } from "../blocks/model";
-import { lineToNodes } from "../blocks/rich-text";
+import { newRepeatingList } from "./lists";
 
 const titles: Record<Block["kind"], string> = {
   text: "Text",
@@ -37,14 +37,13 @@ export const pictureSourceAttributes = (src: string, pixels = EMAIL_WIDTH_PIXELS
   height: undefined,
 });
 
-const newRepeatingList = () =>
-  createBlock({ kind: "repeat", loop: { item: DEFAULT_ITEM_NAME, list: "vars.items" } }, {}, [
-    newText({ type: "paragraph", content: lineToNodes(`{{ ${DEFAULT_ITEM_NAME}.name }}`) }),
-  ]);
-
-export const blockTypes: readonly { title: string; icon: IconName; create: () => Block }[] = [
+export const blockTypes: readonly {
+  title: string;
+  icon: IconName;
+  create: (fields: readonly FieldGroup[]) => Block;
+}[] = [
   { title: "Heading", icon: "heading", create: () => newText({ type: "heading", attrs: { level: 2 } }) },
-  { title: titles.text, icon: "executions", create: newText },
+  { title: titles.text, icon: "executions", create: () => newText() },
   { title: titles.picture, icon: "picture", create: newPicture },
   {
     title: titles.button,

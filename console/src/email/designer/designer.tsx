@@ -1,8 +1,7 @@
 // The visual editor: the email, with the blocks to add and the selected block's settings beside it.
-import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef } from "react";
+import { type KeyboardEvent, type ReactNode, use, useLayoutEffect, useRef } from "react";
 import { ErrorBox, Icon, IconButton, Notice, ScreenReaderText } from "../../components";
-import type { FieldGroup } from "../../components/field-picker";
-import type { Block, Design } from "../blocks/model";
+import type { Design } from "../blocks/model";
 import { type FieldsProps, SenderAndLayoutFields, errorAt } from "../fields";
 import { ChipField } from "../text/chip-field";
 import { AvailableFields } from "../text/field-chooser";
@@ -15,21 +14,13 @@ import { Canvas } from "./canvas";
 import { DesignerContext, useDesigner } from "./context";
 import style from "./designer.module.css";
 import { LayoutFrame } from "./layout-frame";
+import { itemFields } from "./lists";
 import { useBlocks } from "./use-blocks";
 import { useDrag } from "./use-drag";
 
-const usualItemFields = ["name", "title", "price", "quantity", "url", "image"];
-
-/** The fields that a block gives to the blocks within it. */
-function itemFields(block: Block): FieldGroup[] {
-  if (block.kind !== "repeat") return [];
-  const { item } = block.loop;
-  const expressions = [...usualItemFields.map((name) => `${item}.${name}`), item];
-  return [{ name: `Repeated ${item}`, fields: expressions.map((expression) => ({ expression })) }];
-}
-
 function Palette() {
   const { add, dragSourceProps } = useDesigner();
+  const fields = use(AvailableFields);
   return (
     <div className={style.palette} role="group" aria-label="Add a block">
       {blockTypes.map(({ title, icon, create }) => (
@@ -37,8 +28,8 @@ function Palette() {
           key={title}
           type="button"
           title="Click to add, or drag into the email"
-          onClick={() => add(create())}
-          {...dragSourceProps(create)}
+          onClick={() => add(create(fields))}
+          {...dragSourceProps(() => create(fields))}
         >
           <Icon name={icon} size={18} />
           {title}
@@ -103,7 +94,10 @@ export default function Designer({ email, design, form }: DesignerProps) {
   const fields = usePersonalisationFields(workspace);
   const blocks = useBlocks(design.body, email.editBlocks);
   const drag = useDrag(workspace, blocks);
-  const fieldsOfSelection = [...blocks.selectedPath.slice(0, -1).flatMap(itemFields), ...fields];
+  const fieldsOfSelection = [
+    ...blocks.selectedPath.slice(0, -1).flatMap((block) => itemFields(block, fields)),
+    ...fields,
+  ];
   const isEnvelopeError = (errorAt("subject", error) ?? errorAt("preheader", error)) !== undefined;
 
   // An undo can remove what has the focus, and the next key must still arrive.

@@ -1,5 +1,5 @@
 // The dialogs for who sees a block, and for what a list repeats over.
-import { useState } from "react";
+import { use, useState } from "react";
 import { Checkbox, SelectField, TextField } from "../../components";
 import {
   type Comparison,
@@ -14,8 +14,9 @@ import {
 import { isValuePath } from "../blocks/field";
 import type { Block, BlockOf } from "../blocks/model";
 import { EditDialog } from "../text/edit-dialog";
-import { FieldChooser } from "../text/field-chooser";
+import { AvailableFields, FieldChooser } from "../text/field-chooser";
 import { useDesigner } from "./context";
+import { withLoop } from "./lists";
 
 const MAX_LOOP_ENTRIES = 10_000;
 
@@ -90,16 +91,22 @@ export function ConditionDialog({ block, close }: { block: Block; close: () => v
 
 export function LoopDialog({ block, close }: { block: BlockOf<"repeat">; close: () => void }) {
   const { update } = useDesigner();
+  const fields = use(AvailableFields);
   const [loop, setLoop] = useState(block.loop);
   return (
     <EditDialog
       title="Repeat over a list"
       verb="Set list"
       isReady={isValuePath(loop.list)}
-      apply={() => update(block, "loop", (current) => ({ ...current, loop }))}
+      apply={() => update(block, "loop", () => withLoop(block, loop, fields))}
       close={close}
     >
-      <FieldChooser label="List" value={loop.list} choose={(list) => setLoop({ ...loop, list })} />
+      <FieldChooser
+        label="List"
+        value={loop.list}
+        choose={(list) => setLoop({ ...loop, list })}
+        fits={({ isList }) => isList !== false}
+      />
       <TextField
         label="Show at most"
         type="number"

@@ -1,7 +1,7 @@
 // Chooses one of the fields that the workspace knows, or takes the name of another.
 import { createContext, use, useState } from "react";
 import { SelectField, TextField } from "../../components";
-import type { FieldGroup } from "../../components/field-picker";
+import type { FieldGroup, FieldOption } from "../../components/field-picker";
 import { fieldTitle } from "../blocks/field";
 
 /** The fields that the selected part of the email can show. */
@@ -10,14 +10,21 @@ export const AvailableFields = createContext<readonly FieldGroup[]>([]);
 const MAX_EXAMPLE_CHARACTERS = 30;
 const OTHER_FIELD = "other field";
 
+const shorten = (example: string) =>
+  example.length > MAX_EXAMPLE_CHARACTERS ? `${example.slice(0, MAX_EXAMPLE_CHARACTERS - 1)}…` : example;
+
 interface FieldChooserProps {
   label: string;
   value: string;
   choose: (expression: string) => void;
+  /** Leaves out the fields that make no sense here. */
+  fits?: (field: FieldOption) => boolean;
 }
 
-export function FieldChooser({ label, value, choose }: FieldChooserProps) {
-  const groups = use(AvailableFields).filter(({ fields }) => fields.length > 0);
+export function FieldChooser({ label, value, choose, fits = () => true }: FieldChooserProps) {
+  const groups = use(AvailableFields)
+    .map(({ name, fields }) => ({ name, fields: fields.filter(fits) }))
+    .filter(({ fields }) => fields.length > 0);
   const [isTyping, setTyping] = useState(false);
   const isListed = groups.some(({ fields }) => fields.some(({ expression }) => expression === value));
   return (
@@ -34,10 +41,10 @@ export function FieldChooser({ label, value, choose }: FieldChooserProps) {
         {!isListed && !isTyping && <option value={value}>{fieldTitle(value) || "Choose a field"}</option>}
         {groups.map(({ name, fields }) => (
           <optgroup key={name} label={name}>
-            {fields.map(({ expression, example }) => (
+            {fields.map(({ expression, example, title }) => (
               <option key={expression} value={expression}>
-                {fieldTitle(expression)}
-                {example && example.length <= MAX_EXAMPLE_CHARACTERS && ` (${example})`}
+                {title ?? fieldTitle(expression)}
+                {example && ` (${shorten(example)})`}
               </option>
             ))}
           </optgroup>
@@ -48,7 +55,7 @@ export function FieldChooser({ label, value, choose }: FieldChooserProps) {
         <TextField
           code
           label="Name of the field"
-          hint="customer.city is an attribute, vars.total a journey’s variable, and item.sku part of a repeated item."
+          hint="customer.city is an attribute, vars.total a value that the journey keeps, and item.sku part of a repeated item."
           value={value}
           onChange={({ target }) => choose(target.value)}
         />

@@ -1,11 +1,11 @@
 // Inserts a field at the cursor, or changes the selected one.
 import { type Editor, isNodeSelection } from "@tiptap/core";
-import { useState } from "react";
+import { use, useState } from "react";
 import { Checkbox, SelectField, TextField } from "../../components";
-import { fieldPlaceholder } from "../../components/field-picker";
+import { FROM_CENTS, fieldPlaceholder, findField } from "../../components/field-picker";
 import { type Field, isValuePath, parseField, printField, quotingProblem } from "../blocks/field";
 import { EditDialog } from "./edit-dialog";
-import { FieldChooser } from "./field-chooser";
+import { AvailableFields, FieldChooser } from "./field-chooser";
 
 const formatTitles = new Map([
   ["", "As it is"],
@@ -19,6 +19,19 @@ const formatTitles = new Map([
   ['money: "EUR"', "Amount in euros"],
   ['money: "GBP"', "Amount in pounds"],
 ]);
+
+function formatTitle(filters: string): string {
+  if (filters.startsWith(FROM_CENTS)) return `${formatTitle(filters.slice(FROM_CENTS.length))}, sent in cents`;
+  return filters.startsWith("money: vars.")
+    ? "Amount in the signal’s currency"
+    : (formatTitles.get(filters) ?? filters);
+}
+
+/** A signal does not say whether its amounts are in cents, so both readings are offered. */
+function withBothUnits(filters: string): string[] {
+  const money = filters.replace(FROM_CENTS, "");
+  return money.startsWith("money") ? [money, FROM_CENTS + money] : [filters];
+}
 
 const defaultFallbackText = (expression: string) =>
   expression ? parseField(fieldPlaceholder(expression)).fallback : "";
@@ -42,11 +55,22 @@ export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
   );
   const { expression, format, fallback } = field;
   const problem = quotingProblem(fallback ?? "");
-  const formats = new Set([...formatTitles.keys(), original?.format ?? ""]);
+  const groups = use(AvailableFields);
+  const defaultFormat = (of: string) => (isInAddress ? undefined : findField(groups, of)?.format) ?? "";
+  const formats = new Set([
+    ...formatTitles.keys(),
+    ...withBothUnits(defaultFormat(expression)),
+    original?.format ?? "",
+    format,
+  ]);
 
   const choose = (next: string) => {
     const isUsual = !original && !isInAddress && fallback === defaultFallbackText(expression);
-    setField({ expression: next, format, fallback: isUsual ? defaultFallbackText(next) : fallback });
+    setField({
+      expression: next,
+      format: format === defaultFormat(expression) ? defaultFormat(next) : format,
+      fallback: isUsual ? defaultFallbackText(next) : fallback,
+    });
   };
   const insert = () => {
     editor.view.dispatch(
@@ -63,7 +87,7 @@ export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
       apply={insert}
       close={close}
     >
-      <FieldChooser label="Field" value={expression} choose={choose} />
+      <FieldChooser label="Field" value={expression} choose={choose} fits={({ items }) => !items} />
       <SelectField
         label="Format"
         value={format}
@@ -71,7 +95,7 @@ export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
       >
         {[...formats].map((filters) => (
           <option key={filters} value={filters}>
-            {formatTitles.get(filters) ?? filters}
+            {formatTitle(filters)}
           </option>
         ))}
       </SelectField>

@@ -3,6 +3,7 @@ import type { EndpointOperation } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
 import type { Journey, Stage, Transition, Value } from "../../document";
 import { actionFeatureLevel, offeredActions } from "../../document/actions";
+import { type CustomerChange, customerChanges } from "../../document/customer-changes";
 import type { IconName } from "../../components";
 import { type InsertionPoint, actionIcons } from "../../components/drawing";
 import { newTaskTransition } from "./awaited";
@@ -11,7 +12,16 @@ import { newSms } from "./forms/sms";
 import { type TriggerKind, newAction, newBranch, newReminder, newStage, newTransition, triggerKinds } from "./gestures";
 import { insertionPointAfter } from "./steps/flow";
 import { addTimeLimit, insertEnd, insertStep } from "./steps/insert";
-import { type Step, actionStep, branchStep, emailStep, signalStep, splitStep, waitStep } from "./steps/kinds";
+import {
+  type Step,
+  actionStep,
+  branchStep,
+  customerChangeStep,
+  emailStep,
+  signalStep,
+  splitStep,
+  waitStep,
+} from "./steps/kinds";
 
 /** Where a block is added. */
 export interface BlockTarget {
@@ -110,8 +120,16 @@ const actionBlocks = offeredActions
     add: insertAt(actionStep(label, newAction(kind))),
   }));
 
+const customerChangeBlock = (change: CustomerChange, icon: IconName): Block => ({
+  label: customerChanges[change].label,
+  icon,
+  add: insertAt(customerChangeStep(change)),
+});
+
 export const otherStepBlocks: Block[] = [
   { label: "Send SMS", icon: "sms", add: (target) => insertAt(actionStep("SMS", newSms(target.operations)))(target) },
+  customerChangeBlock("set_attribute", "edit"),
+  customerChangeBlock("unsubscribe", "stop"),
   ...actionBlocks,
   { label: "Split", icon: "paths", add: insertAt(splitStep) },
 ];

@@ -3,6 +3,7 @@ import { type Path, type Value, isMap, itemPaths, textOf, toStringList, valueAt 
 import { allActionPaths, actionKindOf, isTagAction } from "../../document/actions";
 import { hasBlankSubscriberCondition } from "../../document/subscriber-tests";
 import { parseCondition } from "../../document/condition";
+import { attributeToSet, customerChangeOf } from "../../document/customer-changes";
 import { missingRowInput, flattenRows } from "../../document/condition-edit";
 import { Problem_Code } from "../../api";
 import { triggerKindOf } from "./gestures";
@@ -174,6 +175,13 @@ export function checkJourney(root: Value): ValidationFinding[] {
     const keyPath = (name: string) => [...action, kind, name];
     if (isTagAction(kind))
       require(isMap(valueAt(root, [...action, kind])) ? keyPath("tags") : [...action, kind], "Enter a tag.");
+    const body = valueAt(root, [...action, kind]);
+    if (kind === "signal" && customerChangeOf(body) === "set_attribute") {
+      const [name] = attributeToSet(body) ?? [];
+      if (name === undefined)
+        findings.push({ path: keyPath("attributes"), message: "Enter an attribute.", warning: false, blank: true });
+      else require([...keyPath("attributes"), name], "Enter a value, or the attribute is cleared.", true);
+    }
     // The server only warns about these, except for a webhook.
     for (const [name, message] of Object.entries(requiredFieldsByAction[kind] ?? {}))
       if (!(kind === "task" && name === "to" && hasValueAt(["owner"])))

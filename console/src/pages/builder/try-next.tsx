@@ -1,6 +1,6 @@
 // The steps that a test can take next, as buttons.
 import { type FormEvent, useId, useState } from "react";
-import { type Journey, type Value, isMap, humaniseId } from "../../document";
+import { type Journey, type Value, type ValueMap, isMap, humaniseId } from "../../document";
 import { spellOutDuration, durationUnits } from "../../document/duration";
 import { Button, Icon, type IconName } from "../../components";
 import type { NextSignal, TriedNext } from "../../api";
@@ -10,11 +10,15 @@ import { type JourneyTestStep, formatJourneyDuration } from "./trial";
 import { actionAt } from "./try-step";
 import style from "./try.module.css";
 
+/** Adds the fields that the journey reads to a signal's data. */
+export type CompleteData = (type: string, data: ValueMap) => ValueMap;
+
 /** A step that sends the signal with the data its conditions ask for. */
-function signalStep(signal: NextSignal): JourneyTestStep {
+function signalStep(signal: NextSignal, complete: CompleteData): JourneyTestStep {
   const step: JourneyTestStep = { signal: signal.type };
   for (const key of ["data", "attributes"] as const) {
-    const value = JSON.parse(signal[key] || "null") as Value;
+    const asked = JSON.parse(signal[key] || "null") as Value;
+    const value = key === "data" ? complete(signal.type, isMap(asked) ? asked : {}) : asked;
     if (isMap(value) && Object.keys(value).length > 0) step[key] = value;
   }
   return step;
@@ -27,10 +31,11 @@ interface NextStepsProps {
   journey: Journey;
   known: readonly string[];
   signalTitle: (type: string) => string;
+  complete: CompleteData;
   add: (step: JourneyTestStep) => void;
 }
 
-export function NextSteps({ next, clock, journey, known, signalTitle, add }: NextStepsProps) {
+export function NextSteps({ next, clock, journey, known, signalTitle, complete, add }: NextStepsProps) {
   const id = useId();
   const [custom, setCustom] = useState(false);
   const option = (icon: IconName, words: string, step: JourneyTestStep) => (
@@ -50,7 +55,9 @@ export function NextSteps({ next, clock, journey, known, signalTitle, add }: Nex
   const wait = next?.due !== undefined && next.due > clock ? formatJourneyDuration(next.due - clock) : undefined;
   return (
     <ul className={style.next} aria-label="Next step">
-      {next?.signals.map((signal) => option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal)))}
+      {next?.signals.map((signal) =>
+        option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal, complete)),
+      )}
       {wait !== undefined && option("clock", `Skip ahead ${spellOutDuration(wait)}`, { after: wait })}
       {next?.results.flatMap(({ action }) => {
         const name = action?.awaited ?? action?.place ?? "";

@@ -17,6 +17,8 @@ import {
   withoutJourneyTest,
 } from "./trial";
 import { type TestRun, countFailures } from "./tried";
+import type { FieldsBySignal } from "./signal-data/received";
+import { withSampleData } from "./signal-data/sample-data";
 import { NextSteps } from "./try-next";
 import { TestSetupFields } from "./try-setup";
 import { StepLine } from "./try-step";
@@ -28,6 +30,7 @@ interface TestPanelProps {
   value: Value;
   /** Signal types to suggest. */
   known: readonly string[];
+  received: FieldsBySignal;
   tests: string;
   tried: TestRun | undefined;
   change: (tests: string) => void;
@@ -54,6 +57,7 @@ export default function TestPanel({
   journey,
   value,
   known,
+  received,
   tests,
   tried,
   change,
@@ -200,6 +204,7 @@ export default function TestPanel({
           journey={journey}
           known={known}
           signalTitle={titles.of}
+          complete={(type, data) => withSampleData({ journey, value }, received, type, data)}
           add={(step) => change(withStep(tests, index, step))}
         />
       )}

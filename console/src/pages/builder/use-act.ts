@@ -3,7 +3,8 @@ import { type Dispatch, type RefObject, type SetStateAction, useCallback } from 
 import { announce } from "../../components";
 import type { EditorHandle } from "../../components/editor";
 import type { Edit, EditQuestion } from "./edits";
-import { withEmailFiltersUpdated } from "./own-email";
+import { withDerivedParts } from "./derived";
+import type { SignalDataContext } from "./signal-data/sync";
 import { withStageRenamed } from "./trial";
 import type { useSelection } from "./use-selection";
 
@@ -13,10 +14,11 @@ export function useApplyEdit(
   setTests: Dispatch<SetStateAction<string>>,
   publishedStages: readonly string[],
   setQuestion: (question: EditQuestion | undefined) => void,
+  signalData: SignalDataContext,
 ) {
   return useCallback(
     (edit: Edit, join = false) => {
-      const gesture = withEmailFiltersUpdated(edit, publishedStages)(editor.current?.text() ?? "");
+      const gesture = withDerivedParts(edit, publishedStages, signalData)(editor.current?.text() ?? "");
       const { changes, renamed, notice } = gesture;
       setQuestion(gesture.question);
       editor.current?.change(changes, join);
@@ -25,6 +27,6 @@ export function useApplyEdit(
       else if (gesture.chosen) select(gesture.chosen);
       if (notice !== undefined && changes.length > 0) announce(notice);
     },
-    [editor, select, reveal, setTests, publishedStages, setQuestion],
+    [editor, select, reveal, setTests, publishedStages, setQuestion, signalData],
   );
 }

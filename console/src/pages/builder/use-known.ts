@@ -1,17 +1,25 @@
 // Names that the forms and the code editor suggest, and the IDs that a new journey must not use.
 import { useMemo } from "react";
-import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
+import { type Journey, type Value, textOf, toStringList, valueAt } from "../../document";
 import { allActionPaths, actionKindOf } from "../../document/actions";
 import type { KnownNames } from "../../document/complete";
 import { listTriggerSignals } from "../../document/model";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
-import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
+import {
+  type SignalField,
+  type SignalType,
+  fieldExpression,
+  itemFieldsOf,
+  useCatalogue,
+} from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { unsavedStarterEmails } from "./starters/unsaved-emails";
+import type { FieldsBySignal, ReceivedField } from "./signal-data/received";
+import { readOwnVariables, readVariables } from "./variable-signals";
 import { useTopics } from "../../api/messaging/topics";
 
 export interface WorkspaceVocabulary extends KnownNames {
@@ -27,6 +35,8 @@ export interface WorkspaceVocabulary extends KnownNames {
   fields: readonly string[];
   /** The properties that each signal type has arrived with, such as `signal.data.total`. */
   properties: ReadonlyMap<string, readonly string[]>;
+  /** The same properties with their kinds and examples, and the fields of lists' items. */
+  received: FieldsBySignal;
   /** Values to suggest for a field: an example from the catalogue, or the outcomes of a task. */
   values: ReadonlyMap<string, readonly string[]>;
 }
@@ -43,6 +53,13 @@ const emailSignals = [
 ];
 const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
+
+const toReceivedField = (signal: SignalType, { path, kind, example }: SignalField): ReceivedField => ({
+  path,
+  kind,
+  example,
+  items: kind === "list" ? itemFieldsOf(signal, path) : undefined,
+});
 
 /** The fields in which awaited actions leave their results, each with its possible values. */
 function actionResultFields(value: Value): [string, string[]][] {
@@ -77,22 +94,30 @@ export function useWorkspaceVocabulary(
     });
     const all = [...customerFields(catalogue), ...types.flatMap(([, fields]) => fields)];
     const properties = new Map(types.map(([type, fields]) => [type, fields.map(({ expression }) => expression)]));
+    const fieldsBySignal = new Map<string, ReceivedField[]>(
+      catalogue?.types.map((signal) => [signal.type, signal.data.map((field) => toReceivedField(signal, field))]),
+    );
     // An integration's signals are offered before the first one arrives.
     for (const { incoming, preset } of integrations ?? []) {
       for (const { type, fields } of incoming && preset ? preset.signals : []) {
         const declared = fields.map((field) => fieldExpression("signal.data", field));
         properties.set(type, [...new Set([...declared, ...(properties.get(type) ?? [])])]);
+        if (!fieldsBySignal.get(type)?.length)
+          fieldsBySignal.set(
+            type,
+            fields.map((path) => ({ path, kind: "", example: "" })),
+          );
       }
     }
     return {
       properties,
+      fieldsBySignal,
       examples: all.map(({ expression, example }): [string, string[]] => [expression, example === "" ? [] : [example]]),
     };
   }, [catalogue, integrations]);
   return useMemo(() => {
     const stages = journey?.stages ?? [];
-    const declared = valueAt(value, ["variables"]);
-    const variables = isMap(declared) ? Object.keys(declared) : [];
+    const variables = readVariables(value).map(({ name }) => name);
     const mentioned = JSON.stringify(value).match(/\b(?:customer|signal\.data)(?:\.[A-Za-z_]\w*\b(?!\())+/g) ?? [];
     const named = journey ? listTriggerSignals(journey) : [];
     const values = new Map([...received.examples, ...actionResultFields(value)]);
@@ -114,10 +139,11 @@ export function useWorkspaceVocabulary(
       fields: sortedUnique([
         ...builtInFields,
         ...mentioned,
-        ...variables.map((name) => `vars.${name}`),
+        ...readOwnVariables(value).map(({ name }) => `vars.${name}`),
         ...values.keys(),
       ]),
       properties: received.properties,
+      received: received.fieldsBySignal,
       values,
     };
   }, [journey, value, endpoints, operations, templates, topics, tags, received]);

@@ -19,6 +19,9 @@ import { findStarterEmail } from "../../email/designs/starter-emails";
 import { unseenSignalType } from "../../api/core/legacy";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
+import { checkRecordKey } from "./signal-data/record-key";
+import { type SignalDataContext, checkSignalFields } from "./signal-data/sync";
+import { checkEarlyUnsubscribes } from "./steps/early-unsubscribes";
 import { checkMissedConversions } from "./steps/missed-conversions";
 import { checkMistimedConditions } from "./steps/mistimed-tests";
 import { type PropertiesBySignal, checkVariableSignals } from "./variable-signals";
@@ -179,6 +182,7 @@ export function useProblems(
   text: string,
   idTaken: boolean,
   properties: PropertiesBySignal,
+  signalData: SignalDataContext,
 ): ProblemsState {
   const validated = useServerValidation(workspace, text);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
@@ -188,10 +192,18 @@ export function useProblems(
     if ("journey" in reading) own.push(...checkVariableSignals(reading.journey, reading.value, properties));
     if ("journey" in reading)
       own.push(...checkMissedConversions(reading.journey), ...checkMistimedConditions(reading.journey));
+    if ("journey" in reading) {
+      const { journey, value } = reading;
+      own.push(
+        ...checkSignalFields(journey, value, signalData),
+        ...checkRecordKey(journey, value, signalData.received),
+      );
+      own.push(...checkEarlyUnsubscribes(journey, value));
+    }
     if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN_MESSAGE, warning: false, blank: false });
     const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,
     );
     return { list, errors: list.filter((p) => !p.warning).length, pending: !validated, failed: validated?.failed };
-  }, [text, idTaken, properties, fromServer, validated]);
+  }, [text, idTaken, properties, signalData, fromServer, validated]);
 }

@@ -3,6 +3,7 @@ import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "
 import { listTriggerSignals } from "../../document/model";
 import type { ValidationFinding } from "./checks";
 import { type Edit, combineEdits, setOrRemove } from "./edits";
+import { readKeptFields } from "./signal-data/kept-fields";
 
 /** The properties that each signal type is known to have, such as `signal.data.total`. */
 export type PropertiesBySignal = ReadonlyMap<string, readonly string[]>;
@@ -20,6 +21,12 @@ export function readVariables(root: Value): Variable[] {
     from: textOf(valueAt(body, ["from"])),
     on: toStringList(valueAt(body, ["on"])),
   }));
+}
+
+/** The variables that the author declared, as opposed to those that keep a signal's field for a step. */
+export function readOwnVariables(root: Value): Variable[] {
+  const kept = new Set(readKeptFields(root).map(({ name }) => name));
+  return readVariables(root).filter(({ name }) => !kept.has(name));
 }
 
 /** The top-level properties of a signal's data that an expression reads. */
@@ -66,7 +73,7 @@ export function checkVariableSignals(
 ): ValidationFinding[] {
   const triggers = listTriggerSignals(journey);
   const isUnknown = (type: string) => !triggers.includes(type) && !properties.has(type) && !type.startsWith("email.");
-  return readVariables(root).flatMap(({ name, on }) =>
+  return readOwnVariables(root).flatMap(({ name, on }) =>
     on.filter(isUnknown).map((type) => ({
       path: ["variables", name, "on"],
       message: `The variable \`${name}\` is updated by \`${type}\`, which no trigger uses and which has not arrived yet.`,

@@ -15,6 +15,7 @@ import { Palette } from "./palette";
 import { QuestionDialog } from "./question-dialog";
 import { SaveStatus } from "./saved";
 import { usePageShortcuts } from "./shortcuts";
+import { useSignalData } from "./signal-data/use-signal-data";
 import { Toolbar } from "./toolbar";
 import { useApplyEdit } from "./use-act";
 import { useDraft } from "./use-draft";
@@ -71,12 +72,13 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   );
 
   const known = useWorkspaceVocabulary(workspace, journey, value);
+  const signalData = useSignalData(workspace, value, known.received);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
   const isIdTaken = takenIds?.includes(journey?.name ?? "") ?? false;
-  const problems = useProblems(workspace, source.shown, isIdTaken, known.properties);
+  const problems = useProblems(workspace, source.shown, isIdTaken, known.properties, signalData);
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
-  const act = useApplyEdit(editor, selection, setTests, publishedStages, setQuestion);
+  const act = useApplyEdit(editor, selection, setTests, publishedStages, setQuestion, signalData);
   const { view, showView, showProblem, nextProblem } = useBuilderView(
     editor,
     selection,
@@ -96,6 +98,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const form: Omit<FormContextValue, "journey"> = {
     value,
     known,
+    signalData,
     takenIds: isNew ? (takenIds ?? []) : undefined,
     publishedStages,
     problems: problems.list,
@@ -213,6 +216,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
                 journey={journey}
                 value={value}
                 known={known.signals}
+                received={known.received}
                 tests={trials}
                 tried={tried}
                 change={setTests}

@@ -11,6 +11,12 @@ import {
   actionKindOf,
   offeredActions,
 } from "../../../document/actions";
+import {
+  customerChangeOf,
+  customerChanges,
+  isCustomerChange,
+  newCustomerChange,
+} from "../../../document/customer-changes";
 import { actionLabel } from "../../../document/labels";
 import { actionResultNames, freeResultName } from "../../../document/results";
 import { fillWithSamples } from "../../../document/samples";
@@ -20,8 +26,10 @@ import { renameResult } from "../awaited";
 import { appendAndOpenItem, setOrRemove, combineEdits } from "../edits";
 import { newAction } from "../gestures";
 import { changeRecordKind, isRecordKind, type RecordKind, recordKeys } from "../record-kinds";
+import { splitTemplateValues } from "../signal-data/sync";
 import { useForm, useValue } from "./context";
-import { EditEmailButton } from "./edit-email";
+import { SetAttributeFields, UnsubscribeFields } from "./customer-changes";
+import { EditEmailButton, MissingFieldsButton, usePassFields } from "./edit-email";
 import { PlainMessageFields, RecipientFields, useFoldedEmailFields } from "./email-fields";
 import {
   ChipsField,
@@ -127,8 +135,10 @@ function ResultFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
 const contentKeys = ["subject", "text", "html"];
 
 function EmailFields({ path }: ActionBodyProps) {
-  const { known, act } = useForm();
+  const { known, act, value } = useForm();
   const [body] = useValue(path);
+  const passFields = usePassFields();
+  const templateValues = splitTemplateValues(value, path);
   const keyPath = (name: string) => [...path, name];
   const hasKey = (name: string) => valueAt(body, [name]) !== undefined;
   const template = textOf(valueAt(body, ["template"]));
@@ -144,6 +154,7 @@ function EmailFields({ path }: ActionBodyProps) {
       )(text),
       ...(name !== "" && dropped.length > 0 && { notice: "The template replaces your message. Press Ctrl Z to undo." }),
     }));
+    if (name !== "") passFields(name);
   };
   return (
     <>
@@ -170,11 +181,22 @@ function EmailFields({ path }: ActionBodyProps) {
           )
         }
       />
+      <MissingFieldsButton path={path} />
       <RecipientFields path={path} foldsAddress={foldsAddress} />
       {isFieldShown("subject") && <PersonalisedText path={keyPath("subject")} label="Subject" spellCheck />}
       {isFieldShown("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />
-      <AdvancedFields path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "await"]}>
+      <AdvancedFields
+        path={path}
+        keys={[
+          "html",
+          ...(templateValues.own.length > 0 ? ["with"] : []),
+          "reply_to",
+          "required",
+          "only_in_stage",
+          "await",
+        ]}
+      >
         {foldsAddress && <TextValueField path={keyPath("to")} label="To" />}
         {isFieldShown("html") && <TextValueField code path={keyPath("html")} label="HTML version" rows={4} />}
         {(template !== "" || hasKey("with")) && (
@@ -182,6 +204,7 @@ function EmailFields({ path }: ActionBodyProps) {
             path={keyPath("with")}
             label="Template values"
             noun="value"
+            except={templateValues.passed.length > 0 ? templateValues.passed : undefined}
             hint="The template reads them as {{ vars.name }}."
           />
         )}
@@ -389,6 +412,8 @@ const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode
   ),
 };
 
+const formsByCustomerChange = { set_attribute: SetAttributeFields, unsubscribe: UnsubscribeFields };
+
 function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const [body] = useValue(path);
   const problems = useProblemsAt(path, false);
@@ -399,7 +424,8 @@ function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
     ) : (
       <TextValueField keep path={path} label="Message" hint={PERSONALISE_HINT} />
     );
-  const Fields = formsByActionKind[kind];
+  const change = kind === "signal" && customerChangeOf(body);
+  const Fields = change ? formsByCustomerChange[change] : formsByActionKind[kind];
   return (
     <>
       <ProblemMessages problems={problems} />
@@ -416,6 +442,7 @@ export function ActionsSection({ path, title, hint }: { path: Path; title: strin
     if (choice === SEND_SMS_OPERATION) act(appendAndOpenItem(path, newSms(known.operations)));
     else if (operation)
       act(appendAndOpenItem(path, newAction("webhook", { to: operation.endpoint, operation: operation.name })));
+    else if (isCustomerChange(choice)) act(appendAndOpenItem(path, newCustomerChange(choice)));
     else if (isActionKind(choice)) act(appendAndOpenItem(path, newAction(choice)));
   };
   const add = (
@@ -428,6 +455,7 @@ export function ActionsSection({ path, title, hint }: { path: Path; title: strin
         ["", "Add action"],
         ...offeredActions.filter(([kind]) => actionFeatureLevel(kind) <= known.featureLevel),
         [SEND_SMS_OPERATION, "Send SMS"],
+        ...Object.entries(customerChanges).map(([change, { label }]) => [change, label] as const),
         ...[...operations].map(([key, one]) => [key, `${humaniseId(one.endpoint)}: ${operationTitle(one)}`] as const),
       ]}
       choose={choose}

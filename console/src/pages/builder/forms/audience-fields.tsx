@@ -20,7 +20,7 @@ import { ChipsField, CountField, Field, DropdownField, TextValueField, ZoneField
 import style from "./forms.module.css";
 import { Select } from "./input";
 import { OffsetField } from "./offset";
-import { enclosingSignalTypes, useAvailableFields } from "./use-fields";
+import { enclosingSignalTypes, useAvailableFields, useSignalFields } from "./use-fields";
 
 const variableTypes: Partial<Record<string, FieldType>> = {
   text: "text",
@@ -54,16 +54,21 @@ export function JourneyConditionRows({
   const { workspace } = useRoute();
   const audiences = useAudienceOptions(workspace);
   const received = fieldTypes(useCatalogue(workspace).data);
+  const signalFields = useSignalFields(path);
+  const ofSignals = new Map(signalFields.flatMap((group) => group.fields.map((field) => [field.expression, field])));
+  const examples = [...ofSignals].map(([field, { example }]): [string, string[]] => [field, example ? [example] : []]);
+  const values = new Map([...known.values, ...examples]);
   const typeOf = (field: string) =>
     field.startsWith("vars.")
-      ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
+      ? (ofSignals.get(field)?.type ??
+        variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))])
       : received(field, enclosingSignalTypes(value, path));
   const fields = useAvailableFields(path);
   const filtersClicks = rows.subject === "signal.data" && enclosingSignalTypes(value, path).join() === "email.clicked";
   return (
     <>
       {filtersClicks && <ClickedLinkField source={rows.source} change={rows.change} />}
-      <ConditionRows {...rows} known={{ ...known, fields, audiences, typeOf, timeless }} />
+      <ConditionRows {...rows} known={{ ...known, fields, signalFields, values, audiences, typeOf, timeless }} />
     </>
   );
 }

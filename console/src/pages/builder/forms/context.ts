@@ -2,6 +2,7 @@ import { createContext, use } from "react";
 import { type Journey, type Path, type Value, valueAt } from "../../../document";
 import type { DiagramSelection } from "../../../components/drawing";
 import { type Edit, setOrRemove } from "../edits";
+import type { SignalDataContext } from "../signal-data/sync";
 import type { WorkspaceVocabulary } from "../use-known";
 import type { LocatedProblem } from "../use-problems";
 
@@ -10,6 +11,7 @@ export interface FormContextValue {
   journey: Journey;
   value: Value;
   known: WorkspaceVocabulary;
+  signalData: SignalDataContext;
   /** The IDs of other journeys; undefined once this one is published and its ID is fixed. */
   takenIds: readonly string[] | undefined;
   publishedStages: readonly string[];

@@ -49,11 +49,12 @@ export default function DateTrigger({ transition }: { transition: Path }) {
         />
       ) : (
         <ExpressionField
+          isDate
           keep
           path={path}
           label="Date field"
           beside={picker}
-          placeholder="Attribute or variable"
+          placeholder="customer.renews_on"
           hint={!hasOwnZone && `A time without a zone is read in ${zone}.`}
         />
       )}

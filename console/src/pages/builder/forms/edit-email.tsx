@@ -1,14 +1,41 @@
 // Opens an email action's template, or a new one, on top of the builder.
 import { useState } from "react";
-import { Button, Icon, MutedText } from "../../../components";
-import { type Path, isMap, textOf, valueAt } from "../../../document";
+import { Button, Icon, MutedText, announce } from "../../../components";
+import { type Path, applyChanges, textOf, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { TemplateDialog } from "../../../email";
 import { draftSending } from "../../../email/sending-journey";
 import { useRoute } from "../../../routing";
+import { lacksFields, passFieldsToEmails, templateAt } from "../signal-data/sync";
+import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-data";
+import { readOwnVariables } from "../variable-signals";
 import { useForm } from "./context";
 import { withoutFooter } from "./email-fields";
+import { useSignalFields } from "./use-fields";
+
+/** Returns a function that gives the journey's emails their fields, after a template was chosen or saved. */
+export function usePassFields() {
+  const { workspace } = useRoute();
+  const { value, known, act } = useForm();
+  return (template: string) =>
+    void loadTemplateTexts(workspace, [...new Set([template, ...listSentTemplates(value)])]).then(
+      (texts) => act(passFieldsToEmails({ received: known.received, templates: new Map(texts) }), true),
+      () => announce("The email’s fields could not be read. Choose its template again."),
+    );
+}
+
+/** Shown if the template has gained fields elsewhere, such as on its own page. */
+export function MissingFieldsButton({ path }: { path: Path }) {
+  const { journey, value, signalData } = useForm();
+  const passFields = usePassFields();
+  if (!lacksFields(journey, value, path, signalData)) return null;
+  return (
+    <Button small onClick={() => passFields(templateAt(value, path))}>
+      Give the email its fields
+    </Button>
+  );
+}
 
 interface EditEmailButtonProps {
   path: Path;
@@ -19,8 +46,10 @@ interface EditEmailButtonProps {
 
 export function EditEmailButton({ path, choose, writePlainText }: EditEmailButtonProps) {
   const { workspace } = useRoute();
-  const { journey, known, value } = useForm();
+  const { journey, known, value, signalData } = useForm();
   const [openName, setOpenName] = useState<string>();
+  const signalFields = useSignalFields(path);
+  const passFields = usePassFields();
   const textAtKey = (key: string) => textOf(valueAt(value, [...path, key]));
   const template = textAtKey("template");
   // A computed name stands for several templates.
@@ -29,7 +58,16 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
   const takenNames = known.templates.map(({ name }) => name);
   const freeName = firstUnusedId(slugify(`${journey.name} email`, "email"), takenNames);
   const senders = allActionPaths(value).filter((path) => valueAt(value, [...path, "email", "template"]) === template);
-  const variables = valueAt(value, ["variables"]);
+  const variables = readOwnVariables(value).map(({ name }) => ({ expression: `vars.${name}` }));
+  // An email gets its fields when it is saved, but its preview needs them before that.
+  const draftWithTemplate = (name: string, text: string) => {
+    const draft = JSON.stringify(draftSending(value, path, name));
+    const { changes } = passFieldsToEmails({
+      received: known.received,
+      templates: new Map(signalData.templates).set(name, [text]),
+    })(draft);
+    return applyChanges(draft, changes);
+  };
   return (
     <>
       <Button
@@ -54,9 +92,9 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
           workspace={workspace}
           name={openName}
           plainMessage={{ subject: textAtKey("subject"), text: withoutFooter(textAtKey("text")) }}
-          variables={isMap(variables) ? Object.keys(variables) : []}
-          journey={() => JSON.stringify(draftSending(value, path, openName))}
-          onSaved={(name) => name !== template && choose(name)}
+          journey={(text) => draftWithTemplate(openName, text)}
+          fields={[...signalFields, { name: "Variables of this journey", fields: variables }]}
+          onSaved={(name) => (name === template ? passFields(name) : choose(name))}
           close={() => setOpenName(undefined)}
         />
       )}

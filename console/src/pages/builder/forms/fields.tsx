@@ -6,7 +6,13 @@ import { usualOutcomes } from "../../../document/outcomes";
 import { humaniseId } from "../../../document/labels";
 import { validateSignalType } from "../../../document/signal-type";
 import { Button, Checkbox, Icon, ScreenReaderText } from "../../../components";
-import { FieldPicker, type TextControl } from "../../../components/field-picker";
+import {
+  FieldPicker,
+  FieldSelect,
+  type TextControl,
+  fieldTitles,
+  findTitledField,
+} from "../../../components/field-picker";
 import { InlineCode } from "../../../components/inline-code";
 import type { LocatedProblem } from "../use-problems";
 import { useForm, useValue } from "./context";
@@ -19,7 +25,7 @@ import {
   Suggestions,
   controlClass,
 } from "./input";
-import { useAvailableFields } from "./use-fields";
+import { useAvailableFields, useSignalFields } from "./use-fields";
 
 /** The problems at a path. `deep` includes those of values inside it. */
 export function useProblemsAt(path: Path, deep: boolean): LocatedProblem[] {
@@ -128,17 +134,24 @@ const fieldGroups = {
 };
 
 /** A text that can contain {{ … }}, with a menu of the fields to insert. */
-export function PersonalisedText(props: TextProps) {
+export function PersonalisedText({ unformatted, ...props }: TextProps & { unformatted?: boolean }) {
   const id = useId();
   const { values } = useForm().known;
   const fields = useAvailableFields(props.path).map((expression) => ({
     expression,
     example: values.get(expression)?.[0],
   }));
-  const groups = Object.entries(fieldGroups).map(([name, pattern]) => ({
+  const ofSignals = useSignalFields(props.path).map(({ name, fields: own }) => ({
+    name,
+    fields: own
+      .filter(({ items }) => !items)
+      .map((field) => (unformatted ? Object.assign({}, field, { format: "" }) : field)),
+  }));
+  const others = Object.entries(fieldGroups).map(([name, pattern]) => ({
     name,
     fields: fields.filter(({ expression }) => pattern.test(expression)),
   }));
+  const groups = [...others.slice(0, 1), ...ofSignals, ...others.slice(1)];
   const target = () => document.querySelector<TextControl>(`[name="${id}"]`);
   return (
     <TextValueField
@@ -361,8 +374,38 @@ export function SignalField(props: FieldProps & { keep?: boolean }) {
 }
 
 /** An expression that yields a value, usually just a field. */
-export function ExpressionField(props: TextProps) {
-  return <TextValueField code suggestions={useAvailableFields(props.path)} {...props} />;
+export function ExpressionField({ isDate, ...props }: TextProps & { isDate?: boolean }) {
+  const [value, setValue] = useValue(props.path);
+  const suggestions = useAvailableFields(props.path);
+  const all = useSignalFields(props.path);
+  const titles = fieldTitles(all);
+  const groups = all
+    .map(({ name, fields }) => ({
+      name,
+      fields: fields.filter(({ type, isList }) => !isList && (!isDate || (type ?? "date") === "date")),
+    }))
+    .filter(({ fields }) => fields.length > 0);
+  const title = titles.get(textOf(value));
+  const menu = groups.length > 0 && (
+    <FieldSelect className={style.picker} label="Choose a field" groups={groups} insert={setValue} />
+  );
+  return (
+    <TextValueField
+      code={title === undefined}
+      suggestions={suggestions}
+      value={title ?? textOf(value)}
+      commit={(text, join) =>
+        setValue(findTitledField(titles, text) ?? (text === "" && !props.keep ? undefined : text), join)
+      }
+      {...props}
+      beside={
+        <>
+          {menu}
+          {props.beside}
+        </>
+      }
+    />
+  );
 }
 
 /** A date, with a calendar. A value that also has a time is edited as text. */

@@ -62,6 +62,7 @@ function renderForms(text: string, featureLevel = Infinity): string {
     operations: [],
     fields: [],
     properties: new Map(),
+    received: new Map(),
     values: new Map(),
   };
   const callbacks = { open: vi.fn(), act: vi.fn(), select: vi.fn(), showProblem: vi.fn() };
@@ -72,6 +73,7 @@ function renderForms(text: string, featureLevel = Infinity): string {
       journey,
       value,
       known,
+      signalData: { received: known.received, templates: new Map() },
       takenIds: [],
       publishedStages: [],
       problems: [],

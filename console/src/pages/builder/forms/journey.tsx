@@ -4,8 +4,9 @@ import { firstUnusedId } from "../../../document/ids";
 import { useDeveloperMode } from "../../../components";
 import { appendAndOpenItem, setOrRemove } from "../edits";
 import { setJourneyTitle } from "../gestures";
+import { readRecordKey } from "../signal-data/record-key";
 import { ID_TAKEN_MESSAGE } from "../use-problems";
-import { readVariables } from "../variable-signals";
+import { readOwnVariables, readVariables } from "../variable-signals";
 import { useForm, useValue } from "./context";
 import {
   ChipsField,
@@ -26,12 +27,13 @@ import {
 import style from "./forms.module.css";
 import { CommittingInput } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
+import { OncePerField } from "./once-per";
 import { OwnerFields } from "./owner";
 import { ReorderField } from "./reorder";
 import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
 import { DeadlinesSection } from "./timers";
 import { TopicField } from "./topic";
-import { VariableSourceFields } from "./variable-fields";
+import { KeptFieldProblems, VariableSourceFields } from "./variable-fields";
 import { DurationField, WaitField } from "./wait";
 
 function EntryTriggersSection() {
@@ -108,8 +110,8 @@ const variableTypes = [
 
 function VariablesSection() {
   const { value, act, open } = useForm();
-  const variables = readVariables(value);
-  const names = variables.map(({ name }) => name);
+  const variables = readOwnVariables(value);
+  const names = readVariables(value).map(({ name }) => name);
   const add = () => {
     const path = ["variables", firstUnusedId("variable", names)];
     act((text) => ({ ...setOrRemove(path, { from: "" })(text), reveal: [...path, "name"] }));
@@ -118,7 +120,7 @@ function VariablesSection() {
     <ListSection
       path={["variables"]}
       title="Variables"
-      hint="Remember values from signals for use in conditions, waits and messages."
+      hint="Compute values for conditions, waits and messages. Steps can use a signal’s fields without one."
       add={<AddButton what="variable" onClick={add} />}
     >
       {variables.map((variable, index) => {
@@ -201,7 +203,11 @@ function GoalAndReentry() {
 }
 
 export function JourneyForm() {
-  const { journey, act, takenIds } = useForm();
+  const { journey, value, act, takenIds } = useForm();
+  const handWrittenKeys = [
+    ...(readOwnVariables(value).length > 0 ? ["variables"] : []),
+    ...(readRecordKey(journey, value) ? [] : ["instance_key"]),
+  ];
   const isDeveloper = useDeveloperMode();
   const idField = (
     <TextValueField
@@ -227,8 +233,9 @@ export function JourneyForm() {
         {isDeveloper && idField}
       </div>
       <EntryTriggersSection />
+      <KeptFieldProblems />
+      <OncePerField />
       <ExitRulesSection />
-      <VariablesSection />
       <DeadlinesSection
         path={["deadline"]}
         title="Journey deadlines"
@@ -239,8 +246,9 @@ export function JourneyForm() {
       <OwnerFields />
       <AdvancedFields
         path={[]}
-        keys={["description", "language", "currency", "identify_by", "instance_key", "lookback"]}
+        keys={["description", "language", "currency", "identify_by", "lookback", ...handWrittenKeys]}
       >
+        <VariablesSection />
         {!isDeveloper && idField}
         <TextValueField path={["description"]} label="Description" rows={2} spellCheck />
         <TextValueField
@@ -260,7 +268,7 @@ export function JourneyForm() {
           path={["instance_key"]}
           label="Separate run for each"
           placeholder="signal.data.…"
-          hint="Lets a customer be in the journey once per order, cart or event."
+          hint="The expression behind “How often”."
         />
         <DurationField
           path={["lookback"]}

@@ -4,7 +4,7 @@ import { Checkbox } from "../../../components";
 import { useValue } from "./context";
 import { ProblemMessages, ZoneField, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { useAvailableFields } from "./use-fields";
+import { useAvailableFields, useSignalFields } from "./use-fields";
 
 const weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
@@ -52,7 +52,10 @@ const CUSTOMER_ZONE_FIELD = "customer.time_zone";
 
 export function WaitZoneField({ path }: { path: Path }) {
   const [value, setValue] = useValue(path);
-  const fields = useAvailableFields(path).filter((field) => /zone/i.test(field) && !field.startsWith("signal."));
+  const ofSignals = useSignalFields(path).flatMap((group) => group.fields.map(({ expression }) => expression));
+  const fields = [...useAvailableFields(path), ...ofSignals].filter(
+    (field) => /zone/i.test(field) && !field.startsWith("signal."),
+  );
   const isCustomers = textOf(value) === CUSTOMER_ZONE_FIELD;
   return (
     <>

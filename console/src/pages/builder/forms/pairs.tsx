@@ -8,7 +8,7 @@ import { useForm, useValue } from "./context";
 import { type FieldProps, ProblemMessages, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { CommittingInput } from "./input";
-import { useAvailableFields } from "./use-fields";
+import { useAvailableFields, useSignalFields } from "./use-fields";
 
 /** Typed text as a value: numbers, booleans and JSON keep their type, and anything else is text. */
 export function parseValue(text: string): Value {
@@ -132,7 +132,8 @@ export function KeyValueFields({
 }: KeyValueFieldsProps) {
   const { act, problems } = useForm();
   const [value, setValue] = useValue(path);
-  const fields = useAvailableFields(path);
+  const ofSignals = useSignalFields(path).flatMap((group) => group.fields.map(({ expression }) => expression));
+  const fields = [...useAvailableFields(path), ...ofSignals];
   if (value !== undefined && !isMap(value))
     return (
       <TextValueField

@@ -43,12 +43,13 @@ import { CommittingInput, Select } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { setTargetStage, newStageOptions } from "./next-stage";
 import { AudienceField } from "./on-demand";
+import { RecordFieldsOf } from "./once-per";
 import { KeyValueFields } from "./pairs";
 import { SplitFields } from "./split";
 import { SignalStepsField } from "./steps";
 import { TaskTriggerFields } from "./task-trigger";
 import { DeadlinesSection, RemindersSection, RepeatsSection } from "./timers";
-import { VariableUpdateOffer } from "./variable-fields";
+import { FieldUpdateOffer, VariableUpdateOffer } from "./variable-fields";
 import { WaitField } from "./wait";
 
 const DateTrigger = lazy(() => import("./date-trigger"));
@@ -314,7 +315,9 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
         {!["when", "task", "otherwise", "manual"].includes(kind) && (
           <TriggerConditions path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
         )}
+        <RecordFieldsOf types={way.signals} />
         <VariableUpdateOffer path={way.path} />
+        {way.trigger === "signal" && <FieldUpdateOffer path={way.path} />}
       </div>
       <ActionsSection path={keyPath("do")} title="Actions on transition" />
       <AdvancedFields path={way.path} keys={["keep"]}>

@@ -121,10 +121,11 @@ export function RemindersSection({ path }: { path: Path }) {
           detail={timerLabels(form, [...item, "do"]).join(", ") || undefined}
         >
           <ExpressionField
+            isDate
             keep
             path={[...item, "before"]}
             label="Date field"
-            placeholder="vars.… or customer.…"
+            placeholder="customer.renews_on"
             hint="Reminders follow the date when it changes. Those already past are skipped."
           />
           <LeadTimes path={[...item, "by"]} />

@@ -1,5 +1,10 @@
 // The fields that make sense at a place in the journey.
 import { type Path, type Value, stepSignalTypes, valueAt } from "../../../document";
+import { useMemo } from "react";
+import { useSignalTitles } from "../../../api/signals/signal-titles";
+import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
+import { useRoute } from "../../../routing";
+import { type SignalFieldGroup, listOfferedFields, signalFieldGroups } from "../signal-data/offers";
 import { useForm } from "./context";
 
 const stageChangeFields = ["stage_title", "previous_stage_title", "owner", "url"].map((name) => `execution.${name}`);
@@ -31,7 +36,21 @@ export function useAvailableFields(path: Path): string[] {
   if (inStage === "owner") return others;
   if (isTimer) return hasRound ? ["round", ...others] : others;
   const own = enclosingSignalTypes(value, path).flatMap((type) => known.properties.get(type) ?? []);
-  const properties =
-    own.length > 0 ? [...new Set(own), "signal.source"] : known.fields.filter((field) => field.startsWith("signal."));
+  // A step without a trigger of its own has no signal. It reads earlier ones through `useSignalFields`.
+  const hasSignal = path[0] !== "stages" || enclosingSignalTypes(value, path).length > 0;
+  const mentioned = known.fields.filter((field) => hasSignal && field.startsWith("signal."));
+  const properties = own.length > 0 ? [...new Set(own), "signal.source"] : mentioned;
   return path.at(-1) === "where" || path[0] === "variables" ? [...properties, ...others] : [...others, ...properties];
+}
+
+/** The fields of the trigger, and of the signals that earlier steps waited for. */
+export function useSignalFields(path: Path): SignalFieldGroup[] {
+  const { journey, value, known } = useForm();
+  const { received, featureLevel } = known;
+  const titles = useSignalTitles(useRoute().workspace);
+  const offered = useMemo(
+    () => (featureLevel < VARIABLE_SIGNALS_FEATURE_LEVEL ? [] : listOfferedFields(journey, value, received)),
+    [journey, value, received, featureLevel],
+  );
+  return signalFieldGroups(journey, offered, path, titles.of);
 }

@@ -6,13 +6,15 @@ import { formatList } from "../../../format/numbers";
 import {
   type Variable,
   maySupplyValue,
-  readVariables,
+  readOwnVariables,
   setVariableSignals,
   setVariableSource,
   suggestSignals,
 } from "../variable-signals";
+import { readKeptFields } from "../signal-data/kept-fields";
+import { receivedFieldTitle } from "../signal-data/received";
 import { useForm } from "./context";
-import { ChipsField, ExpressionField, validateSignalType } from "./fields";
+import { ChipsField, ExpressionField, ProblemMessages, validateSignalType } from "./fields";
 import style from "./forms.module.css";
 import { enclosingSignalTypes } from "./use-fields";
 
@@ -51,7 +53,7 @@ export function VariableSourceFields({ variable }: { variable: Variable }) {
 export function VariableUpdateOffer({ path }: { path: Path }) {
   const { value, known, act } = useForm();
   const types = enclosingSignalTypes(value, path).filter((type) => type !== "");
-  const offers = readVariables(value).flatMap(({ name, from, on }) => {
+  const offers = readOwnVariables(value).flatMap(({ name, from, on }) => {
     const ignored = types.filter((type) => !on.includes(type) && maySupplyValue(type, from, known.properties));
     return on.length > 0 && ignored.length > 0 ? { name, on: [...new Set([...on, ...ignored])] } : [];
   });
@@ -72,4 +74,41 @@ export function VariableUpdateOffer({ path }: { path: Path }) {
       </div>
     </div>
   );
+}
+
+/** Offers to let a transition's signals update the trigger's fields that they also have, such as a rescheduled date. */
+export function FieldUpdateOffer({ path }: { path: Path }) {
+  const { value, known, act } = useForm();
+  const types = enclosingSignalTypes(value, path).filter((type) => !type.startsWith("email."));
+  const offers = readKeptFields(value).flatMap(({ name, path: field, source }) => {
+    const suppliers = types.filter((type) => known.received.get(type)?.some((one) => one.path === field));
+    const on = [...new Set([...source.types, ...suppliers])];
+    return source.isTrigger && on.length > source.types.length ? { name, on, title: receivedFieldTitle(field) } : [];
+  });
+  if (offers.length === 0) return null;
+
+  return (
+    <div className={style.buttons}>
+      {offers.map(({ name, on, title }) => (
+        <Button key={name} small look="quiet" onClick={() => act(setVariableSignals(name, on))}>
+          Update “{title}” from this signal
+        </Button>
+      ))}
+    </div>
+  );
+}
+
+/** The problems of the signal fields that steps use. Those fields have no form of their own. */
+export function KeptFieldProblems() {
+  const { value, problems } = useForm();
+  return readKeptFields(value).map(({ name }) => {
+    const own = problems.filter(({ path }) => path[0] === "variables" && path[1] === name);
+    return (
+      own.length > 0 && (
+        <div key={name} data-path={`variables.${name}`}>
+          <ProblemMessages problems={own} />
+        </div>
+      )
+    );
+  });
 }

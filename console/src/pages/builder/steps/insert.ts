@@ -1,7 +1,17 @@
 // Inserts a step at a point of a journey, and creates the stages that it needs.
-import { type Journey, type Path, type Stage, type ValueMap, addListItem, unfoldCollection } from "../../../document";
+import {
+  type Journey,
+  type Path,
+  type Stage,
+  type Value,
+  type ValueMap,
+  addListItem,
+  unfoldCollection,
+} from "../../../document";
+import { type CustomerChange, newCustomerChange } from "../../../document/customer-changes";
 import { slugify } from "../../../document/ids";
 import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
+import { freeResultName, printCompletionCondition } from "../../../document/results";
 import type { InsertionPoint } from "../../../components/drawing";
 import { type Edit, appendAndOpenItem, combineEdits, setOrRemove, planJourneyEdit, planStageEdit } from "../edits";
 import {
@@ -56,13 +66,22 @@ const withNeutralEnd = (reserved: ReservedIds, leadTo: (end: string) => Edit): E
     return end ? leadTo(end.name) : withNewEnd(NEUTRAL_OUTCOME, reserved, leadTo);
   });
 
+function awaitedChange(change: CustomerChange, next: string, root: Value): ValueMap {
+  const name = freeResultName(root, change);
+  return {
+    enter: [newCustomerChange(change, name)],
+    transitions: [{ to: next, when: printCompletionCondition({ name, status: "done" }) }],
+  };
+}
+
 /** Gives a step a stage of its own at `index`, between the keys in `from` and the stage `next`. */
 const addStepStage = (step: Step, from: readonly Path[], index: number, next: string, reserved: ReservedIds): Edit =>
-  planJourneyEdit((journey) => {
+  planJourneyEdit((journey, root) => {
     const name = unusedName(journey, reserved, (count) => `${step.title} ${count}`);
     const stage: ValueMap = { ...name };
     if (step.enter !== undefined) stage["enter"] = [step.enter];
     if (step.split) stage["split"] = step.split(next, journey);
+    else if (step.change) Object.assign(stage, awaitedChange(step.change, next, root));
     else stage["transitions"] = step.transitions?.(next) ?? [immediateTransition(next)];
 
     const redirects = from.map((path) => setOrRemove(path, name.stage));

@@ -1,5 +1,6 @@
 // The steps that can be inserted, as the keys that each writes into a stage.
 import type { Journey, Path, Value, ValueMap } from "../../../document";
+import { type CustomerChange, customerChanges } from "../../../document/customer-changes";
 import { firstUnusedId } from "../../../document/ids";
 import { type TriggerKind, newAction, withTrigger } from "../gestures";
 import { immediateTransition } from "./flow";
@@ -8,6 +9,8 @@ export interface Step {
   /** The title of its stage, without the number. */
   title: string;
   enter?: Value;
+  /** Instead of `enter`: a change to the customer. The next step waits for it, so that a branch sees the result. */
+  change?: CustomerChange;
   /** A step with transitions shares the stage of the action before it. */
   transitions?: (next: string) => ValueMap[];
   split?: (next: string, journey: Journey) => ValueMap;
@@ -16,6 +19,12 @@ export interface Step {
 }
 
 export const actionStep = (title: string, enter: Value): Step => ({ title, enter, focus: ["enter", 0] });
+
+export const customerChangeStep = (change: CustomerChange): Step => ({
+  title: customerChanges[change].label,
+  change,
+  focus: ["enter", 0],
+});
 
 export const emailStep = actionStep("Email", newAction("email"));
 

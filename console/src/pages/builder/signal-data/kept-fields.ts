@@ -1,0 +1,114 @@
+// A kept field is a variable that the builder wrote, so that later steps can read a signal's field. Its name and its
+// expression identify it, so the file needs no marker, and the builder leaves all other variables alone.
+import { type Value, type ValueMap, isMap, textOf, toStringList, valueAt } from "../../../document";
+import { maskNestedParts } from "../../../document/condition";
+import { groupBy } from "../../../document/group-by";
+import { STEPS_PATTERN, joinPath, keysOfPath, wordsOf } from "./received";
+import type { SignalSource } from "./sources";
+
+/** For each field of a list's items that is kept, whether an item may lack it. */
+export type ItemFields = ReadonlyMap<string, { isOptional: boolean }>;
+
+export interface KeptField {
+  name: string;
+  source: SignalSource;
+  path: string;
+  /** The text is converted to a number. */
+  isAmount: boolean;
+  /** A value has at most 4 KiB, so a list keeps only the fields that are shown. Without them, it is kept whole. */
+  items?: ItemFields;
+  /** The condition under which a signal updates it, if there is one. */
+  filter: string;
+}
+
+const MAX_NAME_LENGTH = 32;
+const MAX_SIGNAL_WORD_LENGTH = 10;
+/** An expression without a value, which leaves a variable as it is. */
+const NO_VALUE = "{}.unchanged";
+
+const toNamePart = (text: string) =>
+  wordsOf(text.normalize("NFKD").replaceAll(/\p{M}/gu, ""))
+    .filter((word) => /^[a-z\d]+$/.test(word))
+    .join("_");
+
+function shortHash(text: string): string {
+  const hash = [...text].reduce((sum, character) => (sum * 31 + (character.codePointAt(0) ?? 0)) % 1_679_609, 7);
+  return hash.toString(36).padStart(4, "0");
+}
+
+/** The names that a field can have, best first. They depend on nothing else, so an email works in any journey. */
+export function namesFor({ isTrigger, types: [type = ""] }: SignalSource, path: string): string[] {
+  const signalWord = toNamePart(type).split("_").at(-1)?.slice(0, MAX_SIGNAL_WORD_LENGTH);
+  const prefix = isTrigger ? "trigger" : `on_${signalWord}`;
+  const parts = keysOfPath(path).map(toNamePart);
+  const plain = `${prefix}_${parts.join("__")}`;
+
+  const hash = shortHash(isTrigger ? path : `${type} ${path}`);
+  const room = MAX_NAME_LENGTH - prefix.length - hash.length - 2;
+  const unique = [prefix, parts.at(-1)?.slice(0, room), hash].filter(Boolean).join("_");
+  return plain.length <= MAX_NAME_LENGTH && !parts.includes("") ? [plain, unique] : [unique];
+}
+
+function printItem(items: ItemFields, depth = 0): string {
+  const byKey = groupBy(items, ([path]) => keysOfPath(path)[depth] ?? "");
+  const entries = [...byKey].map(([key, fields]) => {
+    const [path, field] = fields.find(([one]) => keysOfPath(one).length === depth + 1) ?? [];
+    if (path === undefined) return `${JSON.stringify(key)}: ${printItem(new Map(fields), depth + 1)}`;
+
+    const read = joinPath("item", path);
+    return `${JSON.stringify(key)}: ${field?.isOptional ? `has(${read}) ? ${read} : null` : read}`;
+  });
+  return `{${entries.join(", ")}}`;
+}
+
+function printExpression({ path, isAmount, items, filter }: KeptField): string {
+  const read = joinPath("signal.data", path);
+  const value = items ? `${read}.map(item, ${printItem(items)})` : isAmount ? `double(${read})` : read;
+  const guard = [filter, value !== read && `${read} != null`].filter(Boolean).join(" && ");
+  return guard === "" ? value : `${guard} ? ${value} : ${NO_VALUE}`;
+}
+
+export function printKeptField(field: KeptField): ValueMap {
+  const { types } = field.source;
+  return { from: printExpression(field), on: types.length > 1 ? types : (types[0] ?? "") };
+}
+
+const relativePath = (steps: string) => steps.replace(/^\./, "");
+
+function parseItem(source: string): ItemFields {
+  const reads = source.matchAll(new RegExp(String.raw`": (has\()?item(${STEPS_PATTERN}+)`, "g"));
+  return new Map([...reads].map(([, guard, steps = ""]) => [relativePath(steps), { isOptional: guard !== undefined }]));
+}
+
+const VALUE_PATTERN = new RegExp(
+  String.raw`^(double\()?signal\.data(${STEPS_PATTERN}+?)(?:\)|\.map\(item, (\{.*\})\))?$`,
+);
+
+function parseKeptField(name: string, body: Value): KeptField | undefined {
+  const types = toStringList(valueAt(body, ["on"]));
+  if (!isMap(body) || Object.keys(body).length !== 2 || types.length === 0) return undefined;
+
+  const from = textOf(body["from"]);
+  const isGuarded = from.endsWith(` : ${NO_VALUE}`);
+  const guardEnd = isGuarded ? (maskNestedParts(from)?.indexOf(" ? ") ?? -1) : -1;
+  const value = guardEnd < 0 ? from : from.slice(guardEnd + " ? ".length, -` : ${NO_VALUE}`.length);
+  const [, conversion, steps, item] = VALUE_PATTERN.exec(value) ?? [];
+  if (steps === undefined) return undefined;
+
+  const guard = from.slice(0, Math.max(0, guardEnd));
+  const nullTest = `signal.data${steps} != null`;
+  const field: KeptField = {
+    name,
+    source: { isTrigger: name.startsWith("trigger_"), types },
+    path: relativePath(steps),
+    isAmount: conversion !== undefined,
+    ...(item !== undefined && { items: parseItem(item) }),
+    filter: guard.endsWith(nullTest) ? guard.slice(0, -nullTest.length).replace(/ && $/, "") : guard,
+  };
+  return namesFor(field.source, field.path).includes(name) && printExpression(field) === from ? field : undefined;
+}
+
+export function readKeptFields(root: Value): KeptField[] {
+  const variables = valueAt(root, ["variables"]);
+  return Object.entries(isMap(variables) ? variables : {}).flatMap(([name, body]) => parseKeptField(name, body) ?? []);
+}

@@ -1,0 +1,108 @@
+// The signal fields that the builder's pickers offer. Choosing one writes its expression; `sync.ts` does the rest.
+import { type Journey, type Path, type Value, isMap, valueAt } from "../../../document";
+import type { FieldType } from "../../../document/field-types";
+import { groupBy } from "../../../document/group-by";
+import { FROM_CENTS, type FieldGroup, type FieldOption } from "../../../components/field-picker";
+import { namesFor, readKeptFields } from "./kept-fields";
+import {
+  type FieldsBySignal,
+  type ReceivedField,
+  depthOf,
+  findCurrency,
+  isInCents,
+  isMoney,
+  receivedFieldTitle,
+  typeOfField,
+} from "./received";
+import { type SignalSource, allSources, sourcesAt } from "./sources";
+
+export interface OfferedField {
+  /** The variable that holds the field, or that will once something reads it. */
+  name: string;
+  source: SignalSource;
+  field: ReceivedField;
+}
+
+const isSameSource = (a: SignalSource, b: SignalSource) =>
+  a.isTrigger === b.isTrigger && (a.isTrigger || a.types[0] === b.types[0]);
+
+const withValues = (fields: readonly ReceivedField[]) =>
+  fields.filter(({ kind }) => kind !== "object").toSorted((a, b) => depthOf(a) - depthOf(b));
+
+function fieldsOfSource({ types }: SignalSource, received: FieldsBySignal): ReceivedField[] {
+  const all = types.flatMap((type) => received.get(type) ?? []);
+  return withValues([...groupBy(all, ({ path }) => path).values()].flatMap((same) => same.slice(0, 1)));
+}
+
+/** Every field that some step of the journey could use. */
+export function listOfferedFields(journey: Journey, root: Value, received: FieldsBySignal): OfferedField[] {
+  const variables = valueAt(root, ["variables"]);
+  const taken = new Set(Object.keys(isMap(variables) ? variables : {}));
+  const kept = readKeptFields(root);
+  return allSources(journey).flatMap((source) =>
+    fieldsOfSource(source, received).flatMap((field) => {
+      const existing = kept.find((one) => one.path === field.path && isSameSource(one.source, source));
+      const name = existing?.name ?? namesFor(source, field.path).find((one) => !taken.has(one));
+      if (name === undefined) return [];
+      taken.add(name);
+      return { name, source, field };
+    }),
+  );
+}
+
+export interface SignalFieldOption extends FieldOption {
+  title: string;
+  type: FieldType | undefined;
+}
+
+export interface SignalFieldGroup extends FieldGroup {
+  fields: readonly SignalFieldOption[];
+}
+
+/** The Liquid filters that show a field as people write it. An item's amount has the currency of its `list`. */
+function defaultFormat(field: ReceivedField, list: OfferedField, offered: readonly OfferedField[]): string {
+  if (typeOfField(field) === "date") return 'date: "long"';
+  if (!isMoney(field) || field.kind === "") return "";
+
+  const currency = findCurrency(
+    list.field,
+    offered.map((one) => one.field),
+  );
+  const name = offered.find((one) => one.field === currency)?.name;
+  const money = name === undefined ? "money" : `money: vars.${name}`;
+  return isInCents(field, list.source.types, currency?.example) ? FROM_CENTS + money : money;
+}
+
+function toOption(own: OfferedField, offered: readonly OfferedField[]): SignalFieldOption {
+  const describe = (field: ReceivedField) => ({
+    title: receivedFieldTitle(field.path),
+    example: field.kind === "list" || field.kind === "null" ? undefined : field.example,
+    format: defaultFormat(field, own, offered),
+    // A field that has not arrived with a value may be a list too.
+    isList: field.kind === "" || field.kind === "null" ? undefined : field.kind === "list",
+  });
+  const items = withValues(own.field.items ?? []).map((item) =>
+    Object.assign(describe(item), { expression: item.path }),
+  );
+  return {
+    ...describe(own.field),
+    expression: `vars.${own.name}`,
+    type: typeOfField(own.field),
+    ...(items.length > 0 && { items }),
+  };
+}
+
+/** The fields for the part of the journey at `path`, in a group for each signal. */
+export function signalFieldGroups(
+  journey: Journey,
+  offered: readonly OfferedField[],
+  path: Path,
+  titleOf: (type: string) => string = String,
+): SignalFieldGroup[] {
+  return sourcesAt(journey, path)
+    .map((source) => ({
+      name: source.isTrigger ? "Trigger" : source.types.map(titleOf).join(),
+      fields: offered.filter((one) => isSameSource(one.source, source)).map((one, _, all) => toOption(one, all)),
+    }))
+    .filter(({ fields }) => fields.length > 0);
+}

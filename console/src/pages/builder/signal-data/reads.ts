@@ -1,0 +1,86 @@
+// Finds out which variables a template or a journey's text reads, and how.
+import { groupBy } from "../../../document/group-by";
+import type { ItemFields } from "./kept-fields";
+import { STEPS_PATTERN, keysOfPath } from "./received";
+
+export interface VariableUse {
+  /** Every use has a fallback, or the text tests the value. */
+  isOptional: boolean;
+  /** The fields that loops read from its items. Undefined if the text needs the whole value. */
+  items: ItemFields | undefined;
+}
+
+interface Read {
+  name: string;
+  /** The field of an item, "" for only the number of items, or undefined for the whole value. */
+  item: string | undefined;
+  manner: "test" | "fallback" | "required";
+}
+
+interface Loop {
+  item: string;
+  /** The variable that it repeats over, if it is one. */
+  name: string | undefined;
+}
+
+const TAG_PATTERN = /\{\{(?:"[^"]*"|'[^']*'|[^"'])*?\}\}|\{%.*?%\}/gs;
+const REFERENCE_PATTERN = new RegExp(String.raw`(?<![\w."'])([A-Za-z_]\w*)(${STEPS_PATTERN}*)`, "g");
+const LOOP_PATTERN = /^\{%-?\s*(?:for|tablerow)\s+(\w+)\s+in\s+(?:vars\.(\w+)(?![\w.[]))?/;
+/** What can follow a list when only its length matters. */
+const COUNTING_PATTERN = /^\s*(?:\|\s*size\b|[=!]=\s*(?:blank|empty|nil|\[\])|-?%\}|\))/;
+
+function mannerOf(tag: string): Read["manner"] {
+  if (!tag.startsWith("{") || /^\{%-?\s*(?:if|elsif|unless|case)\b/.test(tag)) return "test";
+  return /\|\s*default:/.test(tag) ? "fallback" : "required";
+}
+
+function readsInTag(tag: string, loops: readonly Loop[]): Read[] {
+  const manner = mannerOf(tag);
+  return [...tag.matchAll(REFERENCE_PATTERN)].flatMap((match): Read[] => {
+    const [reference, root, steps = ""] = match;
+    if (root !== "vars") {
+      const name = loops.findLast(({ item }) => item === root)?.name;
+      // `item.tags.size` is a property of `item.tags`, whereas `item.size` is usually a product's own field.
+      const path = steps.replace(/(?<=.)\.(?:size|first|last)\b.*/, "").replace(/^\./, "");
+      return name === undefined ? [] : [{ name, item: path || undefined, manner }];
+    }
+
+    const [name, ...below] = keysOfPath(steps);
+    const rest = tag.slice(match.index + reference.length);
+    const onlyCounts = below.join() === "size" || (below.length === 0 && COUNTING_PATTERN.test(rest));
+    return name === undefined ? [] : [{ name, item: onlyCounts ? "" : undefined, manner }];
+  });
+}
+
+function readsInText(text: string): Read[] {
+  const loops: Loop[] = [];
+  // A text without tags is one of the journey's expressions.
+  const tags = /\{[{%]/.test(text) ? (text.match(TAG_PATTERN) ?? []) : [text];
+  return tags.flatMap((tag): Read[] => {
+    if (/^\{%-?\s*end(?:for|tablerow)\b/.test(tag)) loops.pop();
+    const [start, item, name] = LOOP_PATTERN.exec(tag) ?? [];
+    if (start === undefined || item === undefined) return readsInTag(tag, loops);
+
+    const reads = readsInTag(tag.slice(start.length), loops);
+    loops.push({ item, name });
+    return name === undefined ? reads : [{ name, item: "", manner: "required" }, ...reads];
+  });
+}
+
+const areOptional = (reads: readonly Read[]) =>
+  reads.some(({ manner }) => manner === "test") || reads.every(({ manner }) => manner === "fallback");
+
+function toUse(reads: readonly Read[]): VariableUse {
+  const byItem = groupBy(reads, ({ item }) => item);
+  const isOptional = areOptional(reads.filter(({ item }) => !item));
+  if (byItem.has(undefined)) return { isOptional, items: undefined };
+
+  const items = [...byItem].flatMap(([path, own]) => (path ? [[path, { isOptional: areOptional(own) }] as const] : []));
+  return { isOptional, items: new Map(items) };
+}
+
+/** How the texts, taken together, use each variable. */
+export function findVariableUses(texts: readonly string[]): Map<string, VariableUse> {
+  const reads = texts.filter((text) => text.includes("vars")).flatMap(readsInText);
+  return new Map([...groupBy(reads, ({ name }) => name)].map(([name, own]) => [name, toUse(own)]));
+}

@@ -1,0 +1,90 @@
+// What the fields of received signals hold, judged by their names and examples.
+import { type FieldType, typeOfSample } from "../../../document/field-types";
+import { humaniseId } from "../../../document/labels";
+
+export interface ReceivedField {
+  /** Relative to the signal's data, or to an item of a list: `total`, `cart.size`, `["Due date"]`. */
+  path: string;
+  /** As in the signal catalogue. Empty for a field that a preset declares, until it arrives. */
+  kind: string;
+  example: string;
+  /** The fields of a list's items. */
+  items?: readonly ReceivedField[];
+}
+
+export type FieldsBySignal = ReadonlyMap<string, readonly ReceivedField[]>;
+
+const STRING_PATTERN = String.raw`"(?:[^"\\]|\\.)*"`;
+/** The steps after a root name, as in `.cart["Due date"]`. */
+export const STEPS_PATTERN = String.raw`(?:\.[A-Za-z_]\w*|\[${STRING_PATTERN}\])`;
+
+export const joinPath = (root: string, path: string) => (path.startsWith("[") ? root + path : `${root}.${path}`);
+
+export const keysOfPath = (path: string): string[] =>
+  (path.match(new RegExp(String.raw`${STRING_PATTERN}|\w+`, "g")) ?? []).map((key) =>
+    key.startsWith('"') ? (JSON.parse(key) as string) : key,
+  );
+
+/** `orderId`, `order_id` and `Order ID` all have the words "order" and "id". */
+export const wordsOf = (name: string): string[] =>
+  name
+    .replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, " ")
+    .toLowerCase()
+    .match(/[\p{L}\d]+/gu) ?? [];
+
+/** `shipping_address.zip` as "Shipping address › zip". */
+export const receivedFieldTitle = (path: string) =>
+  humaniseId(
+    keysOfPath(path)
+      .map((key) => wordsOf(key).join(" ") || key)
+      .join(" › ")
+      .replaceAll(/\b(?:id|url|sku)\b/g, (word) => word.toUpperCase()),
+  );
+
+export const depthOf = ({ path }: ReceivedField) => keysOfPath(path).length;
+
+const ownWords = ({ path }: ReceivedField) => wordsOf(keysOfPath(path).at(-1) ?? "").join(" ");
+
+const MONEY_WORDS = /\b(?:total|subtotal|price|amount|revenue|cost|fee|balance|cents)\b/;
+const COUNTING_WORDS =
+  /\b(?:ids?|count|quantity|qty|items|units|orders|weight|grams|points|seats|users|days|hours|minutes|seconds|percent|percentage|rate)\b/;
+const MOMENT_WORDS = /\b(?:at|date|time|timestamp|created|start|end|due|expires)$/;
+
+const isNumeric = ({ kind, example }: ReceivedField) =>
+  kind === "number" || (kind === "text" && /^-?\d+(?:\.\d+)?$/.test(example));
+
+export const isMoney = (field: ReceivedField) =>
+  (isNumeric(field) || field.kind === "") && MONEY_WORDS.test(ownWords(field)) && !COUNTING_WORDS.test(ownWords(field));
+
+/** Shops often send amounts as text, such as "150.00", which a condition cannot compare with a number. */
+export const isAmountInText = (field: ReceivedField) => field.kind === "text" && isMoney(field);
+
+const isUnixTime = (field: ReceivedField) =>
+  field.kind === "number" && /^[12]\d{9}(?:\d{3})?$/.test(field.example) && MOMENT_WORDS.test(ownWords(field));
+
+/** The type that conditions see, once the journey has kept the value. */
+export function typeOfField(field: ReceivedField): FieldType | undefined {
+  if (isUnixTime(field)) return "date";
+  return isAmountInText(field) ? "number" : typeOfSample(field, false);
+}
+
+/** The currency of an amount: the nearest field beside or above it that holds a currency's code. */
+export function findCurrency(amount: ReceivedField, fields: readonly ReceivedField[]): ReceivedField | undefined {
+  const amountKeys = keysOfPath(amount.path);
+  const isInScope = ({ path }: ReceivedField) =>
+    keysOfPath(path)
+      .slice(0, -1)
+      .every((key, index) => key === amountKeys[index]);
+  return fields
+    .filter((field) => /^currency(?: code)?$/.test(ownWords(field)) && /^[a-z]{3}$/i.test(field.example))
+    .filter(isInScope)
+    .toSorted((a, b) => depthOf(b) - depthOf(a))[0];
+}
+
+/** Stripe sends every amount in its currency's smallest unit. Other applications say so in the field's name. */
+export function isInCents(field: ReceivedField, types: readonly string[], currency = "USD"): boolean {
+  if (/\bcents\b/.test(ownWords(field))) return true;
+
+  const { maximumFractionDigits } = new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions();
+  return maximumFractionDigits === 2 && types.some((type) => wordsOf(type)[0] === "stripe");
+}

@@ -1,0 +1,34 @@
+// Loads what the builder needs to keep signal fields: the texts of the templates that the journey sends.
+import { useMemo } from "react";
+import { call, useApiQuery } from "../../../api";
+import { Templates } from "../../../api/messaging/templates";
+import type { Value } from "../../../document";
+import type { FieldsBySignal } from "./received";
+import { type SignalDataContext, listEmailPaths, templateAt } from "./sync";
+
+export const listSentTemplates = (root: Value) =>
+  [...new Set(listEmailPaths(root).map((email) => templateAt(root, email)))].filter(Boolean).toSorted();
+
+/** The texts of those templates that exist, each in all its languages. */
+export async function loadTemplateTexts(workspace: string, names: readonly string[], signal?: AbortSignal) {
+  if (names.length === 0) return [];
+
+  const { templates: saved } = await call(Templates.method.list, { workspace }, signal);
+  const loadText = async ({ name }: { name: string }) =>
+    (await call(Templates.method.list, { workspace, name }, signal)).templates[0]?.text ?? "";
+  const entries = names.map(async (name): Promise<[string, string[]]> => {
+    const languages = saved.filter((one) => one.name === name || one.name === `${name}.${one.language}`);
+    return [name, await Promise.all(languages.map(loadText))];
+  });
+  return (await Promise.all(entries)).filter(([, texts]) => texts.length > 0);
+}
+
+export function useSignalData(workspace: string, root: Value, received: FieldsBySignal): SignalDataContext {
+  const names = listSentTemplates(root);
+  const { data } = useApiQuery(
+    ["texts of templates", workspace, ...names],
+    (signal) => loadTemplateTexts(workspace, names, signal),
+    { every: 60_000, keep: 2 },
+  );
+  return useMemo(() => ({ received, templates: new Map(data) }), [received, data]);
+}
