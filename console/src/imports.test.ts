@@ -14,7 +14,8 @@ const allowedImports: Record<string, string[]> = {
   document: [],
   components: ["styles", "format", "routing", "document"],
   email: ["styles", "format", "routing", "api", "components", "document"],
-  pages: ["styles", "format", "routing", "api", "components", "document", "email"],
+  consent: ["styles", "format", "routing", "api", "components", "document"],
+  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent"],
   frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 

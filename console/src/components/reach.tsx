@@ -12,6 +12,8 @@ export interface ReachCounts {
   reached: bigint;
   excluded: ReasonCounts;
   notes: ReasonCounts;
+  /** Divides the members who would get a message. */
+  consent?: { subscribed: bigint; neverAsked: bigint };
 }
 
 const ReasonList = ({ title, reasons }: { title: string; reasons: ReasonCounts }) =>
@@ -28,9 +30,18 @@ const ReasonList = ({ title, reasons }: { title: string; reasons: ReasonCounts }
     </>
   );
 
+function ConsentList({ consent: { subscribed, neverAsked } }: Required<Pick<ReachCounts, "consent">>) {
+  if (subscribed + neverAsked === 0n) return null;
+  const groups = [
+    { code: "subscribed", reason: "subscribed", count: subscribed },
+    { code: "never_asked", reason: "never asked", count: neverAsked },
+  ];
+  return <ReasonList title="Recipients by consent" reasons={groups} />;
+}
+
 /** `verb` follows "will": "be contacted". */
 export function ReachSummary({
-  reach: { members, reached, excluded, notes },
+  reach: { members, reached, excluded, notes, consent },
   verb,
   noun = "member",
 }: {
@@ -43,6 +54,7 @@ export function ReachSummary({
       <p className={style.headline}>
         {formatNumber(reached)} of {pluralise(members, noun)} will {verb}
       </p>
+      {consent && <ConsentList consent={consent} />}
       <ReasonList title={`${formatNumber(members - reached)} will not ${verb}`} reasons={excluded} />
       <ReasonList title="Worth checking" reasons={notes} />
     </div>

@@ -351,7 +351,7 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
   await expectSubjects(workspace).toEqual(["Issue 1"]);
   const user = await visit(workspace, "customers#email=ann@example.com");
   const consent = user.page.getByRole("region", { name: "Consent" });
-  await consent.getByText("No opt-out").waitFor();
+  await consent.getByText("Never asked").waitFor();
   await user.click(user.button("Unsubscribe…"));
   await user.click(user.button("Unsubscribe customer"));
   await consent.getByText("Unsubscribed", { exact: true }).waitFor();

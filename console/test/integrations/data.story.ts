@@ -113,7 +113,7 @@ test("customers are browsed page by page, found by name, and corrected", async (
   await user.click(user.button("Columns"));
   await user.click(user.page.getByRole("menuitemcheckbox", { name: "City" }));
   await user.press("Escape");
-  await user.page.getByRole("row", { name: /Zoë Müller Pariss .* No opt-out/ }).waitFor();
+  await user.page.getByRole("row", { name: /Zoë Müller Pariss .* Never asked/ }).waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.link("z@example.com"));
   await user.click(user.button("Edit city"));

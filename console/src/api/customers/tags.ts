@@ -56,7 +56,7 @@ export interface TagChange {
   actor: string;
 }
 
-function throwOnTagFailures(failures: readonly TagFailure[]) {
+export function throwOnCustomerFailures(failures: readonly TagFailure[]) {
   if (failures.length === 0) return;
   const title = `The change failed for ${pluralise(failures.length, "customer")}`;
   throw new OperationError({
@@ -77,7 +77,7 @@ export async function changeCustomerTags(workspace: string, selected: readonly I
     failures.push(...response.failures);
   }
   void refreshAll();
-  throwOnTagFailures(failures);
+  throwOnCustomerFailures(failures);
 }
 
 /** Rejects with `OperationError` unless every member's tags are as requested. */
@@ -88,5 +88,5 @@ export async function changeMemberTags(workspace: string, audience: string, chan
     return { items: page.failures, next: page.nextPageToken };
   });
   void refreshAll();
-  throwOnTagFailures(failures);
+  throwOnCustomerFailures(failures);
 }

@@ -12,7 +12,7 @@ const label = (times: {
 }) => describeConsent(create(CustomerConsentSchema, times)).label;
 
 test("consent is labelled as the server reports it", () => {
-  expect(label({})).toBe("No opt-out");
+  expect(label({})).toBe("Never asked");
   expect(label({ resubscribedAt: 4n })).toBe("Resubscribed");
   expect(label({ unsubscribedAt: 5n, resubscribedAt: 4n })).toBe("Unsubscribed");
   expect(label({ unsubscribedAt: 5n, phoneOnly: true })).toBe("Unsubscribed from texts");

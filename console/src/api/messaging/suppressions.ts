@@ -40,6 +40,6 @@ export function describeConsent(consent: CustomerConsent | undefined) {
   if (consent.phoneOnly) return { label: "Unsubscribed from texts", tone: "warn", icon: "stop" } as const;
   if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;
   if (consent.state === ConsentState.SUBSCRIBED) return { label: "Subscribed", tone: "good", icon: "check" } as const;
-  const label = consent.resubscribedAt === undefined ? "No opt-out" : "Resubscribed";
-  return { label, tone: "good", icon: "check" } as const;
+  if (consent.resubscribedAt !== undefined) return { label: "Resubscribed", tone: "good", icon: "check" } as const;
+  return { label: "Never asked", tone: "quiet", icon: "help" } as const;
 }

@@ -30,6 +30,7 @@ import {
 } from "../../api";
 import { supportsTags } from "../../api/customers/tags";
 import { attributeSource } from "../../api/executions/timeline";
+import { supportsConsentRules } from "../../api/messaging/consent";
 import style from "./attributes.module.css";
 
 const valueTypeLabels = {
@@ -150,8 +151,8 @@ function EditAttributeDialog({
       )}
       {isUnconfirmed && (
         <Notice tone="warn">
-          This person has not confirmed their sign-up. Saving an attribute makes them a known customer, who can get your
-          broadcasts. Adding a tag does not.
+          This person has not confirmed their sign-up. Saving an attribute makes them a known customer, whom journeys can email.{" "}
+          {supportsConsentRules() ? "Broadcasts still leave them out." : "Broadcasts then reach them too."}
         </Notice>
       )}
       <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
 import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
-import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
+import { callWrite, ConsentState, type GetCustomerResponse, refreshAll } from "../../api";
 import {
   describeMissingConsent,
   describeConsent,
@@ -46,7 +46,7 @@ function SetConsentDialog({
     >
       <p>
         {subscribed
-          ? `Journeys can contact this customer${again}. Skipped messages are not resent, and bounces, complaints and manual blocks stay on the suppression list.`
+          ? `Broadcasts and journeys can contact this customer${again}. Skipped messages are not resent, and bounces, complaints and manual blocks stay on the suppression list.`
           : "No more messages are sent to this customer, including those already waiting. Required messages, such as receipts, are still sent."}
       </p>
       {subscribed && (
@@ -61,18 +61,29 @@ function SetConsentDialog({
   );
 }
 
+/** Says whether journeys can email the customer, if that does not follow from the sentence about broadcasts. */
+function describeJourneyEmails({ broadcastCheck, emailCheck }: GetCustomerResponse): string | undefined {
+  if (!emailCheck || emailCheck.code === broadcastCheck?.code) return undefined;
+  if (emailCheck.code !== "") return `Journeys cannot email them: ${emailCheck.reason}.`;
+  return broadcastCheck && "Journeys that don’t require consent can still email them.";
+}
+
+function consentVerbs({ consent, broadcastCheck }: GetCustomerResponse): ConsentVerb[] {
+  const isUndecided = describeMissingConsent(consent?.state) !== undefined;
+  if (!isUndecided && consent?.unsubscribedAt !== undefined && !consent.phoneOnly) return ["Resubscribe"];
+  const lacksConsent = consent?.state === ConsentState.NOT_ASKED || broadcastCheck?.code === "left_topics";
+  return isUndecided || lacksConsent ? ["Subscribe", "Unsubscribe"] : ["Unsubscribe"];
+}
+
 export function CustomerConsent({
-  record: { consent, emailCheck },
+  record,
   ...owner
 }: CustomerRef & { record: GetCustomerResponse }) {
   const [chosenVerb, setChosenVerb] = useState<ConsentVerb>();
+  const { consent, emailCheck, broadcastCheck } = record;
   const { label, tone, icon } = describeConsent(consent);
-  const unsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
   const since = consent?.unsubscribedAt ?? consent?.resubscribedAt;
-  const isUndecided = describeMissingConsent(consent?.state) !== undefined;
-  const verbs: ConsentVerb[] = isUndecided
-    ? ["Subscribe", "Unsubscribe"]
-    : [unsubscribed ? "Resubscribe" : "Unsubscribe"];
+  const journeyEmails = describeJourneyEmails(record);
   const evidence = consent?.evidence;
   const otherSignUps = consent?.signUps.filter(({ submittedAt }) => submittedAt !== evidence?.submittedAt) ?? [];
   return (
@@ -80,7 +91,7 @@ export function CustomerConsent({
       title="Consent"
       beside={
         <span className={style.verbs}>
-          {verbs.map((verb) => (
+          {consentVerbs(record).map((verb) => (
             <Button key={verb} needs="executions.act" small look="quiet" onClick={() => setChosenVerb(verb)}>
               {verb}…
             </Button>
@@ -104,7 +115,8 @@ export function CustomerConsent({
               Their number is on the <Link to={{ page: "suppressions" }}>suppression list</Link>. Email is still sent.
             </div>
           )}
-          {isUndecided && <div>They get no marketing messages until they confirm a sign-up.</div>}
+          {broadcastCheck && <div>{broadcastCheck.explanation}</div>}
+          {journeyEmails && <div>{journeyEmails}</div>}
           {evidence && <EvidenceList evidence={evidence} />}
           {consent?.earlierConsent && <FoldedEvidence summary="Earlier consent" evidence={consent.earlierConsent} />}
           {otherSignUps.map((signUp) => (
@@ -115,9 +127,6 @@ export function CustomerConsent({
             />
           ))}
         </li>
-        {emailCheck && !isUndecided && !["", "unsubscribed", "suppressed"].includes(emailCheck.code) && (
-          <li>Cannot be emailed: {emailCheck.reason}.</li>
-        )}
         {emailCheck?.delayedUntil !== undefined && (
           <li>
             Quiet hours or a cap delay the next email: <Time at={emailCheck.delayedUntil} />

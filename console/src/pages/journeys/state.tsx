@@ -1,11 +1,11 @@
 // The dialogs that change a journey's status or delete it.
 import { useState } from "react";
 import { Checkbox, ConfirmDialog, Notice, Tag, useActorFields } from "../../components";
+import { RadioCards } from "../../components/radio-cards";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
 import { callWrite, withLegacyFallback, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
 import { StaleEntries, useStaleEntries } from "./stale-entries";
-import style from "./state.module.css";
 import { stateStyleOf, stateStyles } from "./state-tag";
 
 /** The action that leads to each status, and its effect on customers. */
@@ -108,21 +108,21 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
       done={`${title} is ${word}`}
     >
       {who.fields}
-      <fieldset className={style.states}>
-        <legend>Status</legend>
-        {stateStyles.map((look) => (
-          <label key={look.state}>
-            <input type="radio" name="state" checked={state === look.state} onChange={() => setState(look.state)} />
-            <span>
-              <Tag tone={look.tone} icon={look.icon}>
-                {humaniseId(look.word)}
-                {look.state === journey.state && " (current)"}
-              </Tag>
-              <small>{stateChanges[look.state]?.effect}</small>
-            </span>
-          </label>
-        ))}
-      </fieldset>
+      <RadioCards
+        legend="Status"
+        value={state}
+        options={stateStyles.map((look) => ({
+          value: look.state,
+          label: (
+            <Tag tone={look.tone} icon={look.icon}>
+              {humaniseId(look.word)}
+              {look.state === journey.state && " (current)"}
+            </Tag>
+          ),
+          effect: stateChanges[look.state]?.effect,
+        }))}
+        choose={setState}
+      />
       {isHeld && (
         <Checkbox
           label="Let new entries wait"

@@ -9,6 +9,7 @@ import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
 import { useTitleLookup } from "../../api/journeys/titles";
+import { supportsConsentRules } from "../../api/messaging/consent";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,
@@ -168,6 +169,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
   const enrolled = isReview ? waiting : settled.filter(isEnrolled);
   const results = enrolled.flatMap(({ result }) => result ?? []);
   const contacted = results.filter((result) => result.contacted).length;
+  const subscribed = results.filter((result) => result.contacted && result.subscribed).length;
   const unknown = results.filter((result) => result.recipientUnknown).length;
   const losingItems = countOccurrences(results.flatMap(({ lostItems }) => lostItems.map(({ attribute }) => attribute)));
   const blocked = countOccurrences(results.map(({ reason }) => reason).filter((reason) => reason !== ""));
@@ -187,6 +189,12 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
           </p>
           <ul className={style.details}>
             {campaign.toEnrolled && <li>The signal is {campaign.type}.</li>}
+            {contacted > 0 && supportsConsentRules() && (
+              <li>
+                Recipients by consent: {formatNumber(subscribed)} subscribed, {formatNumber(contacted - subscribed)}{" "}
+                never asked.
+              </li>
+            )}
             {contacted > 0 && <li>The journey’s conditions, frequency caps and quiet hours still apply.</li>}
             {unknown > 0 && <li>This includes {formatPeopleCount(unknown)} whose address is not known yet.</li>}
             {blocked.map(([reason, count]) => (

@@ -4,6 +4,7 @@ import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
+import { ConsentQuestion } from "../../consent/question";
 import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations/integrations";
 import { type Secret, useSecrets } from "../../api/integrations/secrets";
 import {
@@ -87,6 +88,9 @@ function MissingSecrets({ workspace, integration }: { workspace: string; integra
   );
 }
 
+/** A shop reports orders, and so brings in buyers who may never have been asked for consent. */
+const isShop = ({ signals }: Preset) => signals.some(({ type }) => /\borders?\b/i.test(type));
+
 function IntegrationDetails({
   workspace,
   integration,
@@ -101,6 +105,7 @@ function IntegrationDetails({
   const hook = useRead(Hooks.method.get, { workspace, name }, { when: incoming && maySeeUrl }).data;
   return (
     <>
+      {incoming && isShop(preset) && <ConsentQuestion workspace={workspace} />}
       {incoming && (
         <Panel
           title={`Signals from ${name}`}

@@ -1,4 +1,4 @@
-// Topics, frequency caps, quiet hours, which endpoints and calls contact customers, and the country of phone numbers.
+// The contact policy: consent, topics, frequency caps, quiet hours, other channels and the country of phone numbers.
 import { useState } from "react";
 import {
   announce,
@@ -18,6 +18,9 @@ import { OperationError, clientSideError } from "../../format/api-error";
 import { call, callWrite, Journeys, queryKeyOf, queryClient, toApiError, useRead } from "../../api";
 import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
+import { supportsConsentRules } from "../../api/messaging/consent";
+import { RecordConsentDialog } from "../../consent/record-dialog";
+import { RequirementFields } from "../../consent/requirement-fields";
 import { countries } from "./countries";
 import { type Policy, readPolicy, writePolicy } from "./policy";
 import { TopicsPanel } from "./topics";
@@ -31,7 +34,13 @@ interface PolicyDraft {
   base: ContactPolicy | undefined;
 }
 
-function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPolicy | undefined }) {
+interface PolicyFormProps {
+  workspace: string;
+  saved: ContactPolicy | undefined;
+  onRecordConsent: () => void;
+}
+
+function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
   const who = useActorFields({ why: false });
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
   const [draft, setDraft] = useState<PolicyDraft>();
@@ -71,6 +80,16 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   const mayEdit = useCan("workspace.write");
   return (
     <form className={style.sections} onSubmit={save.submit}>
+      {supportsConsentRules() && (
+        <Panel title="Consent">
+          <RequirementFields
+            workspace={workspace}
+            value={policy.requireConsent ?? "none"}
+            choose={(requireConsent) => edit({ requireConsent })}
+            onRecordConsent={onRecordConsent}
+          />
+        </Panel>
+      )}
       <TopicsPanel topics={policy.topics} set={(topics) => edit({ topics })} />
       <FrequencyCaps rules={policy.caps} names={names} set={(caps) => edit({ caps })} />
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />
@@ -158,11 +177,13 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
 export default function MessagingSection({ workspace }: { workspace: string }) {
   const read = useRead(Templates.method.getContactPolicy, { workspace });
   const readOnly = !useCan("workspace.write");
+  const [isRecording, setRecording] = useState(false);
   return (
     <ReadResult read={read} lines={8}>
       {({ policy }) => (
         <fieldset className={shared.plain} disabled={readOnly} aria-label="Contact policy">
-          <PolicyForm key={workspace} workspace={workspace} saved={policy} />
+          <PolicyForm key={workspace} workspace={workspace} saved={policy} onRecordConsent={() => setRecording(true)} />
+          {isRecording && <RecordConsentDialog workspace={workspace} close={() => setRecording(false)} />}
         </fieldset>
       )}
     </ReadResult>

@@ -37,3 +37,14 @@ test("topics, translations and postponement settings are unchanged after saving 
   };
   expect(parse(writePolicy("", readPolicy(JSON.stringify(policy))))).toEqual(policy);
 });
+
+test("the consent setting is written only once it is chosen, and choosing none is an answer too", () => {
+  expect(writePolicy(text, { ...readPolicy(text), country: "NO" })).not.toContain("require_consent");
+  expect(writePolicy("", { ...readPolicy(""), requireConsent: "none" })).toBe("require_consent: none\n");
+
+  const saved = "require_consent: broadcasts\n";
+  expect(parse(writePolicy(saved, { ...readPolicy(saved), country: "NO" }))).toEqual({
+    require_consent: "broadcasts",
+    country: "NO",
+  });
+});

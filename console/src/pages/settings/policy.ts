@@ -1,5 +1,6 @@
 // The contact policy as form values, and back to its YAML text.
 import { parseDocument } from "yaml";
+import type { ConsentRequirement } from "../../api/messaging/consent";
 
 export interface FrequencyCap {
   of: string[];
@@ -31,6 +32,8 @@ export interface QuietHours {
 }
 
 export interface Policy {
+  /** Absent until someone has chosen. */
+  requireConsent?: ConsentRequirement;
   /** An ISO 3166 code, or empty. */
   country: string;
   channels: string[];
@@ -72,6 +75,7 @@ const writeTopicText = ({ title, description }: TopicText) => ({
 });
 
 interface StoredPolicy {
+  require_consent?: ConsentRequirement | null;
   country?: string | null;
   channels?: OneOrManyNames;
   caps?: { of: OneOrManyNames; at_most: number; within: string; postpone?: boolean | string; max_delay?: string }[];
@@ -87,6 +91,7 @@ interface StoredPolicy {
 export function readPolicy(text: string): Policy {
   const stored = (parseDocument(text).toJS() ?? {}) as StoredPolicy;
   return {
+    requireConsent: stored.require_consent ?? undefined,
     country: (stored.country ?? "").toUpperCase(),
     channels: toNameList(stored.channels),
     caps: (stored.caps ?? []).map((cap) => ({
@@ -143,5 +148,6 @@ export function writePolicy(text: string, policy: Policy): string {
     if (sections[key].length === 0) document.delete(key);
     else document.set(key, document.createNode(sections[key], { aliasDuplicateObjects: false }));
   }
+  if (policy.requireConsent) document.set("require_consent", policy.requireConsent);
   return Object.keys((document.toJS() ?? {}) as object).length === 0 ? "" : document.toString();
 }

@@ -7,6 +7,7 @@ import { setJourneyTitle } from "../gestures";
 import { readRecordKey } from "../signal-data/record-key";
 import { ID_TAKEN_MESSAGE } from "../use-problems";
 import { readOwnVariables, readVariables } from "../variable-signals";
+import { RequireConsentField } from "./consent";
 import { useForm, useValue } from "./context";
 import {
   ChipsField,
@@ -243,6 +244,7 @@ export function JourneyForm() {
       />
       <GoalAndReentry />
       <TopicField path={[]} />
+      <RequireConsentField />
       <OwnerFields />
       <AdvancedFields
         path={[]}

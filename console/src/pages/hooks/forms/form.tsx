@@ -20,6 +20,7 @@ import {
   Time,
   useActorFields,
 } from "../../../components";
+import { ConsentQuestion } from "../../../consent/question";
 import { formatNumber, pluralise } from "../../../format/numbers";
 import { humaniseId, toSentence } from "../../../format/states";
 import { formatClockTime, toMicros } from "../../../format/times";
@@ -169,6 +170,7 @@ const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse
       {details.form?.confirmedType && <WelcomePanel {...form} details={details.form} />}
     </div>
     <SharePanel details={details} />
+    <ConsentQuestion workspace={form.workspace} />
     <KeptEvents workspace={form.workspace} name={form.hook.name} />
     <SubmissionsPanel details={details} />
     <CliEquivalent>{`sojourn hook show ${form.hook.name}`}</CliEquivalent>

@@ -1,0 +1,18 @@
+import type { ConsentRequirement, ConsentTotals } from "../api/messaging/consent";
+import { formatNumber, pluralise } from "../format/numbers";
+
+/** Says how many of today's customers a choice leaves out. */
+export function describeLeftOut(requirement: ConsentRequirement, { subscribed, neverAsked }: ConsentTotals): string {
+  if (neverAsked === 0n) return "This leaves out nobody whom you can email today.";
+
+  const people = `${formatNumber(neverAsked)} of the ${pluralise(subscribed + neverAsked, "person", "people")}`;
+  const subject = `${people} with a usable address ${neverAsked === 1n ? "was" : "were"} never asked`;
+  switch (requirement) {
+    case "none":
+      return `${subject}, and will get broadcasts and journeys’ messages anyway.`;
+    case "broadcasts":
+      return `${subject}, and will be left out of broadcasts.`;
+    case "all":
+      return `${subject}, and will get only transactional messages.`;
+  }
+}
