@@ -61,15 +61,25 @@ export function EntryTrend({ entries }: { entries: readonly number[] }) {
   return <Sparkline values={entries} label={label} />;
 }
 
-/** Reads as "33% (1 of 3)". */
-export function ConversionRate({ converted, entered }: { converted: bigint; entered: bigint }) {
-  if (entered === 0n) return <MutedText>–</MutedText>;
+interface SuccessRate {
+  measure: "goal" | "converted";
+  successes: bigint;
+  entries: bigint;
+  mayBeLow: boolean;
+}
+
+/** Reads as "33% (1 of 3)". A journey that does not measure success has no `rate`. */
+export function ConversionRate({ rate }: { rate: SuccessRate | undefined }) {
+  if (!rate || rate.entries === 0n) return <MutedText>–</MutedText>;
+  const { measure, successes, entries, mayBeLow } = rate;
   return (
     <span className={style.rate}>
-      <b data-converted={converted > 0n}>{formatPercent(converted, entered)}</b>{" "}
+      <b data-converted={successes > 0n}>{formatPercent(successes, entries)}</b>{" "}
       <small>
         <ScreenReaderText>(</ScreenReaderText>
-        {formatNumber(converted)} of {formatNumber(entered)}
+        {mayBeLow && "at least "}
+        {formatNumber(successes)} of {formatNumber(entries)}
+        {measure === "goal" && " reached the goal"}
         <ScreenReaderText>)</ScreenReaderText>
       </small>
     </span>

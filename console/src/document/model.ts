@@ -111,6 +111,8 @@ export interface Journey {
   name: string;
   title: string;
   goal?: { stage: string; within?: string };
+  /** The signal types of a goal that is a signal. */
+  goalSignals?: string[];
   entry: EntryRule[];
   exit: JourneyRule[];
   /** Deadlines of the journey; those without `move` end it as *expired*. */
@@ -128,6 +130,7 @@ export function journeyFromTree(root: Node): Journey {
   const name = scalarText(childNode(root, "journey")) ?? "";
   const goal = childNode(root, "goal");
   const goalStage = scalarText(childNode(goal, "stage"));
+  const goalSignals = childNode(goal, "on");
   const within = describeWait(childNode(goal, "within"));
   const stages = listItems(childNode(root, "stages")).flatMap(
     ({ item, index }) => parseStage(item, ["stages", index]) ?? [],
@@ -136,6 +139,7 @@ export function journeyFromTree(root: Node): Journey {
     name,
     title: scalarText(childNode(root, "title")) ?? humaniseId(name),
     ...(goalStage === undefined ? {} : { goal: { stage: goalStage, ...(within === undefined ? {} : { within }) } }),
+    ...(goalSignals && { goalSignals: toStringList(nodeToValue(goalSignals)) }),
     entry: listItems(childNode(root, "entry")).map(({ item, index }) => parseEntryRule(item, ["entry", index])),
     exit: listItems(childNode(root, "exit")).map(({ item, index }) => parseRule(item, ["exit", index])),
     deadlines: listOrOne(findItem(root, ["deadline"])?.item, ["deadline"]).map(({ item, path }) => {

@@ -3,7 +3,6 @@ import { useQueries } from "@tanstack/react-query";
 import { call } from "../core/client";
 import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { formatRate } from "../../format/numbers";
 import { toStatusKeyword } from "../executions/list";
 import { queryKeyOf } from "../core/read";
 
@@ -55,8 +54,7 @@ export function countEnds(report: ReportResponse): EndCounts {
 }
 
 /**
- * The last steps, as Path Finder names them, of the executions that `formatConversionRate` counts. Exit rules convert
- * too.
+ * The last steps, as Path Finder names them, of the executions that converted. Exit rules convert too.
  */
 export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
   ...new Set(
@@ -75,7 +73,3 @@ export const conversionDenominator = (report: ReportResponse): bigint =>
   report.outcomes
     .filter(({ status, outcome }) => status === Status.STOPPED && outcome === "merged")
     .reduce((rest, { count }) => rest - count, countEntries(report));
-
-/** The conversion rate: "33% (1 of 3)". */
-export const formatConversionRate = (report: ReportResponse): string =>
-  formatRate(countEnds(report).converted, conversionDenominator(report));

@@ -98,6 +98,8 @@ export function checkJourney(root: Value): ValidationFinding[] {
   }
   for (const path of [...itemPaths(root, ["entry"]), ...itemPaths(root, ["exit"])]) rule(path);
   deadlines([]);
+  ifPresent(["goal", "on"], "Enter a signal.");
+  condition(["goal", "where"]);
   wait(["goal", "within"]);
   const variables = valueAt(root, ["variables"]);
   for (const name of isMap(variables) ? Object.keys(variables) : [])

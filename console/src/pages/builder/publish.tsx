@@ -2,6 +2,7 @@
 import { Fragment, useMemo, useState } from "react";
 import { navigate } from "../../routing";
 import { type Journey, diffLines, parsePlainValue, valueAt } from "../../document";
+import { canConvert } from "../../document/success";
 import {
   ConfirmDialog,
   Icon,
@@ -296,6 +297,9 @@ export default function PublishDialog({
       )}
       {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
         <p>Customers who have finished can enter again. To allow it only once, change Re-entry in Journey settings.</p>
+      )}
+      {plan?.valid && first && !journey.goal && !journey.goalSignals && !canConvert(journey) && (
+        <p>It will show no conversion rate until you say what counts as success, in Journey settings.</p>
       )}
       {first && <TestRunTag tried={tried} />}
       {plan && !plan.valid && (

@@ -2,6 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import type { Journey } from "../../document";
+import { canConvert } from "../../document/success";
 import { Button, Icon, MutedText, ErrorBox } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
@@ -60,8 +61,12 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   return (
     <div className={style.replay}>
       <p>
-        <b>{formatPercent(after.get("converted") ?? 0n, mine.started)}</b> would have converted;{" "}
-        {formatPercent(before.get("converted") ?? 0n, live.started)} did with version {liveVersion}.{" "}
+        {(canConvert(journey) || before.has("converted")) && (
+          <>
+            <b>{formatPercent(after.get("converted") ?? 0n, mine.started)}</b> would have converted;{" "}
+            {formatPercent(before.get("converted") ?? 0n, live.started)} did with version {liveVersion}.{" "}
+          </>
+        )}
         <MutedText>
           {data.more ? "The last " : ""}
           {pluralise(customers, "customer")}, {pluralise(signals, "signal")}.

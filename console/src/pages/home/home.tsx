@@ -1,6 +1,6 @@
 // The overview: how the journeys are doing, and anything that needs attention.
 import { lazy, Suspense } from "react";
-import { navigate, type HomePeriod, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, type HomePeriod, Link, type Route, type WorkspaceRoute } from "../../routing";
 import {
   ChoiceGroup,
   type Column,
@@ -18,8 +18,6 @@ import { ConversionRate, StageBar } from "../../components/journey-cells";
 import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 import {
-  countEnds,
-  conversionDenominator,
   type JourneyInfo,
   Journeys,
   JourneyState,
@@ -29,6 +27,7 @@ import {
 } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useDailyCounts } from "../../api/analytics/daily";
+import { type SuccessRate, useSuccessRates } from "../../api/analytics/goals";
 import { useIsSample } from "../../api/journeys/sample";
 import { inProgressFilter } from "./counts";
 import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
@@ -55,7 +54,13 @@ const stateLabels: Partial<Record<JourneyState, string>> = {
   [JourneyState.DRAINING]: "draining",
 };
 
-const journeyColumns = (ofPeriod: Column<JourneyInfo>[], reports: JourneyReports): Column<JourneyInfo>[] => [
+/** The records that a rate counts. Those that reached a signal goal cannot be listed, so the journey's page stands in. */
+const routeOfRate = (name: string, { measure }: SuccessRate): Route =>
+  measure === "goal"
+    ? { page: "journey", name }
+    : { page: "executions", filter: { journey: [name], outcome: ["converted"] }, order: "ended", newest: true };
+
+const journeyColumns = (ofPeriod: Column<JourneyInfo>[], reports: JourneyReports, rateOf: (journey: JourneyInfo) => SuccessRate | undefined): Column<JourneyInfo>[] => [
   {
     key: "journey",
     title: "Journey",
@@ -92,22 +97,10 @@ const journeyColumns = (ofPeriod: Column<JourneyInfo>[], reports: JourneyReports
     key: "rate",
     title: "Conversion rate, all time",
     number: true,
-    render: ({ name }) => {
-      const report = reports.get(name);
-      return (
-        report && (
-          <Link
-            to={{
-              page: "executions",
-              filter: { journey: [name], outcome: ["converted"] },
-              order: "ended",
-              newest: true,
-            }}
-          >
-            <ConversionRate converted={countEnds(report).converted} entered={conversionDenominator(report)} />
-          </Link>
-        )
-      );
+    render: (journey) => {
+      const rate = rateOf(journey);
+      const cell = <ConversionRate rate={rate} />;
+      return rate ? <Link to={routeOfRate(journey.name, rate)}>{cell}</Link> : cell;
     },
   },
 ];
@@ -120,6 +113,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
     workspace,
     journeys.map((journey) => journey.name),
   );
+  const rateOf = useSuccessRates(workspace, journeys, reports);
   const seesJourneys = useCan("journeys.read");
   const seesReports = useCan("reports.read");
   const seesRecords = useCan("executions.read");
@@ -141,7 +135,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       <AttentionPanel workspace={workspace} delivery={delivery} />
     </Suspense>
   );
-  const columns = journeyColumns(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports);
+  const columns = journeyColumns(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports, rateOf);
 
   return (
     <Page

@@ -6,6 +6,8 @@ import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { useLongReport } from "../../api/analytics/long-reports";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { signalGoalLabel } from "../../document/success";
 import { ExperimentMetrics, BaselineComparison, areMetricsComputed } from "./experiment-metrics";
 import style from "./experiments.module.css";
 
@@ -20,7 +22,10 @@ const formatPercentagePoints = (fraction: number) =>
 const successTitle = ({ goal, outcome }: ExperimentPeriod) =>
   goal === "" && outcome !== "" ? humaniseId(outcome) : "Reached the goal";
 
-const groupColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
+const measuresSuccess = ({ goal, outcome, signalGoal }: ExperimentPeriod) =>
+  goal !== "" || outcome !== "" || signalGoal !== undefined;
+
+const groupColumns: Column<ExperimentGroup>[] = [
   {
     key: "group",
     title: "Group",
@@ -33,6 +38,9 @@ const groupColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   },
   { key: "share", title: "Share", number: true, render: ({ share }) => `${formatDecimal(share)}%` },
   { key: "customers", title: "Customers", number: true, render: ({ customers }) => formatNumber(customers) },
+];
+
+const resultColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   { key: "goals", title: successTitle(period), number: true, render: ({ goals }) => formatNumber(goals) },
   {
     key: "rate",
@@ -60,8 +68,9 @@ const groupColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   },
 ];
 
-function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): string {
-  if (goal === "" && outcome === "") return "Give the journey a goal or a converted end to compare the groups.";
+function whyNoWinner(period: ExperimentPeriod): string {
+  const { groups, current } = period;
+  if (!measuresSuccess(period)) return "Give the journey a goal or a converted end to compare the groups.";
   if (groups.length < 2) return "Only one group has a share, so there is nothing to compare.";
   if (!current) return "No group was clearly ahead.";
   if (groups.some(({ customers }) => customers < MIN_CUSTOMERS_PER_GROUP))
@@ -84,7 +93,7 @@ function ExperimentVerdict({ period }: { period: ExperimentPeriod }) {
       </Notice>
     );
   if (!areMetricsComputed(period) || period.metricsWarning !== "")
-    return <MutedText>{name} leads on the goal. Check the metrics before you adopt it.</MutedText>;
+    return <MutedText>{name} leads on the goal. Check the {period.metrics.length > 0 ? "metrics" : "warning"} before you adopt it.</MutedText>;
   return (
     <Notice tone="good">
       {name} is the winner.{current && " Publish new shares to send more customers there."}
@@ -92,26 +101,43 @@ function ExperimentVerdict({ period }: { period: ExperimentPeriod }) {
   );
 }
 
-function PeriodResults({
-  split,
-  period,
-  failure,
-}: {
+/** Stands in for the results of a signal goal, which are computed from history. */
+function UnavailableResults({ reason }: { reason: string | undefined }) {
+  if (!reason) return <MutedText>Counting who reached the goal…</MutedText>;
+  return <Notice tone="warn">Couldn’t count who reached the goal: {reason}</Notice>;
+}
+
+interface PeriodResultsProps {
+  workspace: string;
   split: string;
   period: ExperimentPeriod;
   failure: string | undefined;
-}) {
-  const { groups, sampleMismatch, mergesAcross } = period;
+}
+
+function PeriodResults({ workspace, split, period, failure }: PeriodResultsProps) {
+  const titles = useSignalTitles(workspace);
+  const { groups, sampleMismatch, mergesAcross, signalGoal, goalsUnavailable, metrics, metricsWarning } = period;
+  const hasResults = measuresSuccess(period) && !goalsUnavailable;
   return (
     <div className={style.period}>
+      {signalGoal && <p>Goal: {signalGoalLabel(signalGoal, "the split", titles.of)}.</p>}
       <Table
         caption={`${humaniseId(split)}: ${periodName(period)}`}
-        columns={groupColumns(period)}
+        columns={hasResults ? [...groupColumns, ...resultColumns(period)] : groupColumns}
         rows={groups}
         keyOf={({ group }) => group}
       />
-      <ExperimentMetrics period={period} failure={failure} />
-      <ExperimentVerdict period={period} />
+      {goalsUnavailable ? (
+        <UnavailableResults reason={period.metricsError || failure} />
+      ) : (
+        <>
+          <ExperimentMetrics period={period} failure={failure} />
+          {metrics.length === 0 && metricsWarning !== "" && (
+            <Notice tone="warn">Read the results with care: {metricsWarning.replaceAll("`", "")}.</Notice>
+          )}
+          <ExperimentVerdict period={period} />
+        </>
+      )}
       {sampleMismatch && (
         <Notice tone="warn">The group sizes don’t fit the shares, so the result may be biased.</Notice>
       )}
@@ -124,15 +150,15 @@ function PeriodResults({
 
 export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
   const read = useRead(Experiments.method.get, { workspace, journey, skipMetrics: true }, { every: 10_000 });
-  // Metrics are computed from history, so the counts are shown without waiting for them.
+  // Metrics and signal goals are computed from history, so the counts are shown without waiting for them.
   const periodsRead = read.data?.experiments.flatMap(({ periods }) => periods) ?? [];
-  const hasMetrics = periodsRead.some(({ metrics }) => metrics.length > 0);
+  const needsHistory = periodsRead.some(({ metrics, signalGoal }) => metrics.length > 0 || signalGoal !== undefined);
   const full = useLongReport(Experiments.method.get, { workspace, journey }, (response) => response, {
     every: 10_000,
-    when: hasMetrics,
+    when: needsHistory,
   });
   if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
-  const { experiments } = hasMetrics && full.data && !full.error ? full.data : read.data;
+  const { experiments } = needsHistory && full.data && !full.error ? full.data : read.data;
   return experiments.map(({ split, periods }) => (
     <Panel key={split} title={`Experiment: ${humaniseId(split)}`}>
       <ProgressNote {...full} />
@@ -141,7 +167,7 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
           <summary>
             {periodName(period)} {period.current && <MutedText>· running</MutedText>}
           </summary>
-          <PeriodResults split={split} period={period} failure={full.error?.title} />
+          <PeriodResults workspace={workspace} split={split} period={period} failure={full.error?.title} />
         </details>
       ))}
     </Panel>

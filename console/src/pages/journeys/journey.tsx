@@ -9,6 +9,8 @@ import { humaniseId } from "../../format/states";
 import { Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useMessagePeriod } from "../../api/analytics/daily";
+import { successRateOf, useGoalResults } from "../../api/analytics/goals";
+import { useJourneys } from "../../api/journeys/journey";
 import { useSession } from "../../api/access/session";
 import { useTitledJourney } from "../../api/signals/signal-titles";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
@@ -18,6 +20,7 @@ import { type JourneyRoute, Toolbar } from "./toolbar";
 
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
+const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
 const RolloutNotice = lazy(() => import("./rollout"));
 const StrandedNotice = lazy(() => import("./stranded"));
@@ -50,6 +53,12 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const values = read.data?.values ?? "";
   const written = useMemo(() => journeyFromJson(values), [values]);
   const journey = useTitledJourney(workspace, written);
+  // Every version is measured by the live version's goal.
+  const liveVersion = { name, version: info?.liveVersion ?? 0 };
+  const live = useJourneys(workspace, info && seesReports ? [liveVersion] : [])(liveVersion);
+  const hasSignalGoal = live?.goalSignals !== undefined;
+  const goal = useGoalResults(workspace, name, version, hasSignalGoal);
+  const goalResults = hasSignalGoal ? goal.data : undefined;
   const period = useMessagePeriod(workspace, name);
   const figures = useMemo(() => report.data && diagramMetrics(report.data), [report.data]);
   const selected = useMemo(() => (at === undefined ? undefined : { stage: at }), [at]);
@@ -151,7 +160,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
           journey, then migrate the customers who are in it.
         </Notice>
       )}
-      <Toolbar place={place} show={show} as={as} info={info} report={report.data} />
+      <Toolbar place={place} show={show} as={as} info={info} report={report.data} rate={successRateOf(live, report.data, goalResults)} goalResults={goalResults} />
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{
@@ -187,6 +196,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
                     place={place}
                     journey={journey}
                     report={report.data}
+                    goalResults={goalResults}
                     at={at}
                     close={() => select(undefined)}
                   />
@@ -201,6 +211,11 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
           )
         }
       </ReadResult>
+      <Suspense>
+        {live && journey && (hasSignalGoal || live.goal) && (
+          <GoalPanel workspace={workspace} live={live} journey={journey} report={report.data} results={goal} />
+        )}
+      </Suspense>
       <Suspense>
         {read.data && (
           <JourneyDetails

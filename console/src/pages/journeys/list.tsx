@@ -20,8 +20,6 @@ import { journeyTitle, humaniseId } from "../../format/states";
 import {
   call,
   type Draft,
-  countEnds,
-  conversionDenominator,
   type JourneyInfo,
   Journeys,
   useApiQuery,
@@ -30,6 +28,7 @@ import {
 } from "../../api";
 import { useCan } from "../../api/access/can";
 import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
+import { useSuccessRates } from "../../api/analytics/goals";
 import { ChangeStateDialog } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";
@@ -70,6 +69,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
     workspace,
     journeys.map((journey) => journey.name),
   );
+  const rateOf = useSuccessRates(workspace, journeys, reports);
   const drafts = useRead(Journeys.method.listDrafts, { workspace }, { every: 15_000 }).data?.drafts ?? [];
   const fresh = drafts.filter((draft) => !journeys.some(({ name }) => name === draft.journey));
   const [changing, setChanging] = useState<JourneyInfo>();
@@ -147,12 +147,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       key: "converted",
       title: "Conversion rate",
       number: true,
-      render: ({ name }) => {
-        const report = reports.get(name);
-        return (
-          report && <ConversionRate converted={countEnds(report).converted} entered={conversionDenominator(report)} />
-        );
-      },
+      render: (journey) => <ConversionRate rate={rateOf(journey)} />,
     },
   ];
   return (

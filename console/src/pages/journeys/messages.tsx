@@ -4,12 +4,14 @@ import { actionKey } from "../../document/actions";
 import type { Stage } from "../../document/model";
 import { fillWithSamples } from "../../document/samples";
 import { MutedText } from "../../components";
+import { formatRevenue } from "../../format/money";
 import { formatNumber, formatPercent } from "../../format/numbers";
 import type { ReportResponse } from "../../api";
+import type { GetGoalResponse } from "../../api/analytics/goals";
 import { parsePlace } from "../../document/place";
 import style from "./stage-panel.module.css";
 
-type MessageCounts = ReportResponse["messages"][number];
+export type MessageCounts = ReportResponse["messages"][number];
 
 function skipReasons({ kind, skippedNoRelay, skippedNoAddress }: MessageCounts): string {
   const address = kind === "email" ? "an email address" : "a number or address";
@@ -37,10 +39,43 @@ function countLines(counts: MessageCounts) {
 
 const isOnMoveAction = ({ place }: MessageCounts) => parsePlace(place).part === "on_move";
 
-export function StageMessages({ stage, report }: { stage: Stage; report: ReportResponse | undefined }) {
+/** Undefined if only an earlier version has the message, or if it belongs to no stage. */
+export const findMessageAction = (stage: Stage | undefined, { place }: MessageCounts) =>
+  stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
+
+/** The goal signals that followed an email, and their revenue. */
+export const findEmailResults = ({ emails }: GetGoalResponse, { place, stage, label }: MessageCounts) =>
+  emails.find((email) => email.place === place && email.stage === stage && email.label === label) ?? {
+    conversions: 0n,
+    revenue: [],
+  };
+
+function GoalLines({ results, counts }: { results: GetGoalResponse; counts: MessageCounts }) {
+  const { conversions, revenue } = findEmailResults(results, counts);
+  return (
+    <>
+      <dt>Conversions</dt>
+      <dd>{formatNumber(conversions)}</dd>
+      {results.goal?.amount && (
+        <>
+          <dt>Revenue</dt>
+          <dd>{formatRevenue(revenue)}</dd>
+        </>
+      )}
+    </>
+  );
+}
+
+interface StageMessagesProps {
+  stage: Stage;
+  report: ReportResponse | undefined;
+  goalResults: GetGoalResponse | undefined;
+}
+
+export function StageMessages({ stage, report, goalResults }: StageMessagesProps) {
   const messages = report?.messages.filter((counts) => counts.stage === stage.name || isOnMoveAction(counts)) ?? [];
   return messages.map((counts, index) => {
-    const action = stage.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(counts.place));
+    const action = findMessageAction(stage, counts);
     const label = action?.label ?? fillWithSamples(counts.label);
     const otherwise = isOnMoveAction(counts) ? "on every move, total for all stages" : "in an earlier version";
     return (
@@ -57,6 +92,7 @@ export function StageMessages({ stage, report }: { stage: Stage; report: ReportR
               </dd>
             </Fragment>
           ))}
+          {goalResults && counts.kind === "email" && <GoalLines results={goalResults} counts={counts} />}
         </dl>
         {!counts.untracked && counts.sentUntracked > 0n && (
           <MutedText>

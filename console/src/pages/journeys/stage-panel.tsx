@@ -7,6 +7,7 @@ import { formatNumber } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
 import { countEntries, type ReportResponse } from "../../api";
+import type { GetGoalResponse } from "../../api/analytics/goals";
 import style from "./stage-panel.module.css";
 import { StageMessages } from "./messages";
 
@@ -24,12 +25,14 @@ export default function StagePanel({
   place,
   journey,
   report,
+  goalResults,
   at,
   close,
 }: {
   place: JourneyRoute;
   journey: Journey;
   report: ReportResponse | undefined;
+  goalResults: GetGoalResponse | undefined;
   at: string;
   close: () => void;
 }) {
@@ -139,7 +142,7 @@ export default function StagePanel({
               </div>
             ),
         )}
-        <StageMessages stage={stage} report={report} />
+        <StageMessages stage={stage} report={report} goalResults={goalResults} />
       </div>
     </Panel>
   );

@@ -1,9 +1,11 @@
 // The view options, totals and analytics links above a journey's canvas.
 import { navigate, Link, type WorkspaceRoute, type JourneyMetric } from "../../routing";
 import { ChoiceGroup, Explanation, Picker } from "../../components";
-import { pluralise, formatNumber } from "../../format/numbers";
+import { pluralise, formatNumber, formatRate } from "../../format/numbers";
 import { formatDate } from "../../format/times";
-import { formatConversionRate, type JourneyInfo, conversionDenominator, type ReportResponse } from "../../api";
+import { formatRevenue } from "../../format/money";
+import type { JourneyInfo, ReportResponse } from "../../api";
+import type { GetGoalResponse, SuccessRate } from "../../api/analytics/goals";
 import { useCan } from "../../api/access/can";
 import style from "./journeys.module.css";
 
@@ -21,9 +23,14 @@ interface ToolbarProps {
   as: "drawing" | "table";
   info: JourneyInfo | undefined;
   report: ReportResponse | undefined;
+  rate: SuccessRate | undefined;
+  goalResults: GetGoalResponse | undefined;
 }
 
-export function Toolbar({ place, show, as, info, report }: ToolbarProps) {
+const describeRate = ({ measure, successes, entries, mayBeLow }: SuccessRate) =>
+  `${measure === "goal" ? "reached the goal" : "converted"} ${mayBeLow ? "at least " : ""}${formatRate(successes, entries)}`;
+
+export function Toolbar({ place, show, as, info, report, rate, goalResults }: ToolbarProps) {
   const { name, version } = place;
   const seesReports = useCan("reports.read");
   const seesPaths = useCan("paths.read");
@@ -66,7 +73,8 @@ export function Toolbar({ place, show, as, info, report }: ToolbarProps) {
           {formatNumber(report.started)} entered · {formatNumber(report.active)} in progress
           {version !== undefined && report.migratedIn > 0n && ` · ${formatNumber(report.migratedIn)} migrated in`}
           {version !== undefined && report.migratedOut > 0n && ` · ${formatNumber(report.migratedOut)} migrated out`}
-          {conversionDenominator(report) > 0n && ` · converted ${formatConversionRate(report)}`}
+          {rate && rate.entries > 0n && ` · ${describeRate(rate)}`}
+          {goalResults && goalResults.revenue.length > 0 && ` · revenue ${formatRevenue(goalResults.revenue)}`}
           {report.missingShards.length > 0 &&
             ` · excludes ${pluralise(report.missingShards.length, "unavailable shard")}`}{" "}
           <Explanation />

@@ -38,6 +38,14 @@ stages:
   - { stage: done, end: converted }
 `;
 
+/** A journey has only one goal, so the other kind needs a sample of its own. */
+const signalGoalSample = `
+journey: sample
+instance_key: signal.data.id
+goal: { on: a, amount: signal.data.total }
+stages: [{ stage: done, end: neutral }]
+`;
+
 const pathsIn = (value: Value | undefined, path: Path): Path[] => [
   path,
   ...(isMap(value)
@@ -112,7 +120,7 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
   renderedPaths("journey: a\nstages: [{ stage: b, transitions: [{ to: b, at: x }, { to: b, after: { days: 1 } }] }]");
   await vi.dynamicImportSettled();
   const offered = new Map<Schema, Set<string>>();
-  for (const path of renderedPaths(sample)) {
+  for (const path of [sample, signalGoalSample].flatMap((text) => renderedPaths(text))) {
     for (const [index, key] of path.entries()) {
       for (const owner of schemasAt(path.slice(0, index)))
         offered.set(owner, (offered.get(owner) ?? new Set()).add(String(key)));

@@ -26,6 +26,7 @@ import {
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
+import { GoalFields } from "./goal";
 import { CommittingInput } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { OncePerField } from "./once-per";
@@ -35,7 +36,7 @@ import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
 import { DeadlinesSection } from "./timers";
 import { TopicField } from "./topic";
 import { KeptFieldProblems, VariableSourceFields } from "./variable-fields";
-import { DurationField, WaitField } from "./wait";
+import { DurationField } from "./wait";
 
 function EntryTriggersSection() {
   const { journey, value, act } = useForm();
@@ -164,9 +165,8 @@ function VariablesSection() {
   );
 }
 
-function GoalAndReentry() {
+function ReentryAndTiming() {
   const { act } = useForm();
-  const [goal] = useValue(["goal", "stage"]);
   const [mode = "after_exit"] = useValue(["reentry", "mode"]);
   return (
     <div className={style.fields}>
@@ -184,18 +184,6 @@ function GoalAndReentry() {
           choose={(next) => act(setOrRemove(["reentry"], { mode: next }))}
         />
         {mode === "after_exit" && <DurationField path={["reentry", "wait"]} label="Wait before re-entry" />}
-      </div>
-      <div className={style.plain} data-path="goal">
-        <ProblemMessages problems={useProblemsAt(["goal"], false)} />
-        <DropdownField
-          path={["goal", "stage"]}
-          label="Goal"
-          options={[["", "None"], ...useStageOptions()]}
-          choose={(stage) =>
-            act(stage === "" ? setOrRemove(["goal"], undefined) : setOrRemove(["goal", "stage"], stage))
-          }
-        />
-        {goal !== undefined && <WaitField optional path={["goal", "within"]} label="Reach the goal within" />}
       </div>
       <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
       <ReorderField />
@@ -237,12 +225,13 @@ export function JourneyForm() {
       <KeptFieldProblems />
       <OncePerField />
       <ExitRulesSection />
+      <GoalFields />
       <DeadlinesSection
         path={["deadline"]}
         title="Journey deadlines"
         hint="Limit how long a customer stays in the journey."
       />
-      <GoalAndReentry />
+      <ReentryAndTiming />
       <TopicField path={[]} />
       <RequireConsentField />
       <OwnerFields />

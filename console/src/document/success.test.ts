@@ -1,0 +1,41 @@
+import { expect, test } from "vitest";
+import { journeyFromJson } from "./model";
+import { canConvert, parseAmount, printAmount, signalGoalLabel } from "./success";
+
+function journeyWith(keys: object) {
+  const journey = journeyFromJson(JSON.stringify({ journey: "a", stages: [{ stage: "b", end: "neutral" }], ...keys }));
+  if (!journey) throw new Error("the journey was not read");
+  return journey;
+}
+
+test("a journey can convert only at a converted end or by a converting exit rule", () => {
+  expect(canConvert(journeyWith({ exit: [{ on: "left" }], goal: { stage: "b" } }))).toBe(false);
+  expect(canConvert(journeyWith({ exit: [{ on: "paid", outcome: "converted" }] }))).toBe(true);
+  expect(canConvert(journeyWith({ stages: [{ stage: "b", end: "converted" }] }))).toBe(true);
+});
+
+test("a goal names either a stage or signals", () => {
+  expect(journeyWith({ goal: { on: "paid", within: "7d" } })).toMatchObject({ goalSignals: ["paid"] });
+  expect(journeyWith({ goal: { on: "paid" } }).goal).toBeUndefined();
+  expect(journeyWith({ goal: { stage: "b" } }).goalSignals).toBeUndefined();
+});
+
+test("a signal goal is described with its titles, its period and its filter", () => {
+  const goal = { on: ["paid", "booked"], condition: 'signal.data.plan == "pro"', within: "7d" };
+  expect(signalGoalLabel(goal, "the entry", (type) => type.toUpperCase())).toBe(
+    "PAID or BOOKED within 7 days of the entry, if plan is pro",
+  );
+  expect(signalGoalLabel({ on: ["paid"], condition: "", within: "" }, "the split", String)).toBe(
+    "paid at any time after the split",
+  );
+});
+
+test("an amount in cents is divided without rounding, and other expressions are kept whole", () => {
+  const amount = { field: "signal.data.amount_paid", inCents: true };
+  expect(printAmount(amount)).toBe("double(signal.data.amount_paid) / 100.0");
+  expect(parseAmount(printAmount(amount))).toEqual(amount);
+  expect(printAmount({ field: "", inCents: true })).toBe("");
+
+  const sum = "double(signal.data.a) + double(signal.data.b) / 100.0";
+  expect(parseAmount(sum)).toEqual({ field: sum, inCents: false });
+});

@@ -1,0 +1,36 @@
+/** What counts as a journey's success. */
+import { spellOutDuration } from "./duration";
+import { conditionLabel } from "./labels";
+import type { Journey } from "./model";
+
+/** Whether an end or an exit rule has the outcome `converted`. */
+export const canConvert = ({ stages, exit }: Journey): boolean =>
+  stages.some(({ end }) => end === "converted") || exit.some(({ outcome }) => outcome === "converted");
+
+interface SignalGoal {
+  on: readonly string[];
+  condition: string;
+  within: string;
+}
+
+/** "Order placed within 7 days of the entry, if total is more than 0". `start` is the event that starts the period. */
+export function signalGoalLabel({ on, condition, within }: SignalGoal, start: string, titleOf: (type: string) => string) {
+  const period = within === "" ? `at any time after ${start}` : `within ${spellOutDuration(within)} of ${start}`;
+  const filter = condition === "" ? "" : `, if ${conditionLabel(condition, true)}`;
+  return `${on.map((type) => titleOf(type)).join(" or ")} ${period}${filter}`;
+}
+
+/** A goal's `amount`, if it is a single field. */
+export interface GoalAmount {
+  field: string;
+  inCents: boolean;
+}
+
+export const printAmount = ({ field, inCents }: GoalAmount): string =>
+  inCents && field !== "" ? `double(${field}) / 100.0` : field;
+
+/** Any expression that `printAmount` did not write in cents is returned whole, as the field. */
+export function parseAmount(source: string): GoalAmount {
+  const [, field] = /^double\(([^()]+)\) \/ 100\.0$/.exec(source) ?? [];
+  return { field: field ?? source, inCents: field !== undefined };
+}

@@ -1,0 +1,192 @@
+// Asks what counts as the journey's success: a signal, a stage or the outcome.
+import { useState } from "react";
+import { Button, Checkbox } from "../../../components";
+import { textOf } from "../../../document";
+import { SIGNAL_GOAL_FEATURE_LEVEL } from "../../../document/feature-levels";
+import { fieldLabel } from "../../../document/labels";
+import { listTriggerSignals } from "../../../document/model";
+import { canConvert, type GoalAmount, parseAmount, printAmount } from "../../../document/success";
+import { setOrRemove } from "../edits";
+import { chooseSignalGoal, chooseStageGoal, removeGoalAmount } from "../goal";
+import { ConditionsField } from "./conditions";
+import { useForm, useValue } from "./context";
+import { AdvancedFields, DropdownField, Field, type FieldProps, SignalsField, useProblemsAt } from "./fields";
+import style from "./forms.module.css";
+import { CommittingInput, Select } from "./input";
+import { DurationField, WaitField } from "./wait";
+
+/** The choice of a signal, which cannot be mistaken for a stage's ID. */
+const SIGNAL_CHOICE = "@signal";
+
+interface GoalPropertyProps extends FieldProps {
+  /** The label of the empty choice. */
+  none: string;
+  value: string;
+  set: (expression: string, join?: boolean) => void;
+}
+
+/** One of the properties that the goal's signals have arrived with, or else an expression. */
+function PropertySelect({ none, value, set, ...field }: GoalPropertyProps) {
+  const { journey, known } = useForm();
+  const [prefersTyping, setPrefersTyping] = useState(false);
+  const properties = [...new Set(journey.goalSignals?.flatMap((type) => known.properties.get(type) ?? []))];
+  const canChoose = properties.length > 0 && (value === "" || properties.includes(value));
+  const isTyping = prefersTyping || !canChoose;
+
+  const options = properties.map((property) => {
+    const example = known.values.get(property)?.[0];
+    return [property, example ? `${fieldLabel(property)} (${example})` : fieldLabel(property)] as const;
+  });
+  const toggle = canChoose && (
+    <Button small look="quiet" onClick={() => setPrefersTyping(!prefersTyping)}>
+      {isTyping ? "Choose a field" : "Edit as expression"}
+    </Button>
+  );
+  return (
+    <Field {...field} beside={toggle}>
+      {(control) =>
+        isTyping ? (
+          <CommittingInput {...control} code placeholder="signal.data.…" value={value} commit={set} />
+        ) : (
+          <Select {...control} value={value} options={[["", none], ...options]} choose={set} />
+        )
+      }
+    </Field>
+  );
+}
+
+function PropertyField(props: Omit<GoalPropertyProps, "value" | "set">) {
+  const [value, setValue] = useValue(props.path);
+  return <PropertySelect {...props} value={textOf(value)} set={(next, join) => setValue(next || undefined, join)} />;
+}
+
+function AmountFields() {
+  const { act } = useForm();
+  const path = ["goal", "amount"];
+  const [value, setValue] = useValue(path);
+  const amount = parseAmount(textOf(value));
+  const change = (part: Partial<GoalAmount>, join?: boolean) => {
+    const source = printAmount({ ...amount, ...part });
+    if (source === "") act(removeGoalAmount, join);
+    else setValue(source, join);
+  };
+  return (
+    <>
+      <PropertySelect
+        path={path}
+        label="Revenue"
+        none="No revenue"
+        hint="The field with the amount, such as an order’s total."
+        value={amount.field}
+        set={(field, join) => change({ field }, join)}
+      />
+      {amount.field !== "" && !amount.field.includes("(") && (
+        <Checkbox
+          label="The amount is in cents"
+          hint="Stripe, for example, sends 12.50 as 1250."
+          checked={amount.inCents}
+          onChange={({ target }) => change({ inCents: target.checked })}
+        />
+      )}
+    </>
+  );
+}
+
+/** In a journey that runs once per record, says whether the signal must be about that record. */
+function SameRecordField() {
+  const { journey } = useForm();
+  const path = ["goal", "same_instance"];
+  const [instanceKey] = useValue(["instance_key"]);
+  const [chosen, setChosen] = useValue(path);
+  if (instanceKey === undefined && chosen === undefined) return null;
+
+  const awaited = listTriggerSignals({ ...journey, entry: [] });
+  const isImplied = journey.goalSignals?.some((type) => awaited.includes(type));
+  return (
+    <DropdownField
+      path={path}
+      label="Which signals count?"
+      fallback={isImplied ? "true" : ""}
+      options={[
+        ...(chosen === undefined && !isImplied ? [["", "Choose…"] as const] : []),
+        ["true", "Only those about the same order, invoice or other record"],
+        ["false", "Any from the customer, such as their next order"],
+      ]}
+      choose={(next) => setChosen(next === "true")}
+    />
+  );
+}
+
+function SignalGoalFields() {
+  const [amount] = useValue(["goal", "amount"]);
+  const [currency] = useValue(["goal", "currency"]);
+  return (
+    <>
+      <SignalsField
+        one
+        path={["goal", "on"]}
+        label="Goal signal"
+        hint="It also counts after the customer has left the journey."
+      />
+      <DurationField
+        path={["goal", "within"]}
+        label="Reach the goal within"
+        hint="Counted from the entry. Leave it empty for no limit."
+      />
+      <AmountFields />
+      <SameRecordField />
+      <AdvancedFields path={["goal"]} keys={["where", "once_per", "currency"]}>
+        <ConditionsField
+          path={["goal", "where"]}
+          subject="signal.data"
+          label="Goal filter"
+          hint="Only count signals whose properties match."
+        />
+        <PropertyField
+          path={["goal", "once_per"]}
+          label="Count once for each"
+          none="Signal"
+          hint="Choose the order’s ID if several signals can report the same order."
+        />
+        {(amount ?? currency) !== undefined && (
+          <PropertyField
+            path={["goal", "currency"]}
+            label="Currency field"
+            none="Automatic"
+            hint="By default, the signal’s “currency” field, or else the journey’s currency."
+          />
+        )}
+      </AdvancedFields>
+    </>
+  );
+}
+
+export function GoalFields() {
+  const { journey, known, act } = useForm();
+  const { goal, goalSignals, stages } = journey;
+  const offersSignal = goalSignals !== undefined || known.featureLevel >= SIGNAL_GOAL_FEATURE_LEVEL;
+  const options = [
+    ["", canConvert(journey) ? "Ending as converted" : "Nothing, so show no rate"] as const,
+    ...(offersSignal ? [[SIGNAL_CHOICE, "The customer does something, such as placing an order"] as const] : []),
+    ...stages.map(({ name, title }) => [name, `Reaching “${title}”`] as const),
+  ];
+  const choose = (choice: string) => {
+    if (choice === "") act(setOrRemove(["goal"], undefined));
+    else act(choice === SIGNAL_CHOICE ? chooseSignalGoal : chooseStageGoal(choice));
+  };
+  const problems = [...useProblemsAt(["goal"], false), ...useProblemsAt(["goal", "stage"], true)];
+  return (
+    <div className={style.fields} role="group" aria-label="Goal" data-path="goal">
+      <Field path={["goal", "stage"]} label="What counts as success?" problems={problems}>
+        {(control) => (
+          <Select {...control} value={goalSignals ? SIGNAL_CHOICE : (goal?.stage ?? "")} options={options} choose={choose} />
+        )}
+      </Field>
+      {goalSignals ? (
+        <SignalGoalFields />
+      ) : (
+        goal && <WaitField optional path={["goal", "within"]} label="Reach the goal within" />
+      )}
+    </div>
+  );
+}
