@@ -12,7 +12,10 @@ const glossaryTerms = [
     "Ended, or ran out of time, without converting. A journey’s neutral end counts only in a funnel that it cuts short.",
   ],
   ["In progress", "Has not ended or run out of time."],
-  ["Conversion rate", "The share of entries that converted or, if a journey’s goal is a signal, that reached it. Entries that were merged into another are not counted."],
+  [
+    "Conversion rate",
+    "The share of entries that converted or, if a journey’s goal is a signal, that reached it. Entries that were merged into another are not counted.",
+  ],
 ] as const;
 
 export const glossaryLines: readonly ReactNode[] = glossaryTerms.map(([term, meaning]) => (

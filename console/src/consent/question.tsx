@@ -4,7 +4,7 @@ import { useRead } from "../api";
 import { useCan } from "../api/access/can";
 import { type ConsentRequirement, saveConsentRequirement, supportsConsentRules } from "../api/messaging/consent";
 import { Templates } from "../api/messaging/templates";
-import { announce, Button, ErrorBox, MutedText, Panel, useActorFields, useWrite } from "../components";
+import { announce, Button, ErrorBox, Panel, useActorFields, useWrite } from "../components";
 import { Link } from "../routing";
 import style from "./consent.module.css";
 import { RecordConsentDialog } from "./record-dialog";
@@ -21,10 +21,10 @@ function QuestionPanel({ workspace }: { workspace: string }) {
   return (
     <Panel title="Which messages need consent?">
       <form className={style.stack} onSubmit={save.submit}>
-        <MutedText>
+        <p>
           Until you choose, people who were never asked get your broadcasts too. You can change your choice later in the{" "}
           <Link to={{ page: "settings", part: "messaging" }}>messaging settings</Link>.
-        </MutedText>
+        </p>
         <RequirementFields
           workspace={workspace}
           value={requirement}

@@ -14,7 +14,11 @@ interface SignalGoal {
 }
 
 /** "Order placed within 7 days of the entry, if total is more than 0". `start` is the event that starts the period. */
-export function signalGoalLabel({ on, condition, within }: SignalGoal, start: string, titleOf: (type: string) => string) {
+export function signalGoalLabel(
+  { on, condition, within }: SignalGoal,
+  start: string,
+  titleOf: (type: string) => string,
+) {
   const period = within === "" ? `at any time after ${start}` : `within ${spellOutDuration(within)} of ${start}`;
   const filter = condition === "" ? "" : `, if ${conditionLabel(condition, true)}`;
   return `${on.map((type) => titleOf(type)).join(" or ")} ${period}${filter}`;

@@ -151,8 +151,8 @@ function EditAttributeDialog({
       )}
       {isUnconfirmed && (
         <Notice tone="warn">
-          This person has not confirmed their sign-up. Saving an attribute makes them a known customer, whom journeys can email.{" "}
-          {supportsConsentRules() ? "Broadcasts still leave them out." : "Broadcasts then reach them too."}
+          This person has not confirmed their sign-up. Saving an attribute makes them a known customer, whom journeys
+          can email. {supportsConsentRules() ? "Broadcasts still leave them out." : "Broadcasts then reach them too."}
         </Notice>
       )}
       <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>

@@ -75,10 +75,7 @@ function consentVerbs({ consent, broadcastCheck }: GetCustomerResponse): Consent
   return isUndecided || lacksConsent ? ["Subscribe", "Unsubscribe"] : ["Unsubscribe"];
 }
 
-export function CustomerConsent({
-  record,
-  ...owner
-}: CustomerRef & { record: GetCustomerResponse }) {
+export function CustomerConsent({ record, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const [chosenVerb, setChosenVerb] = useState<ConsentVerb>();
   const { consent, emailCheck, broadcastCheck } = record;
   const { label, tone, icon } = describeConsent(consent);

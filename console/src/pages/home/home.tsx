@@ -17,14 +17,7 @@ import {
 import { ConversionRate, StageBar } from "../../components/journey-cells";
 import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
-import {
-  type JourneyInfo,
-  Journeys,
-  JourneyState,
-  type JourneyReports,
-  useRead,
-  useReports,
-} from "../../api";
+import { type JourneyInfo, Journeys, JourneyState, type JourneyReports, useRead, useReports } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useDailyCounts } from "../../api/analytics/daily";
 import { type SuccessRate, useSuccessRates } from "../../api/analytics/goals";
@@ -60,7 +53,11 @@ const routeOfRate = (name: string, { measure }: SuccessRate): Route =>
     ? { page: "journey", name }
     : { page: "executions", filter: { journey: [name], outcome: ["converted"] }, order: "ended", newest: true };
 
-const journeyColumns = (ofPeriod: Column<JourneyInfo>[], reports: JourneyReports, rateOf: (journey: JourneyInfo) => SuccessRate | undefined): Column<JourneyInfo>[] => [
+const journeyColumns = (
+  ofPeriod: Column<JourneyInfo>[],
+  reports: JourneyReports,
+  rateOf: (journey: JourneyInfo) => SuccessRate | undefined,
+): Column<JourneyInfo>[] => [
   {
     key: "journey",
     title: "Journey",
@@ -135,7 +132,11 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       <AttentionPanel workspace={workspace} delivery={delivery} />
     </Suspense>
   );
-  const columns = journeyColumns(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports, rateOf);
+  const columns = journeyColumns(
+    byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [],
+    reports,
+    rateOf,
+  );
 
   return (
     <Page

@@ -93,7 +93,11 @@ function ExperimentVerdict({ period }: { period: ExperimentPeriod }) {
       </Notice>
     );
   if (!areMetricsComputed(period) || period.metricsWarning !== "")
-    return <MutedText>{name} leads on the goal. Check the {period.metrics.length > 0 ? "metrics" : "warning"} before you adopt it.</MutedText>;
+    return (
+      <MutedText>
+        {name} leads on the goal. Check the {period.metrics.length > 0 ? "metrics" : "warning"} before you adopt it.
+      </MutedText>
+    );
   return (
     <Notice tone="good">
       {name} is the winner.{current && " Publish new shares to send more customers there."}

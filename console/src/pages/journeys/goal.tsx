@@ -5,7 +5,6 @@ import type { ReportState } from "../../api/analytics/long-reports";
 import { findStage, stageTitle } from "../../api/journeys/journey";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { type Column, MutedText, Notice, Panel, ReadResult, Table } from "../../components";
-import { InlineCode } from "../../components/inline-code";
 import { spellOutDuration } from "../../document/duration";
 import type { Journey } from "../../document/model";
 import { fillWithSamples } from "../../document/samples";
@@ -44,7 +43,7 @@ function GoalFigures({ results }: { results: GetGoalResponse }) {
       ))}
       {goal?.amount && revenue.length === 0 && <Figure title="Revenue" value="–" note="none yet" />}
       <Figure
-        title="Before the first message"
+        title="Before any message"
         value={formatNumber(reachedBeforeMessage)}
         note={goal?.amount ? "not in the rate or the revenue" : "not in the rate"}
       />
@@ -111,15 +110,38 @@ function SignalGoalResults({ workspace, ...props }: EmailTableProps & { workspac
       </p>
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
-          <InlineCode>{toSentence(warning)}</InlineCode>
+          {toSentence(warning)}
         </Notice>
       ))}
       <GoalFigures results={props.results} />
       {withoutAmount > 0n && (
-        <Notice tone="warn">{pluralise(withoutAmount, "conversion")} had no numeric amount and added no revenue.</Notice>
+        <Notice tone="warn">
+          {pluralise(withoutAmount, "conversion")} had no numeric amount and added no revenue.
+        </Notice>
       )}
       <EmailTable {...props} />
     </div>
+  );
+}
+
+interface StageGoalProps {
+  live: Journey;
+  goal: NonNullable<Journey["goal"]>;
+  report: ReportResponse | undefined;
+}
+
+function StageGoal({ live, goal: { stage, within }, report }: StageGoalProps) {
+  const entered = report?.stages.find((one) => one.stage === stage)?.entered;
+  return (
+    <p>
+      Reaching “{stageTitle(live, stage)}”{within && ` within ${spellOutDuration(within)}`}.{" "}
+      {entered !== undefined && (
+        <MutedText>
+          Customers have entered it {pluralise(entered, "time")}
+          {within && ", in time or late"}.
+        </MutedText>
+      )}
+    </p>
   );
 }
 
@@ -134,10 +156,7 @@ export default function GoalPanel({ live, results, ...props }: GoalPanelProps) {
   return (
     <Panel title="Goal">
       {live.goal ? (
-        <p>
-          Reaching “{stageTitle(live, live.goal.stage)}”{live.goal.within && ` within ${live.goal.within}`}.{" "}
-          <MutedText>Experiments compare their groups by it, and each customer’s timeline shows it.</MutedText>
-        </p>
+        <StageGoal live={live} goal={live.goal} report={props.report} />
       ) : (
         <ReadResult read={results} lines={3}>
           {(data) => <SignalGoalResults {...props} results={data} />}

@@ -160,7 +160,15 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
           journey, then migrate the customers who are in it.
         </Notice>
       )}
-      <Toolbar place={place} show={show} as={as} info={info} report={report.data} rate={successRateOf(live, report.data, goalResults)} goalResults={goalResults} />
+      <Toolbar
+        place={place}
+        show={show}
+        as={as}
+        info={info}
+        report={report.data}
+        rate={successRateOf(live, report.data, goalResults)}
+        goalResults={goalResults}
+      />
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{

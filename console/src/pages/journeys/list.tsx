@@ -17,15 +17,7 @@ import {
 import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
-import {
-  call,
-  type Draft,
-  type JourneyInfo,
-  Journeys,
-  useApiQuery,
-  useRead,
-  useReports,
-} from "../../api";
+import { call, type Draft, type JourneyInfo, Journeys, useApiQuery, useRead, useReports } from "../../api";
 import { useCan } from "../../api/access/can";
 import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
 import { useSuccessRates } from "../../api/analytics/goals";

@@ -8,11 +8,13 @@ import { listTriggerSignals } from "../../../document/model";
 import { canConvert, type GoalAmount, parseAmount, printAmount } from "../../../document/success";
 import { setOrRemove } from "../edits";
 import { chooseSignalGoal, chooseStageGoal, removeGoalAmount } from "../goal";
+import { readRecordKey, recordName } from "../signal-data/record-key";
 import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
 import { AdvancedFields, DropdownField, Field, type FieldProps, SignalsField, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { CommittingInput, Select } from "./input";
+import { RecordFieldsOf } from "./once-per";
 import { DurationField, WaitField } from "./wait";
 
 /** The choice of a signal, which cannot be mistaken for a stage's ID. */
@@ -46,7 +48,17 @@ function PropertySelect({ none, value, set, ...field }: GoalPropertyProps) {
     <Field {...field} beside={toggle}>
       {(control) =>
         isTyping ? (
-          <CommittingInput {...control} code placeholder="signal.data.…" value={value} commit={set} />
+          <CommittingInput
+            {...control}
+            code
+            placeholder="signal.data.…"
+            value={value}
+            commit={(text, join) => {
+              // The input must not turn into a drop-down while someone is typing.
+              setPrefersTyping(true);
+              set(text, join);
+            }}
+          />
         ) : (
           <Select {...control} value={value} options={[["", none], ...options]} choose={set} />
         )
@@ -94,26 +106,31 @@ function AmountFields() {
 
 /** In a journey that runs once per record, says whether the signal must be about that record. */
 function SameRecordField() {
-  const { journey } = useForm();
+  const { journey, value, known } = useForm();
   const path = ["goal", "same_instance"];
   const [instanceKey] = useValue(["instance_key"]);
   const [chosen, setChosen] = useValue(path);
   if (instanceKey === undefined && chosen === undefined) return null;
 
+  const recordKey = readRecordKey(journey, value);
+  const record = recordKey ? recordName(journey, recordKey, known.received) : "record";
   const awaited = listTriggerSignals({ ...journey, entry: [] });
   const isImplied = journey.goalSignals?.some((type) => awaited.includes(type));
   return (
-    <DropdownField
-      path={path}
-      label="Which signals count?"
-      fallback={isImplied ? "true" : ""}
-      options={[
-        ...(chosen === undefined && !isImplied ? [["", "Choose…"] as const] : []),
-        ["true", "Only those about the same order, invoice or other record"],
-        ["false", "Any from the customer, such as their next order"],
-      ]}
-      choose={(next) => setChosen(next === "true")}
-    />
+    <>
+      <DropdownField
+        path={path}
+        label="Which signals count?"
+        fallback={isImplied ? "true" : ""}
+        options={[
+          ...(chosen === undefined && !isImplied ? [["", "Choose…"] as const] : []),
+          ["true", `Only those about the same ${record}`],
+          ["false", "Any from the customer, such as their next order"],
+        ]}
+        choose={(next) => setChosen(next === "true")}
+      />
+      {chosen === true && <RecordFieldsOf types={journey.goalSignals ?? []} />}
+    </>
   );
 }
 
@@ -151,7 +168,7 @@ function SignalGoalFields() {
         {(amount ?? currency) !== undefined && (
           <PropertyField
             path={["goal", "currency"]}
-            label="Currency field"
+            label="Revenue’s currency"
             none="Automatic"
             hint="By default, the signal’s “currency” field, or else the journey’s currency."
           />
@@ -167,7 +184,7 @@ export function GoalFields() {
   const offersSignal = goalSignals !== undefined || known.featureLevel >= SIGNAL_GOAL_FEATURE_LEVEL;
   const options = [
     ["", canConvert(journey) ? "Ending as converted" : "Nothing, so show no rate"] as const,
-    ...(offersSignal ? [[SIGNAL_CHOICE, "The customer does something, such as placing an order"] as const] : []),
+    ...(offersSignal ? [[SIGNAL_CHOICE, "The customer does something, like ordering"] as const] : []),
     ...stages.map(({ name, title }) => [name, `Reaching “${title}”`] as const),
   ];
   const choose = (choice: string) => {
@@ -179,7 +196,12 @@ export function GoalFields() {
     <div className={style.fields} role="group" aria-label="Goal" data-path="goal">
       <Field path={["goal", "stage"]} label="What counts as success?" problems={problems}>
         {(control) => (
-          <Select {...control} value={goalSignals ? SIGNAL_CHOICE : (goal?.stage ?? "")} options={options} choose={choose} />
+          <Select
+            {...control}
+            value={goalSignals ? SIGNAL_CHOICE : (goal?.stage ?? "")}
+            options={options}
+            choose={choose}
+          />
         )}
       </Field>
       {goalSignals ? (

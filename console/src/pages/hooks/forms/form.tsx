@@ -165,12 +165,12 @@ const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse
       </Notice>
     ))}
     <PrivacyLinkNotice workspace={form.workspace} />
+    <ConsentQuestion workspace={form.workspace} />
     <div className={style.columns}>
       <PeoplePanel {...form} />
       {details.form?.confirmedType && <WelcomePanel {...form} details={details.form} />}
     </div>
     <SharePanel details={details} />
-    <ConsentQuestion workspace={form.workspace} />
     <KeptEvents workspace={form.workspace} name={form.hook.name} />
     <SubmissionsPanel details={details} />
     <CliEquivalent>{`sojourn hook show ${form.hook.name}`}</CliEquivalent>
