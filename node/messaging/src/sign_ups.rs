@@ -78,12 +78,18 @@ impl SingleOptIn<'_> {
         if request.subscribe.is_empty() && !self.topics.is_empty() {
             return Err(Status::unavailable("the contact policy has none of the chosen topics"));
         }
-        if !request.subscribe.is_empty() {
-            let who = Subscriber::from_customer(&customer);
-            topics::set(self.api, &CallContext::internal(), &who, &request).await?;
+        if request.subscribe.is_empty() {
+            return self.send_confirmed_signal(sign_up, &request).await;
         }
+        let who = Subscriber::from_customer(&customer);
+        let choices = topics::set(self.api, &CallContext::internal(), &who, &request).await?;
+        self.send_confirmed_signal(sign_up, &request).await?;
 
-        self.send_confirmed_signal(sign_up, &request).await
+        // The unticked topics were off before too, so journeys are not told of them.
+        let joined = v1::SetTopicsRequest { unsubscribe: Vec::new(), ..request };
+        let subscriber = (self.address, sign_up.submitted_at);
+        topics::announce_topic_changes(self.api, subscriber, &joined, &choices).await;
+        Ok(())
     }
 
     async fn is_refused_for(&self, customer: &Customer) -> Result<bool, Status> {
