@@ -110,7 +110,7 @@ pub(crate) fn email_recipient(action: &Action) -> Option<String> {
 }
 
 /// The normalised address to which a customer's email goes, if it is valid.
-pub fn email_address(customer: &Customer) -> Option<String> {
+pub(crate) fn email_address(customer: &Customer) -> Option<String> {
     let address = parse_mailbox("to", &customer.address(EMAIL_CHANNEL)?).ok()?.email;
     normalize(address.as_ref()).ok()
 }

@@ -109,6 +109,14 @@ async fn an_import_without_a_consent_column_says_who_can_be_emailed() -> Result<
     ensure_contains(&text, "No consent column was found, so all 2 people can be emailed.")?;
     ensure_contains(&text, "yes or no include \"Gazette\"")?;
 
+    let policy = files.write(
+        "contact.yaml",
+        "{ require_consent: broadcasts, topics: [{ topic: news, default: unsubscribed }] }",
+    )?;
+    cli.expect_exit(0, &["contact", "put", &policy]).await?;
+    let text = cli.expect_exit(0, &preview).await?;
+    ensure_contains(&text, "requires consent, so nobody in the file can get broadcasts.")?;
+
     let chosen = ["customer", "import", &file, "--yes", "--consent=Gazette=opt-in"];
     ensure!(!cli.expect_exit(0, &chosen).await?.contains("No consent column"));
     publisher.broadcast(0).await?;

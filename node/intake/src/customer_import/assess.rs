@@ -1,13 +1,12 @@
 //! Works out, without changing anything, what importing one customer would do. The preview and the
 //! import both use it.
 
-use sojourn_engine::actions::gate::Refusal;
-use sojourn_engine::catalog::consent::{ConsentQuery, consented_at};
+use sojourn_engine::actions::gate::Forecast;
+use sojourn_engine::catalog::consent::consented_at;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::{ValidatedSignal, signal_from_stored, validate_signal};
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::old_rows::ERASED_ROW_REASON;
-use sojourn_engine::messages::recipients::email_address;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
@@ -315,7 +314,18 @@ fn predict_import(
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
     if overall_answer(row).is_none() {
-        result.broadcast_exclusion = broadcast_exclusion(api, workspace, &effect.customer, &result);
+        let forecast = Forecast {
+            templates: None,
+            context: &api.actions,
+            shard: &shard.context,
+            workspace,
+            record: record.stored_state(),
+            customer: &effect.customer,
+            at: clock::wall(),
+            deadline: None,
+            topic_changes: result.topics.as_ref(),
+        };
+        result.broadcast_exclusion = broadcast_exclusion(&forecast, &result).to_owned();
     }
     result.date_entries = effect
         .date_entries
@@ -326,23 +336,12 @@ fn predict_import(
     Ok(result)
 }
 
-/// Why an imported customer would get no broadcasts; empty if they would get them.
-fn broadcast_exclusion(
-    api: &ApiContext,
-    workspace: &str,
-    customer: &Customer,
-    result: &v1::ImportResult,
-) -> String {
-    let Some(address) = email_address(customer) else {
-        return "no_address".to_owned();
-    };
+/// Why an imported customer would get no broadcasts without a topic; empty if they would get them.
+fn broadcast_exclusion(forecast: &Forecast<'_>, result: &v1::ImportResult) -> &'static str {
     // The row's own entries are not on the suppression list yet.
-    if result.suppressed.iter().any(|entry| entry.address == address) {
-        return "suppressed".to_owned();
+    let address = forecast.address();
+    if result.suppressed.iter().any(|entry| Some(&entry.address) == address.as_ref()) {
+        return "suppressed";
     }
-
-    let policy = api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default();
-    let inquiry = ConsentQuery::new(customer, Some(address), None);
-    let objection = api.catalog.state().objection(workspace, &policy, &inquiry);
-    objection.map(|objection| Refusal::from(objection).code.to_owned()).unwrap_or_default()
+    forecast.check_broadcast_consent(None).err().map_or("", |refusal| refusal.code)
 }
