@@ -2,7 +2,8 @@
 //! sandbox are built on it, and it runs the same [turn](crate::customers::turn) as a server.
 //! Actions are recorded and settled as skipped instead of being run, except for awaited actions,
 //! which wait for [`Simulation::supply_result`], and for messages if there is an
-//! [outbox](Simulation::use_outbox). Changes of tags are carried out.
+//! [outbox](Simulation::use_outbox). Changes of the customer's own tags, attributes and consent
+//! are carried out.
 
 use crate::customers::contact::statement::SignalWithConsentStatement;
 use crate::customers::customer::Customer;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 mod audiences;
+mod customer_changes;
 mod groups;
 mod journeys;
 mod linking;

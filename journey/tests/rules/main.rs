@@ -9,6 +9,7 @@ mod by_hand;
 mod catalog;
 mod consent;
 mod customer;
+mod customer_changes;
 mod date_entries;
 mod early;
 mod edges;

@@ -122,8 +122,16 @@ impl Simulation<'_> {
     /// Applies the immediate result of each new action, including actions created by those results.
     pub(super) fn apply_immediate_action_results(&mut self) {
         let mut failures: BTreeMap<Key, usize> = BTreeMap::new();
+        let mut changes = 0;
         while let Some(recorded) = self.actions.get(self.examined) {
+            let index = self.examined;
             self.examined += 1;
+            if let Some(signal) = self.customer_change_signal(recorded) {
+                changes += 1;
+                self.deliver_customer_change(&signal, changes);
+            }
+
+            let Some(recorded) = self.actions.get(index) else { break };
             let Some(result) = self.result_of(recorded) else {
                 continue;
             };
