@@ -7,14 +7,14 @@
 use crate::suppressions::listing;
 use crate::suppressions::topics::{self, resolve_customer, topic_answers};
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::{refused_all_messages_at, suppression_applies};
+use sojourn_engine::catalog::consent::{ConsentObjection, refused_all_messages_at, suppression_applies};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_engine::convert::value::identifier_to_proto;
-use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, unsubscribed_at};
+use sojourn_journey::customers::contact::consent::CONFIRMED_SIGNAL;
+use sojourn_journey::customers::contact::permission::MissingConsent;
 use sojourn_journey::customers::contact::request::is_current_address;
 use sojourn_journey::customers::contact::sign_up::SignUp;
-use sojourn_journey::customers::contact::unconfirmed::is_unconfirmed;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
@@ -95,7 +95,9 @@ impl SingleOptIn<'_> {
     async fn is_refused_for(&self, customer: &Customer) -> Result<bool, Status> {
         let Ok(address) = normalize(&self.address.value) else { return Ok(true) };
         let was_erased = self.api.catalog.state().is_erased_address(self.workspace, &address);
-        if was_erased || !is_current_address(&self.address.value, customer) {
+        let has_left_last_topic = broadcast_objection(self.api, self.workspace, customer)
+            == Some(ConsentObjection::Missing(MissingConsent::LeftTopics));
+        if was_erased || has_left_last_topic || !is_current_address(&self.address.value, customer) {
             return Ok(true);
         }
 
@@ -149,6 +151,15 @@ impl SingleOptIn<'_> {
     }
 }
 
+fn broadcast_objection(
+    api: &ApiContext,
+    workspace: &str,
+    customer: &Customer,
+) -> Option<ConsentObjection> {
+    let policy = topics::policy(api, workspace);
+    api.catalog.state().broadcast_objection(workspace, &policy, customer, api.catalog.level().get())
+}
+
 /// The optional topics that the visitor left unticked, but that completing their sign-up would turn
 /// on, because everyone gets them by default. A customer who gets them already keeps them.
 pub(crate) async fn unticked_topics_to_turn_off(
@@ -158,7 +169,7 @@ pub(crate) async fn unticked_topics_to_turn_off(
     customer: &Customer,
     sign_up: &SignUp,
 ) -> Result<Vec<String>, Status> {
-    let gets_broadcasts = !is_unconfirmed(customer) && unsubscribed_at(customer).is_none();
+    let gets_broadcasts = broadcast_objection(api, workspace, customer).is_none();
     if form.optional_topics.is_empty() || gets_broadcasts {
         return Ok(Vec::new());
     }

@@ -45,6 +45,9 @@ async fn the_upgrade_check_lists_affected_definitions_until_the_upgrade_is_finis
     publish(&client, JOURNEY).await?;
     client.put_dashboard(DASHBOARD, None, "test").await?;
     client.put_view("Leaks", "/paths#stages=nurture&view=funnel", 0, "test").await?;
+    cli.expect_exit(0, &["workspace", "create", "blog"]).await?;
+    let form = "--workspace blog hook put news --form --type news.sent --redirect https://example.org";
+    cli.expect_exit(0, &Vec::from_iter(form.split(' '))).await?;
 
     let passing_check = async |command: &str| {
         until("the checks pass", HEALTHY_TIMEOUT, async || {
@@ -69,6 +72,8 @@ async fn the_upgrade_check_lists_affected_definitions_until_the_upgrade_is_finis
         ["neutral_ends", "view", "Leaks"],
     ]);
     ensure!(affected_in("outlet", &report["impact"]) == expected, "{report}");
+    let forms = json!([["unconfirmed_sign_ups", "form", "news"], ["last_topic", "form", "news"]]);
+    ensure!(affected_in("blog", &report["impact"]) == forms, "{report}");
     ensure!(report["impact"]["unchecked"] == json!([]), "{report}");
 
     cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;

@@ -7,12 +7,8 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
 
-const CONTACTS: &str = "email,tags,Email Marketing Consent
-ann@example.org,,subscribed
-bob@example.org,fair,not asked
-cy@example.org,,not asked
-dee@example.org,fair,unsubscribed
-";
+const ANSWERS: &str = "email,Consent\nann@example.org,yes\ndee@example.org,no\n";
+const FAIR_VISITORS: &str = "email\nbob@example.org\ndee@example.org\n";
 const INVITEES: &str = "email\nann@example.org\ncy@example.org\neve@example.org\n";
 const INVITATION: &str = r#"
 journey: invite
@@ -28,7 +24,9 @@ impl Workspace {
     async fn open() -> Result<Workspace> {
         let setup = Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
         let workspace = Workspace(Shop::open(setup).await?);
-        workspace.run("customer import FILE --yes", CONTACTS).await?;
+        workspace.run("customer import FILE --yes", ANSWERS).await?;
+        workspace.run("customer import FILE --yes --tag fair", FAIR_VISITORS).await?;
+        workspace.run("customer create email=cy@example.org", "").await?;
         workspace.run("template put news FILE", "Subject: News\n\n[Leave](unsubscribe:)").await?;
 
         let Shop { server, .. } = &workspace.0;

@@ -163,12 +163,12 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
     let line = "broadcast send news --everyone --template signup_welcome";
     for shop in [shop, &restored] {
         let review = shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
-        ensure!(review["members"] == 5 && review["reached"] == 3, "{review}");
+        ensure!(review["members"] == 5 && review["reached"] == 2, "{review}");
         ensure!(review["excluded"][0]["code"] == "unconfirmed", "{review}");
     }
     run(shop, 0, &format!("{line} --at-most 5 --wait")).await?;
     let counts = || addresses.each_ref().map(|address| shop.subjects(address).len());
-    eventually("the broadcast", || counts() == [3, 2, 2, 1, 1]).await?;
+    eventually("the broadcast", || counts() == [3, 2, 1, 1, 1]).await?;
     sign_up(&restored, url, "new@example.org").await.map(drop)
 }
 

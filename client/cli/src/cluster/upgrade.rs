@@ -1,6 +1,7 @@
 //! `cluster upgrade`: checks that a rolling upgrade is safe, or finishes one.
 
 mod corrections;
+mod forms;
 mod impact;
 mod saved_view;
 

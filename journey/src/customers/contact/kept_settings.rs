@@ -15,6 +15,10 @@ fn read_keys(text: &str) -> Option<Map<String, Value>> {
 /// The policy `text`, with the settings that it omits and the `saved` text has. An invalid text is
 /// returned as it is.
 pub fn keep_omitted_settings(text: &str, saved: &str) -> String {
+    if differs_only_in_omitted_settings(text, saved) {
+        return saved.to_owned();
+    }
+
     let saved = read_keys(saved).unwrap_or_default();
     let mut text = text.to_owned();
     for key in KEPT_SETTINGS {
@@ -26,6 +30,16 @@ pub fn keep_omitted_settings(text: &str, saved: &str) -> String {
         }
     }
     text
+}
+
+/// Whether `saved` is `text` with lines for settings that `text` omits, wherever they were added.
+fn differs_only_in_omitted_settings(text: &str, saved: &str) -> bool {
+    let is_omitted_setting = |line: &&str| {
+        let key = line.split_once(':').map_or("", |(key, _)| key);
+        KEPT_SETTINGS.contains(&key) && !text.contains(key)
+    };
+    let (settings, rest): (Vec<&str>, Vec<&str>) = saved.lines().partition(is_omitted_setting);
+    !settings.is_empty() && rest.join("\n").trim_end() == text.trim_end()
 }
 
 /// Adds a setting to a text that has these `keys`, keeping its comments and layout if possible.
@@ -70,9 +84,14 @@ mod tests {
     }
 
     #[test]
+    fn a_policy_that_only_lacks_the_kept_settings_changes_nothing() {
+        assert_eq!(keep_omitted_settings("country: FR\n", SAVED), SAVED);
+    }
+
+    #[test]
     fn a_policy_that_names_a_kept_setting_is_saved_as_it_is() {
         assert_eq!(keep_omitted_settings("require_consent: none", SAVED), "require_consent: none");
-        assert_eq!(keep_omitted_settings("", "require_consent: none"), "require_consent: none\n");
+        assert_eq!(keep_omitted_settings("", SAVED), "require_consent: broadcasts\n");
         assert_eq!(keep_omitted_settings("", "country: FR"), "");
     }
 }

@@ -242,3 +242,29 @@ fn a_restore_brings_back_what_consent_rests_on() {
         assert_eq!(missing_for_broadcast(&restored, "{}", None), expected, "{backed_up}, {later}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_upgrade_makes_nobody_contactable_and_changes_nothing_for_journeys() {
+    let steps = "submit confirm:news leave:news sync shop.ordered yes no blank email.subscribed";
+    let steps = Vec::from_iter(steps.split(' '));
+    let journeys = [CONFIRMATION_JOURNEY, THANK_YOU_JOURNEY];
+
+    for number in 0..steps.len().pow(3) {
+        let step = |place: u32| steps[number / steps.len().pow(place) % steps.len()];
+        let sequence = ["submit", step(0), step(1), step(2), "shop.ordered"];
+        let with_upgrade_after = |count: usize| {
+            let (before, after) = sequence.split_at(count);
+            history_after(&journeys, "{}", &[before, &["upgrade"], after].concat().join(" "))
+        };
+
+        // Broadcasts go at most to the people whose state allows them, at either level.
+        let old = with_upgrade_after(sequence.len());
+        for count in 0..sequence.len() {
+            let new = with_upgrade_after(count);
+            let states = [&new, &old].map(|history| history.customer().consent_state());
+            assert_eq!(states[0], states[1], "{sequence:?}, upgraded after {count}");
+            assert_eq!(new.subjects(), old.subjects(), "{sequence:?}, upgraded after {count}");
+        }
+    }
+}

@@ -26,6 +26,8 @@ pub(super) const FEATURE_LEVEL_WITH_CORRECTIONS: u32 = 11;
 /// A change in behaviour. The most urgent come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Correction {
+    UnconfirmedSignUps,
+    LastTopic,
     JoinedAccounts,
     SampleLayout,
     ExitRules,
@@ -56,6 +58,8 @@ impl Correction {
             Self::EmailRates => "email_rates",
             Self::DeliveryFailures => "delivery_failures",
             Self::MergedRepeats => "merged_repeats",
+            Self::UnconfirmedSignUps => "unconfirmed_sign_ups",
+            Self::LastTopic => "last_topic",
         }
     }
 
@@ -108,6 +112,14 @@ impl Correction {
             Self::MergedRepeats => {
                 "Path Finder shows consecutive repeats of a step as one. To choose, set \"Merge \
                  repeats\" and save the view again."
+            }
+            Self::UnconfirmedSignUps => {
+                "After --finish, people whom a form created get no broadcasts until they confirm \
+                 or you record their consent, even after an order or an update from a CRM."
+            }
+            Self::LastTopic => {
+                "After --finish, people whose only consent is that they confirmed some topics get \
+                 no broadcasts once they have left all of them."
             }
         }
     }

@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, Error, UpgradeReport};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A journey, audience, card, saved view, template or integration.
+/// A journey, audience, card, saved view, template, form or integration.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
 struct AffectedDefinition {
     workspace: String,
@@ -113,6 +113,7 @@ impl UpgradeImpact {
             ("dashboards", self.find_affected_cards(client).await),
             ("saved views", self.find_affected_views(client).await),
             ("templates", self.find_affected_templates(client).await),
+            ("forms", self.find_affected_forms(client).await),
             ("integrations", self.find_affected_integrations(client).await),
         ];
         for (kind, result) in results {
@@ -224,6 +225,15 @@ impl UpgradeImpact {
                         );
                     }
                 }
+            }
+        }
+        Ok(())
+    }
+
+    async fn find_affected_forms(&mut self, client: &Client) -> Result<(), Error> {
+        for hook in client.hooks().await? {
+            for correction in super::forms::corrections_for_hook(&hook) {
+                self.record_affected(correction, AffectedDefinition::new(client, "form", &hook.name));
             }
         }
         Ok(())
