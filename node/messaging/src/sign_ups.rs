@@ -7,7 +7,9 @@
 use crate::suppressions::listing;
 use crate::suppressions::topics::{self, resolve_customer, topic_answers};
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::{ConsentObjection, refused_all_messages_at, suppression_applies};
+use sojourn_engine::catalog::consent::{
+    ConsentObjection, refused_all_messages_at, suppression_applies,
+};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_engine::convert::value::identifier_to_proto;

@@ -46,7 +46,8 @@ async fn the_upgrade_check_lists_affected_definitions_until_the_upgrade_is_finis
     client.put_dashboard(DASHBOARD, None, "test").await?;
     client.put_view("Leaks", "/paths#stages=nurture&view=funnel", 0, "test").await?;
     cli.expect_exit(0, &["workspace", "create", "blog"]).await?;
-    let form = "--workspace blog hook put news --form --type news.sent --redirect https://example.org";
+    let form =
+        "--workspace blog hook put news --form --type news.sent --redirect https://example.org";
     cli.expect_exit(0, &Vec::from_iter(form.split(' '))).await?;
 
     let passing_check = async |command: &str| {

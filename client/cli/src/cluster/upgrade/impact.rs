@@ -233,7 +233,10 @@ impl UpgradeImpact {
     async fn find_affected_forms(&mut self, client: &Client) -> Result<(), Error> {
         for hook in client.hooks().await? {
             for correction in super::forms::corrections_for_hook(&hook) {
-                self.record_affected(correction, AffectedDefinition::new(client, "form", &hook.name));
+                self.record_affected(
+                    correction,
+                    AffectedDefinition::new(client, "form", &hook.name),
+                );
             }
         }
         Ok(())
