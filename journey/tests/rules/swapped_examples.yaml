@@ -84,6 +84,11 @@
   signals: [{ signal: web.trial.started }, { after: 1d, signal: shop.order.paid }]
   outcome: converted
 
+- file: docs/journeys/goals.md
+  journey: cart
+  signals: [{ signal: checkout.started }, { after: 2h, signal: order.placed }]
+  outcome: converted
+
 - file: docs/journeys/journey-tests.md
   journey: cart
   signals: [{ signal: shop.cart.filled }, { after: 2h, signal: shop.order.paid }]

@@ -134,7 +134,7 @@ fn a_test_file_can_assert_facts_kept_values_the_goal_and_incidents() {
     }
 
     let wrong = testfile::run(&file(&["expect: { goal: soon }"]), &compiled).expect_err("no goal");
-    assert!(wrong.message.contains("expected in_time, late or none"), "{wrong}");
+    assert!(wrong.message.contains("expected in_time, before_message, late or none"), "{wrong}");
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn a_converting_exit_that_cannot_follow_the_last_message_is_reported() {
         format!(
             "{ENTRY}exit: [{{ on: a.paid, outcome: converted }}]\n{goal}stages:
   - stage: s
-    enter: [{{ email: {{ to: '{to}', subject: Hi, text: Hi }} }}]
+    enter: [{{ email: {{ to: '{to}', subject: Hi, text: 'Stop (unsubscribe:)' }} }}]
     transitions: [{{ to: e, {next} }}]
   - {{ stage: e, end: {end} }}"
         )

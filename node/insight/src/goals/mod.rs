@@ -40,14 +40,14 @@ impl GoalsService {
     ) -> Result<v1::GetGoalResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let journey = find_published(&self.api, space, &request.journey)?;
+        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
+            return Ok(v1::GetGoalResponse::default());
+        };
         let version = request.version;
         if version != 0 && !journey.versions.contains_key(&version) {
             let text = format!("journey {} has no version {version}", journey.name);
             return Err(with_reason(Code::NotFound, "not_found", text));
         }
-        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
-            return Ok(v1::GetGoalResponse::default());
-        };
 
         let workspace = space.to_owned();
         let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();

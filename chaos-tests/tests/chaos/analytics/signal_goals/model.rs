@@ -116,7 +116,7 @@ struct World {
 }
 
 fn identifier(person: usize, side: usize) -> String {
-    format!("{}={person}", ["crm", "visitor"][side])
+    format!("{}=p{person}", ["crm", "visitor"][side])
 }
 
 impl World {
