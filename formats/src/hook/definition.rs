@@ -258,6 +258,18 @@ impl Definition {
         self.verify.as_ref().is_some_and(VerificationRule::needs_secret)
     }
 
+    /// Whether the document says when each event occurred.
+    pub fn has_time(&self) -> bool {
+        !self.time.is_empty()
+    }
+
+    /// Whether the document's `type` spells out this signal type, or a prefix such as `"shop."`.
+    pub fn names_type(&self, kind: &str) -> bool {
+        let sources = self.kind.iter().map(|expression| &expression.source);
+        let mut quoted = sources.flat_map(|source| source.split(['"', '\'']).skip(1).step_by(2));
+        quoted.any(|text| text == kind || (text.ends_with('.') && kind.starts_with(text)))
+    }
+
     /// Whether requests with this method carry events.
     pub fn accepts_method(&self, method: &str) -> bool {
         self.methods.contains(&method)

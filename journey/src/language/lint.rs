@@ -15,6 +15,7 @@ mod engagement;
 pub(crate) mod flow;
 mod habits;
 mod happened;
+mod instances;
 mod names;
 mod order;
 mod overwritten;
@@ -43,6 +44,7 @@ pub(crate) fn lint(
     split::lint(definition, compiled, problems);
     order::lint(definition, compiled, problems);
     names::lint(definition, compiled, seen, problems);
+    instances::lint(definition, compiled, seen, problems);
     happened::lint(definition, compiled, problems);
     engagement::lint(definition, compiled, problems);
     emails_at_once::lint(definition, compiled, problems);

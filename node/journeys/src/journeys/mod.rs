@@ -13,6 +13,7 @@ pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
 pub mod messages;
+mod order_warnings;
 pub mod pictures;
 pub(crate) mod plan_publish;
 pub(crate) mod publish;
@@ -148,6 +149,7 @@ impl JourneysService {
             let mut checked = Journey::compile(&text, &known)?;
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
+            order_warnings::add_to_journey(&api, &space, &text, &mut checked);
             sender_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
             visitor_warnings::add_to_journey(&api, &space, &text, &mut checked);
             unconfirmed_warnings::add_to_journey(&api, &space, &text, &mut checked);
