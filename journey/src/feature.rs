@@ -319,6 +319,9 @@ pub enum Feature {
     TrackingChoice,
     /// Single opt-in, topic checkboxes and translations in forms, and the brand's privacy link.
     FormChoices,
+    /// The notes with which an execution catches up after an awaited action's result, and sends the
+    /// emails of one step in order.
+    CatchUpAfterResults,
     /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
     /// incidents and the notes in receipts.
     ReasonCodes,
@@ -512,6 +515,7 @@ impl Feature {
                 (12, "single opt-in, optional topics, a form's language or a privacy link")
             }
             Feature::ConsentRules => (12, "`require_consent`, or counting and recording consent"),
+            Feature::CatchUpAfterResults => (12, "catching up after an action's result"),
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),

@@ -67,6 +67,11 @@ fn read_decisions(
     let mut bytes = 0;
     let mut previous = 0;
 
+    let is_older = |encoded: &[u8]| Ok(wire::field(encoded, 5)?.value.cast_signed() <= time);
+    let from = match from {
+        0 => read::last_decision_index_where(context, hash, &is_older)?.unwrap_or(0),
+        from => from,
+    };
     let from = from.max(record.history_complete_from());
     visit_decisions(context, hash, record, from, |index, encoded| {
         if index > previous && bytes >= PAGE_BYTES {
@@ -75,7 +80,7 @@ fn read_decisions(
         }
         previous = index;
 
-        if index >= from && wire::field(encoded, 5)?.value.cast_signed() > time {
+        if index >= from && !is_older(encoded)? {
             let decision =
                 wire::without_fields(encoded, |field| RECORD_FIELDS.contains(&field.number));
             bytes += decision.len();

@@ -61,7 +61,7 @@ pub fn may_have_needed_signal(
     record: &CustomerState,
     history: &RecalledHistory,
 ) -> bool {
-    let after = history.window.occurred_after;
+    let after = history.window.lower_bound();
     let steps = || sojourn_paths::steps(record.trace.bytes());
     let may_have_lost_one = record.trace.event_count() >= MIN_TRUNCATED_TRACE_EVENTS
         && steps().next().is_some_and(|oldest| oldest.time > after.0);
@@ -89,7 +89,9 @@ fn has_merge_in_window(customer: &Customer, history: &RecalledHistory) -> bool {
 fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bool {
     has_merge_in_window(customer, history)
         && customer.activity.signals.iter().any(|(kind, times)| {
-            customer.may_have_merged(kind) && history.needs_signal(kind, times.last)
+            times.last > history.window.lower_bound()
+                && customer.may_have_merged(kind)
+                && history.needs_signal_type(kind)
         })
 }
 

@@ -204,6 +204,7 @@ impl Engine {
             // refused.
             Step::Unlink(who) => _ = self.run(async { self.router().unlink(who, &by, &id).await }),
             Step::Broadcast(name) => crate::broadcasts::send(self, name),
+            Step::Answer => {}
             Step::Restart => self.run(async {
                 let mut open = self.shard.watch_open();
                 for may_own in [false, true] {

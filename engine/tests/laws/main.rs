@@ -28,6 +28,8 @@ mod generators {
         pub mod arrivals;
         pub mod linear;
         pub mod model;
+        pub mod ties;
+        pub mod totals;
     }
 }
 

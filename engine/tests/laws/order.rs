@@ -1,8 +1,8 @@
 //! The laws of `reorder_within`, with restarts. Every script must also give the same receipts and
 //! events in the simulator.
 
-use crate::generators::order::arrivals::Case;
-use crate::generators::order::{linear, model};
+use crate::generators::order::arrivals::{ANSWER, Case};
+use crate::generators::order::{linear, model, ties, totals};
 use crate::random::Random;
 use crate::script::{self, Operation, Step};
 use crate::simulator::{check_agreement, run_on_both};
@@ -14,11 +14,23 @@ use std::collections::BTreeSet;
 #[test]
 fn after_catching_up_no_unused_signal_would_move_the_execution() {
     check_cases(model::generate);
+    check_cases(ties::generate_shuffled);
 }
 
 #[test]
 fn a_linear_journey_completes_in_any_order_of_arrival() {
     check_cases(linear::generate);
+    check_cases(linear::generate_with_ties);
+}
+
+#[test]
+fn each_purchase_counts_once_in_any_order_of_arrival() {
+    check_cases(totals::generate);
+}
+
+#[test]
+fn whole_seconds_and_awaited_actions_change_nothing_if_signals_arrive_as_they_occur() {
+    check_cases(ties::generate_in_order);
 }
 
 /// Holds, merges and imports are left out, because they give an execution signals after they
@@ -36,6 +48,7 @@ fn reorder_within_changes_nothing_if_signals_arrive_as_they_occur() {
         });
         // Each script runs twice, so keep it short.
         steps.truncate(30);
+        let mut steps = give_each_signal_its_own_second(steps);
         set_event_times(&mut steps, || Some(Span(0)));
         add_restarts(steps, random)
     };
@@ -68,7 +81,9 @@ fn check_cases(generate: fn(&mut Random) -> Case) {
         let case = generate(&mut random);
         let mut steps = vec![Step::Publish("j", case.journey.clone())];
         for arrival in &case.arrivals {
-            steps.extend([Step::Advance(arrival.arrived), Step::Send(arrival.to_signal())]);
+            let is_answer = arrival.kind == ANSWER;
+            let step = if is_answer { Step::Answer } else { Step::Send(arrival.to_signal()) };
+            steps.extend([Step::Advance(arrival.arrived), step]);
         }
 
         let timelines = run_on_both(&add_restarts(steps, &mut random), &mut BTreeSet::new())
@@ -84,6 +99,23 @@ fn add_reorder_within(steps: &mut [Step], mut choose_period: impl FnMut() -> Opt
             text.extend(choose_period().map(|period| format!("reorder_within: {period}\n")));
         }
     }
+}
+
+fn give_each_signal_its_own_second(steps: Vec<Step>) -> Vec<Step> {
+    let mut now = script::start();
+    let mut script = Vec::new();
+    for step in steps {
+        match step {
+            Step::Advance(to) => now = now.max(to),
+            Step::Send(_) => now = now.plus(Span::from_seconds(1)),
+            _ => {}
+        }
+        if matches!(step, Step::Advance(_) | Step::Send(_)) {
+            script.push(Step::Advance(now));
+        }
+        script.extend(Some(step).filter(|step| !matches!(step, Step::Advance(_))));
+    }
+    script
 }
 
 /// Dates each live signal before its arrival, or leaves it without a time.

@@ -30,6 +30,9 @@ pub enum Step {
     /// Sets the policy by which the simulator decides the results of emails.
     ContactPolicy(&'static str),
     Send(Signal),
+    /// Completes the action that a case of the laws of event order awaits. The engine is given the
+    /// simulator's result.
+    Answer,
     /// Ends every customer's import.
     EndHistory {
         wake: bool,

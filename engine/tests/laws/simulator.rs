@@ -4,6 +4,7 @@
 //! produces.
 
 use crate::engine::{Engine, Timelines};
+use crate::generators::order::arrivals::answer_awaited_action;
 use crate::random::Random;
 use crate::script::{self, Step, WORKSPACE};
 use sojourn_engine::convert::event::fate_to_proto;
@@ -241,6 +242,7 @@ fn perform(
         }
         Step::Merge { from, into } => _ = simulation.merge(from, into),
         Step::Unlink(who) => _ = simulation.unlink(who),
+        Step::Answer => answer_awaited_action(simulation),
         Step::Restart => {}
         Step::Broadcast(_) => unreachable!("its scripts have none"),
     }

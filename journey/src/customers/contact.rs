@@ -7,6 +7,7 @@ pub mod consent;
 pub mod delivery_report;
 pub mod kept_settings;
 pub mod list_answers;
+mod email_order;
 mod membership;
 pub mod message;
 pub mod permission;

@@ -5,16 +5,18 @@
 //!    customer has none, and that is all the work there is.
 //! 2. Otherwise the caller feeds the customer's recent decisions to a [`RecalledHistory`].
 //! 3. [`answer_question`](crate::customers::turn::answer_question) decides the input, and then
-//!    offers the execution each unused signal that occurred after it, oldest first.
+//!    offers the execution each unused signal that may have occurred after it, oldest first.
 //!
 //! Which signals are used is read from the timeline, and what the customer's record held earlier
 //! from the values that decisions replaced. `docs/decisions/0033-catching-up.md` gives the reasons.
 
 mod diagnosis;
 mod early_values;
+mod occurrence;
 mod offers;
 mod past_values;
 pub(crate) mod precision;
+mod queue;
 mod recall;
 mod relevance;
 mod timer_time;
@@ -24,6 +26,7 @@ mod window;
 pub use diagnosis::{MissedMove, explain_unused_signals_before_visit};
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
+pub use precision::is_whole_second;
 pub use recall::{RecalledDecision, RecalledHistory};
 pub(crate) use timer_time::timer_event_time;
 pub(crate) use usage::may_make_signals_usable;

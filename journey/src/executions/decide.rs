@@ -4,6 +4,7 @@
 
 mod action;
 mod all;
+mod awaited;
 mod command;
 mod examples;
 mod facts;
@@ -48,6 +49,7 @@ use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use action::ACTION_FAILED;
+pub(crate) use awaited::result_origin;
 pub use command::check_outcome;
 pub use examples::{ExampleRun, run_with_examples};
 use history::Replay;
@@ -393,6 +395,8 @@ pub(crate) struct DecisionBuilder<'a> {
     /// has quietly joined or left an audience.
     ignores_quiet_changes: bool,
     order_context: &'a SignalOrderContext,
+    /// Set during the step that follows an [awaited action's result](awaited).
+    result_origin: Option<Time>,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
@@ -439,6 +443,7 @@ impl<'a> DecisionBuilder<'a> {
             quiet_end: None,
             ignores_quiet_changes: false,
             order_context: &out_of_order::IN_ORDER_SIGNAL_CONTEXT,
+            result_origin: None,
             trace: moment.trace,
         };
         if moment.history {
@@ -465,7 +470,7 @@ impl<'a> DecisionBuilder<'a> {
             }
             ExecutionInput::Timer { visit, place, round } => self.handle_timer(visit, place, round),
             ExecutionInput::ActionResult { action, attempt, result } => {
-                self.handle_action_result(action, attempt, result)
+                self.handle_attempt(action, attempt, result)
             }
             ExecutionInput::Command(command) => self.handle_command(command)?,
             // A decision has one event time, so after a quiet move the queue waits for the next

@@ -30,7 +30,8 @@ pub enum NoteKey<'a> {
     Since(&'a str),
     /// The [`Progress`] of the trigger or reminder at a place.
     Progress(&'a str),
-    /// The number of the newest action with an `await` name.
+    /// The number of the newest action with an `await` name. The note's event time is the origin of
+    /// its result.
     NewestAction(&'a str),
     /// The number of a visit, and the stage before it. The number shows whether the note is stale,
     /// since not every journey version updates it.
@@ -46,8 +47,17 @@ pub enum NoteKey<'a> {
     Marked(MessageWithdrawalReason),
     /// When the execution last followed a quiet change of membership with this notice type.
     Followed(&'a str),
-    /// Whether a merge or a migration has left signals for the execution to catch up on.
+    /// Whether a merge, a migration or a result during a hold has left the execution to catch up.
     CatchUp,
+    /// The number of a visit that an action's result started. The note's event time is the origin
+    /// of that result.
+    VisitOrigin,
+    /// Whether the conditions have yet to be tested on a result that arrived during a hold. The
+    /// note's event time is the origin of that result.
+    UntestedResult,
+    /// The start of a range of event numbers whose emails are sent in order. It ends at the note's
+    /// own event.
+    OrderedEmails,
     /// Whether the entry signal had a time of day from its sender. Stored only if the execution's
     /// start times suggest otherwise.
     StatedStart,
@@ -74,6 +84,9 @@ impl<'a> NoteKey<'a> {
             Some(("followed", kind)) => NoteKey::Followed(kind),
             Some(("quiet", "messages")) => NoteKey::Marked(MessageWithdrawalReason::QuietChange),
             Some(("order", "pending")) => NoteKey::CatchUp,
+            Some(("order", "origin")) => NoteKey::VisitOrigin,
+            Some(("order", "result")) => NoteKey::UntestedResult,
+            Some(("order", "emails")) => NoteKey::OrderedEmails,
             Some(("order", "overtaken")) => NoteKey::Marked(MessageWithdrawalReason::Overtaken),
             Some(("start", "stated")) => NoteKey::StatedStart,
             Some(("start", "first")) => NoteKey::FirstRun,
@@ -95,6 +108,9 @@ impl<'a> NoteKey<'a> {
             NoteKey::Marked(MessageWithdrawalReason::QuietChange) => ("quiet/", "messages"),
             NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
             NoteKey::Marked(MessageWithdrawalReason::Overtaken) => ("order/", "overtaken"),
+            NoteKey::VisitOrigin => ("order/", "origin"),
+            NoteKey::UntestedResult => ("order/", "result"),
+            NoteKey::OrderedEmails => ("order/", "emails"),
             NoteKey::StatedStart => ("start/", "stated"),
             NoteKey::FirstRun => ("start/", "first"),
             NoteKey::FromForm => ("start/", "form"),
@@ -105,6 +121,24 @@ impl<'a> NoteKey<'a> {
 
     fn to_event(self, value: Value, changed: bool, occurred: Option<Time>) -> EventKind {
         EventKind::Fact { path: self.path(), value, changed, occurred }
+    }
+}
+
+/// The step from which an execution catches up: the last one with an event time, up to an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct CatchUpOrigin {
+    pub occurred: Time,
+    pub last_event: u64,
+}
+
+impl CatchUpOrigin {
+    /// The latest step with this event time.
+    pub fn at(occurred: Time) -> Self {
+        CatchUpOrigin { occurred, last_event: u64::MAX }
+    }
+
+    fn from_note(note: &Fact) -> Self {
+        CatchUpOrigin { occurred: note.occurred, last_event: note.position }
     }
 }
 
@@ -241,9 +275,25 @@ pub(crate) fn quiet_change_applied_event(kind: &str, time: Time) -> EventKind {
     NoteKey::Followed(kind).to_event(Value::Bool(true), false, Some(time))
 }
 
-/// The event that records the newest action with an `await` name.
-pub(crate) fn newest_action_event(name: &str, number: u64) -> EventKind {
-    NoteKey::NewestAction(name).to_event(encode_number(&number), false, None)
+/// The event that records the newest action with an `await` name. `origin` is set if another
+/// action's result has created it.
+pub(crate) fn newest_action_event(name: &str, number: u64, origin: Option<Time>) -> EventKind {
+    NoteKey::NewestAction(name).to_event(encode_number(&number), false, origin)
+}
+
+/// The event that sets [`Execution::visit_origin`].
+pub(crate) fn visit_origin_event(visit: u32, origin: Time) -> EventKind {
+    NoteKey::VisitOrigin.to_event(Value::Int(visit.into()), false, Some(origin))
+}
+
+/// The event that sets or clears [`Execution::untested_result_origin`].
+pub(crate) fn untested_result_event(origin: Option<Time>) -> EventKind {
+    NoteKey::UntestedResult.to_event(Value::Bool(origin.is_some()), false, origin)
+}
+
+/// The event that sets [`Execution::ordered_emails`].
+pub(crate) fn ordered_emails_event(first: u64) -> EventKind {
+    NoteKey::OrderedEmails.to_event(encode_number(&first), false, None)
 }
 
 /// The event that records the stage before a visit.
@@ -300,9 +350,35 @@ impl Execution {
         note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
     }
 
-    /// The time of the merge or migration after which the execution has yet to catch up.
+    /// The time of the merge, migration or result after which the execution has yet to catch up.
     pub(crate) fn catch_up_requested_at(&self) -> Option<Time> {
         self.facts.get(CATCH_UP_PATH).filter(|_| self.awaits_catch_up()).map(|note| note.occurred)
+    }
+
+    /// The step that created the newest action with an `await` name. If that step followed another
+    /// result, this is the origin of that result.
+    pub(crate) fn awaited_action_origin(&self, name: &str) -> Option<CatchUpOrigin> {
+        self.note(NoteKey::NewestAction(name)).map(CatchUpOrigin::from_note)
+    }
+
+    /// The step from which the current visit catches up: its start, or the origin of the result
+    /// that started it.
+    pub(crate) fn visit_origin(&self) -> CatchUpOrigin {
+        let visit = Value::Int(self.visit.number.into());
+        let note = self.note(NoteKey::VisitOrigin).filter(|note| note.value == visit);
+        note.map_or(CatchUpOrigin::at(self.visit.began.occurred), CatchUpOrigin::from_note)
+    }
+
+    /// The earliest origin of the results that arrived during a hold, until their turn comes.
+    pub(crate) fn untested_result_origin(&self) -> Option<CatchUpOrigin> {
+        let note = self.note(NoteKey::UntestedResult);
+        note.filter(|note| note.value == Value::Bool(true)).map(CatchUpOrigin::from_note)
+    }
+
+    /// The event numbers of the emails that are sent in order, because catching up created them.
+    pub(crate) fn ordered_emails(&self) -> Option<Range<u64>> {
+        let note = self.note(NoteKey::OrderedEmails)?;
+        Some(decode_number(&note.value)?..note.position)
     }
 
     /// Whether the action with this event number has a mark.

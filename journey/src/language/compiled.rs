@@ -523,6 +523,12 @@ impl Variable {
         self.from.as_ref().is_some_and(|from| !self.on.is_empty() || from.reads_builtin("signal"))
     }
 
+    /// Whether the value builds on those of variables, so that every signal counts towards it,
+    /// however late.
+    pub fn is_total(&self) -> bool {
+        self.from.as_ref().is_some_and(|from| from.reads_builtin("vars"))
+    }
+
     /// Whether the variable holds the journey's instance key, and so never changes.
     pub(crate) fn copies_instance_key(&self, journey: &CompiledJourney) -> bool {
         let both = self.from.as_ref().zip(journey.instance_key.as_ref());

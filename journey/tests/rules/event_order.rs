@@ -1,11 +1,14 @@
 //! `reorder_within`: which signals an execution catches up on, and when its visits start.
 //! [`script`] explains the notation.
 
+mod awaited;
 mod earlier_values;
 mod operations;
 mod passed_stages;
+mod same_second;
 mod script;
 mod stale;
+mod totals;
 
 use crate::helper::problems;
 use script::{check_paths, journey, run, time, without_reorder_within};
@@ -263,14 +266,10 @@ fn a_timer_counts_from_arrival_but_the_next_visit_is_dated_by_event_time() {
 }
 
 #[test]
-fn manual_moves_and_action_results_start_a_visit_at_the_current_time() {
-    let journey = with_trigger("when: action.check.status == 'done'")
-        .replace("stage: one,", "stage: one, enter: [{ webhook: { to: crm, await: check } }],");
-    for script in ["go0 next3 >two", "go0 next3 answer"] {
-        let moved = run(&journey, script);
-        assert_eq!(moved.path(), "one two", "{script}");
-        assert_eq!(moved.visit_start(), moved.now(), "{script}");
-    }
+fn a_manual_move_starts_a_visit_at_the_current_time() {
+    let moved = run(&with_trigger("on: $a"), "go0 next3 >two");
+    assert_eq!(moved.path(), "one two");
+    assert_eq!(moved.visit_start(), moved.now());
 }
 
 #[test]
@@ -414,13 +413,17 @@ fn a_signal_used_by_one_run_is_replayed_in_the_next_unless_it_matches_an_entry_r
 }
 
 #[test]
-fn a_signal_is_replayed_only_if_it_certainly_occurred_after_the_visit_started() {
+fn a_signal_is_replayed_if_it_occurred_after_the_visit_started_or_ties_with_its_second() {
     for (paid, shipped, is_offered) in [
         ("05T09:00:00", "05T09:00:01", true),
-        ("05T09:00:00", "05T09:00:00", false),
-        ("05T09:00:00", "05T09:00:00.9", false),
+        ("05T09:00:00", "05T09:00:00", true),
+        ("05T09:00:00", "05T09:00:00.9", true),
+        ("05T09:00:00", "05T08:59:59.9", false),
         ("05T09:00:00.1", "05T09:00:00.2", true),
-        ("05T09:00:00.1", "05T09:00:00", false),
+        ("05T09:00:00.1", "05T09:00:00", true),
+        ("05T09:00:00.2", "05T09:00:00.1", false),
+        ("05T09:00:00.1", "05T09:00:00.1", false),
+        ("04T00:00:00", "04T00:00:00", false),
         ("04T00:00:00", "04T23:59:59", false),
         ("04T00:00:00", "05T00:00:00", true),
         ("04T09:00:00", "04T00:00:00", false),

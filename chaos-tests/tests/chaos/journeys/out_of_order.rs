@@ -1,9 +1,12 @@
-//! What reports, explanations and migration plans say about signals that arrived out of order.
+//! What reports, explanations and migration plans say about signals that arrived out of order, and
+//! the order in which their emails are sent.
 
+use crate::support::mailing::{eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
+use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Client, Paths};
 
@@ -117,6 +120,59 @@ async fn reports_and_backfilled_values_are_the_same_in_any_order_of_arrival() ->
         .await?;
         let shown = cli.json(&words(&format!("execution show {execution}"))).await?;
         ensure!(shown["variables"]["total"] == 7.0, "{arrivals}: {shown}");
+    }
+    Ok(())
+}
+
+/// Sends a required email for each step. The one to `archive` goes first.
+const BILLING_JOURNEY: &str = r#"
+journey: billing
+reorder_within: 3d
+entry: [{ on: billing.order.placed }]
+stages:
+  - stage: placed
+    enter: [{ email: { to: archive@example.org, subject: Copy, text: Copy } }]
+    transitions: [{ to: paid, on: billing.order.paid }]
+  - stage: paid
+    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Receipt, text: x, required: true } }]
+    transitions:
+      - on: billing.order.refunded
+        do: [{ email: { to: "{{ customer.id }}@example.org", subject: Credit, text: x, required: true } }]
+      - { to: closed, on: billing.order.closed }
+  - stage: closed
+    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Closed, text: x, required: true } }]
+    end: done
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_emails_of_one_step_reach_the_relay_in_order_but_do_not_wait_for_a_retry() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    relay.refuse("archive", "450 4.2.1 try again later");
+    let server = Server::start(with_relay(Setup::default(), &relay.url())).await?;
+    let client = server.client()?;
+    publish(&client, BILLING_JOURNEY).await?;
+
+    let buyers = Vec::from_iter((0..12).map(|number| format!("buyer{number}")));
+    for buyer in &buyers {
+        send_all(&client, "billing", buyer, "closed3 refunded2 paid1 placed1").await?;
+    }
+    eventually("the emails are sent", || relay.count() == 3 * buyers.len()).await?;
+
+    for buyer in &buyers {
+        let mut received = relay.received();
+        received.retain(|mail| mail.to == format!("{buyer}@example.org"));
+        let subjects = Vec::from_iter(received.iter().map(|mail| mail.header("Subject")));
+        ensure!(subjects == ["Receipt", "Credit", "Closed"], "{buyer}: {subjects:?}");
+    }
+
+    // The key cannot order the signals of a hook without times.
+    let cli = server.commands();
+    let hook = "hook put bank --type billing.order.paid --customer id=/id";
+    for (flags, is_warned) in [("", true), (" --time-at /time", false)] {
+        cli.expect_exit(0, &words(&format!("{hook}{flags}"))).await?;
+        let warnings = client.publish(BILLING_JOURNEY, "test").await?.problems;
+        let has_warning = warnings.iter().any(|w| w.message.contains("`bank`, which supplies no time"));
+        ensure!(has_warning == is_warned, "{warnings:?}");
     }
     Ok(())
 }

@@ -109,8 +109,7 @@ impl AwakeCustomer {
             moment,
         );
         let mut history = None;
-        if let Some(window) = window.filter(|w| self.state.may_have_signal_after(w.occurred_after))
-        {
+        if let Some(window) = window.filter(|window| self.state.may_have_signal_in(window)) {
             let empty = RecalledHistory::new(
                 window,
                 compiled.clone(),

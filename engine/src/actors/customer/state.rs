@@ -26,6 +26,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::{Changes, ExecutionCursor};
 use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::catch_up::{CatchUpWindow, is_whole_second};
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
@@ -66,6 +67,8 @@ pub(super) struct PendingState {
     pub cached_activity: Option<(u64, Activity)>,
     /// The latest event time of the record's own signals, including those not yet applied.
     newest_signal: Option<Time>,
+    /// None of those signals has a later time in whole seconds.
+    newest_whole_second: Option<Time>,
 }
 
 impl PendingState {
@@ -81,6 +84,7 @@ impl PendingState {
             load_status: LoadStatus::Woken,
             cached_activity: None,
             newest_signal: None,
+            newest_whole_second: None,
         }
     }
 
@@ -144,6 +148,7 @@ impl PendingState {
             &self.customer_key.key,
         );
         self.newest_signal = bucket.iter().filter_map(|r| r.trace.last_time()).max().map(Time);
+        self.newest_whole_second = self.newest_signal;
     }
 
     /// Whether any of the customer's records may have a signal that occurred after `time`. This is
@@ -154,6 +159,18 @@ impl PendingState {
             let mut summary = known.customer.activity.signals.values();
             self.newest_signal > Some(time) || summary.any(|times| times.last > time)
         })
+    }
+
+    /// Like [`Self::may_have_signal_after`], but also counts the signals that tie with an input.
+    pub(super) fn may_have_signal_in(&self, window: &CatchUpWindow) -> bool {
+        let Some(known) = self.unerased_record() else { return false };
+        let lower_bound = window.lower_bound();
+        let has_merged_records = !known.customer.links.linked.is_empty();
+
+        self.newest_whole_second > Some(lower_bound)
+            || self.newest_signal.is_some_and(|newest| window.covers(newest))
+            || self.may_have_signal_after(window.occurred_after)
+            || (has_merged_records && self.may_have_signal_after(lower_bound))
     }
 
     /// The pending record, unless it has been erased.
@@ -382,6 +399,8 @@ impl PendingState {
         }
         if decision.traced {
             self.newest_signal = self.newest_signal.max(Some(decision.occurred));
+            let whole_second = Some(decision.occurred).filter(|time| is_whole_second(*time));
+            self.newest_whole_second = self.newest_whole_second.max(whole_second);
         }
         if let Some(hash) = decision.id_hash {
             known.remember_signal_id(RecentSignalId { hash, index: 0 });

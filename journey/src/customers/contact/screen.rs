@@ -136,7 +136,12 @@ impl SendScreen<'_> {
             let paused = SendStatus::Paused("paused: this node cannot read the journey's version");
             return ScreeningResult::new(RecipientKind::Customer, paused);
         };
-        self.check_message(version, defined, owed)
+
+        let mut result = self.check_message(version, defined, owed);
+        if result.send_status == SendStatus::Wanted && self.is_behind_caught_up_email(owed) {
+            result.send_status = SendStatus::Queued;
+        }
+        result
     }
 
     /// Screens a pending message of this version, which a review need not have published.
@@ -260,6 +265,13 @@ impl SendScreen<'_> {
             && self.execution.owed.iter().any(is_successor)
     }
 
+    /// Whether a pending action may take long enough for later messages to overtake it.
+    pub(super) fn is_slow(&self, action: &PendingAction) -> bool {
+        let is_overdue =
+            message_order_deadline(action, self.resumed).is_some_and(|end| end <= self.now);
+        is_overdue || action.next.is_some() || action.action.kind.is_done_externally()
+    }
+
     /// Whether an earlier message to the customer on the same channel has yet to make its first
     /// attempt.
     fn is_behind_earlier_message(&self, owed: &PendingAction) -> bool {
@@ -269,14 +281,9 @@ impl SendScreen<'_> {
 
         // An earlier message may be stuck behind another action in its list, such as a worker call
         // or a failing webhook. That could take days, so let this message overtake it.
-        let is_slow = |action: &PendingAction| {
-            let is_overdue =
-                message_order_deadline(action, self.resumed).is_some_and(|end| end <= self.now);
-            is_overdue || action.next.is_some() || action.action.kind.is_done_externally()
-        };
         let is_stuck = |earlier: &PendingAction| {
             predecessors(self.execution, earlier)
-                .any(|first| first.attempts > 0 || (!on_channel(first) && is_slow(first)))
+                .any(|first| first.attempts > 0 || (!on_channel(first) && self.is_slow(first)))
         };
 
         let is_internal = |earlier: &PendingAction| {

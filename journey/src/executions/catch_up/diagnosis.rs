@@ -1,6 +1,6 @@
 //! Explains why signals that have arrived did not move an execution. Changes nothing.
 
-use super::precision::latest_possible_event_time;
+use super::occurrence::SignalRef;
 use super::usage::SignalUsageLedger;
 use super::{EarlySignal, RecalledHistory, predict_catch_up};
 use crate::customers::customer::Customer;
@@ -93,9 +93,8 @@ pub fn explain_unused_signals_before_visit(
         AwaitedTrigger::Signal { kind, .. } => Some(kind),
         _ => None,
     }));
-    let ledger = SignalUsageLedger::from_timeline_steps(compiled, state, &history.steps);
-    let began = state.visit.began;
-    let latest_start = latest_possible_event_time(compiled, began);
+    let ledger = SignalUsageLedger::from_history(compiled, state, history);
+    let start = ledger.visit_start(state);
 
     let mut sentences = Vec::new();
     for early in history.signals.values().rev() {
@@ -103,13 +102,14 @@ pub fn explain_unused_signals_before_visit(
         let occurred = early.occurred_at();
         let usage = ledger.usage_of(&early.signal);
         let is_used = usage.is_spent || usage.is_spent_elsewhere || usage.has_acted;
-        let is_before_visit = early.arrived <= began.at && occurred <= latest_start;
+        let is_before_visit = early.arrived <= state.visit.began.at
+            && !ledger.may_follow(&start, &SignalRef::new(compiled, &early.signal, early.arrived));
         if is_before_visit && !is_used && awaited.remove(kind) {
-            let relation = if occurred < began.occurred { "before" } else { "not clearly after" };
+            let relation = if occurred < start.time { "before" } else { "not clearly after" };
             sentences.push(format!(
                 "`{kind}` has arrived but does not count, because it occurred at {occurred}, {relation} this visit \
                  began at {}",
-                began.occurred
+                start.time
             ));
         }
     }

@@ -25,6 +25,8 @@ pub(super) struct InputOutcome<'a> {
     /// Must include the input's events.
     pub ledger: &'a SignalUsageLedger<'a>,
     pub signal: Option<&'a Signal>,
+    /// The origin of the input, if it is an awaited action's result.
+    pub origin: Option<Time>,
     pub events: &'a [Event],
     pub after: &'a Execution,
 }
@@ -107,7 +109,7 @@ impl InputOutcome<'_> {
     ) -> Option<Time> {
         let time = latest_possible_event_time(
             self.compiled,
-            EventTimes { at: event.at, occurred: event.occurred },
+            EventTimes { at: event.at, occurred: self.origin.unwrap_or(event.occurred) },
         );
         let facts = condition.mentioned_facts();
         let sent = self.signal.into_iter().flat_map(|signal| facts_of(signal, facts.iter()));

@@ -1,10 +1,10 @@
 //! Decides an input that arrived late, and then offers the execution the signals that overtook it.
 
 use super::early_values::InputOutcome;
+use super::occurrence::{Occurrence, SignalRef, signal_hash};
 use super::precision::latest_possible_event_time;
-use super::usage::{
-    SignalMove, SignalRef, SignalUsageLedger, may_make_signals_usable, signal_hash,
-};
+use super::queue::{Candidate, OfferQueue};
+use super::usage::{SignalMove, SignalUsageLedger, may_make_signals_usable};
 use super::{EarlySignal, RecalledHistory};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{is_about_other_run, matches_entry_rule};
@@ -14,11 +14,15 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::executions::decide::{
     DecisionBuilder, ExecutionInput, Moment, Refusal, SignalOrderContext, may_change_customer,
+    result_origin,
 };
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution};
 use crate::executions::migration::stage_named;
 use crate::executions::withdrawal::MessageWithdrawalReason;
+use crate::executions::notes::{self, CatchUpOrigin};
+use crate::feature::Feature;
+use crate::language::action_kind::Destination;
 use crate::language::compiled::{CompiledJourney, Reentry, Transition, Trigger};
 use crate::language::place::Part;
 use crate::limits;
@@ -40,8 +44,10 @@ pub(crate) fn catch_up_after_start(
     moment: Moment,
 ) -> EventsAndState {
     let mut catch_up = CatchUpDecision::new(compiled, &state, customer, history, moment);
-    catch_up.accept_decision(Some(entry), (events, state));
-    catch_up.offer_signals(InitialSignalsToOffer::After(history.window.occurred_after));
+    let cause = catch_up.refer_to_input(entry);
+    let start = Occurrence::new(compiled, state.started, Some(&cause));
+    catch_up.accept_decision(StepCause::Signal(entry, &cause), (events, state));
+    catch_up.offer_signals(OfferScope::after(start), None);
     catch_up.finish()
 }
 
@@ -60,28 +66,41 @@ pub(crate) fn decide_and_catch_up(
         ExecutionInput::Release if !state.awaits_catch_up() => state.waiting.first(),
         _ => None,
     };
-    let cause = signal.map(|signal| SignalRef::new(compiled, signal, moment.at));
+    let origin = match input {
+        ExecutionInput::ActionResult { action, result, .. } => {
+            result_origin(compiled, state, (*action, result), moment.level)
+        }
+        _ => state.untested_result_origin(),
+    };
 
     let mut catch_up = CatchUpDecision::new(compiled, state, customer, history, moment);
+    let as_received = signal.map(|signal| SignalRef::new(compiled, signal, moment.at));
     let decided =
-        catch_up.decide_input(cause.as_ref(), SignalOrderContext::default(), |builder| {
+        catch_up.decide_input(as_received.as_ref(), SignalOrderContext::default(), |builder| {
             builder.decide(input.clone())
         })?;
 
+    let reference = signal.map(|signal| catch_up.refer_to_input(signal));
+    let cause = match signal.zip(reference.as_ref()) {
+        Some((signal, reference)) => StepCause::Signal(signal, reference),
+        None => origin.map_or(StepCause::Other, StepCause::Result),
+    };
     // Imported history never catches up, even if it was queued during a hold.
     let is_imported = signal.is_some_and(|signal| signal.history)
         || decided.0.iter().any(|event| event.at != moment.at);
+    let changes_customer = signal.is_some_and(|signal| may_change_customer(compiled, signal));
+    let start = catch_up.catch_up_start(cause, changes_customer, &decided.0);
     let scope = if state.awaits_catch_up() {
-        Some(InitialSignalsToOffer::Missed)
+        let after = Vec::from_iter(start.filter(|_| origin.is_some()));
+        Some(OfferScope { after, includes_missed: true })
     } else {
-        catch_up
-            .catch_up_start_time(signal, &decided.0)
-            .filter(|_| !is_imported)
-            .map(InitialSignalsToOffer::After)
+        start.filter(|_| !is_imported).map(OfferScope::after)
     };
-    catch_up.accept_decision(signal, decided);
+
+    catch_up.accept_decision(cause, decided);
     if let Some(scope) = scope {
-        catch_up.offer_signals(scope);
+        let own = signal.filter(|_| matches!(input, ExecutionInput::Signal(_)));
+        catch_up.offer_signals(scope, own);
     }
     Ok(catch_up.finish())
 }
@@ -96,18 +115,32 @@ pub fn predict_catch_up(
     moment: Moment,
 ) -> Vec<Event> {
     let mut catch_up = CatchUpDecision::new(compiled, state, customer, history, moment);
-    catch_up.offer_signals(InitialSignalsToOffer::Missed);
+    catch_up.offer_signals(OfferScope { after: Vec::new(), includes_missed: true }, None);
     catch_up.finish().0
 }
 
-/// The signals with which catching up starts. Once one of them makes progress, all those that
-/// occurred after it are offered too.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum InitialSignalsToOffer {
-    /// Those that occurred after this time.
-    After(Time),
-    /// Those that the execution has [missed](CatchUpDecision::is_missed).
-    Missed,
+/// The signals that are due to be offered.
+struct OfferScope {
+    /// Those that may have occurred after one of these steps. Each offer that makes progress adds
+    /// its own.
+    after: Vec<Occurrence>,
+    /// Whether those that the execution has [missed](CatchUpDecision::is_missed) are due too.
+    includes_missed: bool,
+}
+
+impl OfferScope {
+    fn after(step: Occurrence) -> OfferScope {
+        OfferScope { after: vec![step], includes_missed: false }
+    }
+}
+
+/// What causes one step of the decision.
+#[derive(Clone, Copy)]
+enum StepCause<'a> {
+    Signal(&'a Signal, &'a SignalRef),
+    /// An awaited action's result, with its origin.
+    Result(CatchUpOrigin),
+    Other,
 }
 
 /// One decision, which grows with each signal that the execution catches up on.
@@ -143,13 +176,23 @@ impl<'a> CatchUpDecision<'a> {
             customer: Cow::Borrowed(customer),
             history,
             moment,
-            ledger: SignalUsageLedger::from_timeline_steps(compiled, state, &history.steps),
+            ledger: SignalUsageLedger::from_history(compiled, state, history),
             state: state.clone(),
             events: Vec::new(),
             passed: None,
             outdated: Vec::new(),
             is_ended_by_signal: false,
             ending_signal: None,
+        }
+    }
+
+    /// Refers to the input's signal as it first arrived. A queue's copy always has a time, whether
+    /// or not the sender gave one.
+    fn refer_to_input(&self, signal: &Signal) -> SignalRef {
+        let mut recalled = self.history.signals.values();
+        match recalled.find(|early| is_same_signal(&early.signal, signal)) {
+            Some(early) => SignalRef::new(self.compiled, &early.signal, early.arrived),
+            None => SignalRef::new(self.compiled, signal, self.moment.at),
         }
     }
 
@@ -191,8 +234,18 @@ impl<'a> CatchUpDecision<'a> {
         Ok(in_order)
     }
 
-    fn accept_decision(&mut self, signal: Option<&Signal>, (events, state): EventsAndState) {
-        self.ledger.record_decision(None, &events);
+    fn accept_decision(&mut self, cause: StepCause<'_>, (events, state): EventsAndState) {
+        let (signal, reference, origin) = match cause {
+            StepCause::Signal(signal, reference) => (Some(signal), Some(reference), None),
+            StepCause::Result(origin) => (None, None, Some(origin.occurred)),
+            StepCause::Other => (None, None, None),
+        };
+        // A release may fire a timer instead of taking its signal.
+        let has_caused = |signal: &&SignalRef| {
+            events.first().is_some_and(|first| first.occurred == signal.occurred)
+        };
+        self.ledger.record_decision(reference.filter(has_caused), &events);
+
         if events.iter().any(starts_or_ends_visit) {
             let first = events[0].number;
             let input = InputOutcome {
@@ -201,6 +254,7 @@ impl<'a> CatchUpDecision<'a> {
                 history: self.history,
                 ledger: &self.ledger,
                 signal,
+                origin,
                 events: &events,
                 after: &state,
             };
@@ -222,42 +276,53 @@ impl<'a> CatchUpDecision<'a> {
         self.state = state;
     }
 
-    /// The time from which to catch up after an input's events; `None` if it made no progress.
-    fn catch_up_start_time(&self, signal: Option<&Signal>, events: &[Event]) -> Option<Time> {
+    /// The point from which to catch up after a step's events; `None` if it made no progress.
+    fn catch_up_start(
+        &self,
+        cause: StepCause<'_>,
+        changes_customer: bool,
+        events: &[Event],
+    ) -> Option<Occurrence> {
         let first = events.first()?;
-        let changes_customer = signal.is_some_and(|s| may_change_customer(self.compiled, s));
+        let signal = match cause {
+            StepCause::Result(origin) => {
+                return Some(self.ledger.occurrence_of_step(origin, first.at));
+            }
+            StepCause::Signal(_, reference) => Some(reference),
+            StepCause::Other => None,
+        };
         if !changes_customer && !events.iter().any(may_make_signals_usable) {
             return None;
         }
 
-        let time = self.latest_possible_time(EventTimes { at: first.at, occurred: first.occurred });
+        let times = EventTimes { at: first.at, occurred: first.occurred };
+        let step = Occurrence::new(self.compiled, times, signal);
         // A value that is older than the visit could not have had an effect before the visit began.
+        let visit = self.ledger.visit_start(&self.state);
         let is_trigger = events.iter().any(is_move_by_signal);
-        Some(if is_trigger {
-            time
-        } else {
-            time.max(self.latest_possible_time(self.state.visit.began))
-        })
+        Some(if is_trigger || step.latest >= visit.latest { step } else { visit })
     }
 
-    fn offer_signals(&mut self, scope: InitialSignalsToOffer) {
-        let mut after = match scope {
-            InitialSignalsToOffer::After(time) => Some(time),
-            InitialSignalsToOffer::Missed => None,
-        };
+    /// Offers the signals that are due. `input` is the signal that has just arrived, which may be
+    /// of use after one that ties with it.
+    fn offer_signals(&mut self, mut scope: OfferScope, input: Option<&Signal>) {
+        let history = self.history;
+        let input = input.filter(|_| !history.signals.is_empty()).map(|signal| EarlySignal {
+            signal: signal.clone(),
+            arrived: self.moment.at,
+            is_repeat: true,
+        });
+        let mut queue = OfferQueue::new(self.compiled, history, input.as_ref());
 
-        for (order, early) in &self.history.signals {
-            if self.state.is_ended() {
-                return;
-            }
-            let occurred = early.occurred_at();
-            let is_next = after.is_some_and(|after| occurred > after)
-                && occurred >= self.state.visit.began.occurred;
-            let is_due = is_next
-                || (scope == InitialSignalsToOffer::Missed && self.is_missed(early, &order.record));
-            if is_due && self.can_offer_signal(&early.signal) {
-                let progress = self.offer(early);
-                after = after.into_iter().chain(progress).min();
+        while !self.state.is_ended()
+            && let Some(candidate) = queue.next_candidate()
+        {
+            if self.is_due(&scope, &candidate)
+                && self.can_offer_signal(&candidate.early.signal)
+                && let Some(progress) = self.offer(&candidate)
+            {
+                scope.after.push(progress);
+                queue.repeat_ties(|signal| self.ledger.is_usable_tie(&progress, signal));
             }
         }
 
@@ -274,54 +339,73 @@ impl<'a> CatchUpDecision<'a> {
         }
     }
 
+    fn is_due(&self, scope: &OfferScope, candidate: &Candidate<'_>) -> bool {
+        let signal = &candidate.reference;
+        let is_next = self.is_in_visit(signal)
+            && scope.after.iter().any(|step| self.ledger.may_follow(step, signal));
+        let is_missed = |record| self.is_missed(candidate, record);
+        is_next || (scope.includes_missed && candidate.record.is_some_and(is_missed))
+    }
+
+    /// Whether a signal may have occurred during the current visit.
+    fn is_in_visit(&self, signal: &SignalRef) -> bool {
+        let start = self.ledger.visit_start(&self.state);
+        signal.occurred >= start.time || self.ledger.is_usable_tie(&start, signal)
+    }
+
     /// Whether the execution never received a signal that occurred since it started, or received it
     /// before an older input that made progress. `record` is the record that the signal went to.
-    fn is_missed(&self, early: &EarlySignal, record: &Identifier) -> bool {
+    fn is_missed(&self, candidate: &Candidate<'_>, record: &Identifier) -> bool {
+        let Candidate { early, reference: signal, .. } = candidate;
         let state = &self.state;
-        let occurred = early.occurred_at();
+        if let Some(number) = self.ledger.usage_of(&early.signal).last_event {
+            return self.is_in_visit(signal) && self.ledger.has_older_progress_since(number, signal);
+        }
+
         let (own_record, _) =
             Origin::key_and_run(state.origin.as_deref(), &state.customer, state.run);
-
-        match self.ledger.usage_of(&early.signal).last_event {
-            Some(number) => {
-                occurred >= state.visit.began.occurred
-                    && self.ledger.has_older_progress_since(number, occurred)
-            }
-            None if record == own_record => occurred > self.latest_possible_time(state.started),
-            None => {
-                self.latest_possible_time(EventTimes { at: early.arrived, occurred })
-                    >= state.started.occurred
-            }
-        }
+        let first_step = CatchUpOrigin::at(state.started.occurred);
+        let start = self.ledger.occurrence_of_step(first_step, state.started.at);
+        let times = EventTimes { at: early.arrived, occurred: signal.occurred };
+        self.ledger.may_follow(&start, signal)
+            || (record != own_record && self.latest_possible_time(times) >= start.time)
     }
 
     /// Whether a signal is for this run, unused, and not waiting in a queue.
     fn can_offer_signal(&self, signal: &Signal) -> bool {
         let state = &self.state;
         let usage = self.ledger.usage_of(signal);
-        let is_used = usage.is_spent
-            || (usage.is_spent_elsewhere
-                && matches_entry_rule(self.compiled, &self.customer, signal, self.moment.at));
+        let is_used =
+            usage.is_spent || (usage.is_received_elsewhere && self.belongs_to_one_run(signal));
 
         let paused =
             self.customer.signals_queued_for(&state.journey).filter(|w| w.is_undelivered_to(state));
         let mut queued = paused.map(|waiting| &waiting.signal).chain(&state.waiting);
-        let is_queued = queued.any(|other| other.id == signal.id && other.source == signal.source);
+        let is_queued = queued.any(|other| is_same_signal(other, signal));
 
         !is_used
             && !is_queued
             && !is_about_other_run(self.compiled, signal, state.public_run_number())
     }
 
-    /// Offers one signal, and returns its [catch-up start time](Self::catch_up_start_time).
-    fn offer(&mut self, early: &EarlySignal) -> Option<Time> {
-        let usage = self.ledger.usage_of(&early.signal);
-        let early = EarlySignal { is_repeat: usage.is_received, ..early.clone() };
-        let cause = SignalRef::new(self.compiled, &early.signal, early.arrived);
+    /// Whether only the first run to receive a signal may use it, because it is an entry or is
+    /// counted like one. An update that ends a run, in a type that also starts runs, is neither.
+    fn belongs_to_one_run(&self, signal: &Signal) -> bool {
+        let compiled = self.compiled;
+        compiled.starts_on(&signal.kind)
+            && (compiled.adds_up(signal)
+                || matches_entry_rule(compiled, &self.customer, signal, self.moment.at))
+    }
+
+    /// Offers one signal, and returns its [catch-up start](Self::catch_up_start).
+    fn offer(&mut self, candidate: &Candidate<'_>) -> Option<Occurrence> {
+        let usage = self.ledger.usage_of(&candidate.early.signal);
+        let early = EarlySignal { is_repeat: usage.is_received, ..candidate.early.clone() };
+        let cause = &candidate.reference;
 
         let closed = self
             .current_stage_transitions()
-            .filter(|way| self.has_trigger_counted_signal(way, &cause));
+            .filter(|way| self.has_trigger_counted_signal(way, cause));
         let order_context = SignalOrderContext {
             is_repeat: usage.is_received,
             has_acted: usage.has_acted,
@@ -329,7 +413,7 @@ impl<'a> CatchUpDecision<'a> {
 
             ..SignalOrderContext::default()
         };
-        let Ok(decided) = self.decide_input(Some(&cause), order_context, |builder| {
+        let Ok(decided) = self.decide_input(Some(cause), order_context, |builder| {
             Ok::<_, Infallible>(builder.decide_early_signal(&early))
         });
 
@@ -337,26 +421,31 @@ impl<'a> CatchUpDecision<'a> {
         if decided.0.len() == 1 && usage.last_event.is_some() {
             return None;
         }
-        let progress = self.catch_up_start_time(None, &decided.0);
-        self.accept_decision(Some(&early.signal), decided);
+        let cause = StepCause::Signal(&early.signal, cause);
+        let progress = self.catch_up_start(cause, false, &decided.0);
+        self.accept_decision(cause, decided);
         progress
     }
 
     /// Whether a trigger has counted this signal or, if its order matters, a later one.
     fn has_trigger_counted_signal(&self, transition: &Transition, signal: &SignalRef) -> bool {
         let mut counted = self.ledger.counted.get(&transition.place).into_iter().flatten();
+        let is_later = |member: &SignalRef| {
+            let times = EventTimes { at: self.moment.at, occurred: member.occurred };
+            let step = Occurrence::new(self.compiled, times, Some(member));
+            member.occurred > signal.occurred && !self.ledger.is_usable_tie(&step, signal)
+        };
         match transition.trigger {
             Trigger::Any(_) => false,
             Trigger::All { .. } => counted.any(|member| member.hash == signal.hash),
-            _ => counted
-                .any(|member| member.hash == signal.hash || member.occurred > signal.occurred),
+            _ => counted.any(|member| member.hash == signal.hash || is_later(member)),
         }
     }
 
     /// Computes [`SignalOrderContext::offered_times`]. A signal that is older than the visit gets
     /// none, because the visit may depend on newer values.
     fn value_times_of_signals_yet_to_offer(&self, signal: &SignalRef) -> BTreeSet<Time> {
-        if signal.occurred < self.state.visit.began.occurred {
+        if !self.is_in_visit(signal) {
             return BTreeSet::new();
         }
 
@@ -478,9 +567,31 @@ impl<'a> CatchUpDecision<'a> {
         })
     }
 
+    /// Has the decision's emails sent in order, if it has combined several steps that created some.
+    fn keep_emails_in_order(&mut self) {
+        let has_several_steps = self.passed.as_ref().is_some_and(|passed| !passed.is_empty())
+            || self.events.iter().any(|event| matches!(event.what, EventKind::CaughtUp(_)));
+        let mut emails = self.state.owed.iter().filter_map(|owed| {
+            owed.action.kind.has_destination(Destination::Relay).then_some(owed.number)
+        });
+        let Some(first_event) = self.events.first().map(|event| event.number) else { return };
+        if !has_several_steps
+            || emails.clone().filter(|number| *number >= first_event).count() < 2
+            || !Feature::CatchUpAfterResults.is_available_at(self.moment.level)
+        {
+            return;
+        }
+
+        // The emails of an earlier such decision may still be waiting.
+        let earlier = self.state.ordered_emails().unwrap_or_default();
+        let first = emails.find(|number| earlier.contains(number)).unwrap_or(first_event);
+        self.append_events(|builder| builder.emit(notes::ordered_emails_event(first)));
+    }
+
     /// Marks the actions of passed stages and outdated steps as overtaken, records the signals that
     /// overtook the run's end, and returns the decision.
     fn finish(mut self) -> EventsAndState {
+        self.keep_emails_in_order();
         let overtaken = std::mem::take(&mut self.outdated).into_iter().chain(self.passed.take());
         for numbers in overtaken {
             self.append_events(|builder| {
@@ -505,6 +616,10 @@ fn transitions_and_exits(events: &[Event]) -> impl Iterator<Item = &EventKind> {
     events.iter().map(|event| &event.what).filter(|what| {
         matches!(what, EventKind::Moved { .. } | EventKind::Acted { .. } | EventKind::Ended { .. })
     })
+}
+
+fn is_same_signal(one: &Signal, other: &Signal) -> bool {
+    one.id == other.id && one.source == other.source
 }
 
 fn is_move_by_signal(event: &Event) -> bool {

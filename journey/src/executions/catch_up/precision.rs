@@ -35,14 +35,21 @@ pub(crate) fn is_date_only(compiled: &CompiledJourney, time: Time) -> bool {
     end_of_day_if_midnight(compiled, time).is_some()
 }
 
+pub(super) fn start_of_second(time: Time) -> Time {
+    time.plus(Span(-time.0.rem_euclid(SECOND.0)))
+}
+
+/// Whether a time has no fraction of a second, apart from a hook's rank.
+pub fn is_whole_second(time: Time) -> bool {
+    time.0.rem_euclid(SECOND.0) <= MAX_RANK_MICROS
+}
+
 /// The last instant that an event time covers.
 pub(crate) fn last_covered_instant(compiled: &CompiledJourney, time: Time) -> Time {
-    let fraction = time.0.rem_euclid(SECOND.0);
-    if fraction > MAX_RANK_MICROS {
+    if !is_whole_second(time) {
         return time;
     }
-    let next =
-        end_of_day_if_midnight(compiled, time).unwrap_or(time.plus(Span(SECOND.0 - fraction)));
+    let next = end_of_day_if_midnight(compiled, time).unwrap_or(start_of_second(time).plus(SECOND));
     next.plus(Span(-1))
 }
 

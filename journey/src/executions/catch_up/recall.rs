@@ -1,7 +1,8 @@
 //! Collects the part of a customer's history that one execution needs in order to catch up.
 
+use super::occurrence::SignalRef;
 use super::past_values::PastValues;
-use super::usage::{SignalRef, TimelineStep};
+use super::usage::TimelineStep;
 use super::{CatchUpWindow, EarlySignal};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
@@ -39,8 +40,8 @@ pub struct RecalledDecision<'a> {
     pub replaced: &'a ReplacedValues,
 }
 
-/// The signals in a [`CatchUpWindow`] that reach one instance of a journey, and what that
-/// instance's runs have done with them.
+/// The signals in a [`CatchUpWindow`] that reach one instance of a journey, and what the
+/// journey's runs have done with them.
 #[derive(Debug)]
 pub struct RecalledHistory {
     pub window: CatchUpWindow,
@@ -55,6 +56,8 @@ pub struct RecalledHistory {
     pub(super) absorbed_entry: Option<(String, Time)>,
     /// Whether the newest signals were left out, because there were too many.
     pub(super) is_truncated: bool,
+    /// How many signals of each type are kept only because they tie with the input.
+    repeated_ties: BTreeMap<String, usize>,
     signal_bytes: usize,
     decisions: u64,
 }
@@ -76,6 +79,7 @@ impl RecalledHistory {
             steps: Vec::new(),
             absorbed_entry: None,
             is_truncated: false,
+            repeated_ties: BTreeMap::new(),
             signal_bytes: 0,
             decisions: 0,
         }
@@ -84,8 +88,12 @@ impl RecalledHistory {
     /// Whether a signal with this type and event time matters. If none of the customer's signals
     /// does, their history need not be read.
     pub fn needs_signal(&self, kind: &str, occurred: Time) -> bool {
-        let may_enter = || self.compiled.starts_on(kind) && !is_internal(kind);
-        occurred > self.window.occurred_after && (self.compiled.catches_up_on(kind) || may_enter())
+        self.window.covers(occurred) && self.needs_signal_type(kind)
+    }
+
+    /// Whether a signal of this type matters, if its event time is in the window.
+    pub fn needs_signal_type(&self, kind: &str) -> bool {
+        self.compiled.catches_up_on(kind) || (self.compiled.starts_on(kind) && !is_internal(kind))
     }
 
     /// Whether the journey's conditions read the customer's attributes or earlier signals. If history
@@ -112,11 +120,12 @@ impl RecalledHistory {
 
         let mut is_dropped = false;
         let mut is_absorbed = false;
-        for part in parts {
-            if part.journey == self.compiled.name && part.instance == self.instance {
-                let (key, run) = Origin::key_and_run(part.origin.as_deref(), record, part.run);
-                let run = run_hash(key, part.instance.as_deref(), run);
-                self.steps.extend(TimelineStep::new(run, cause.clone(), &part.events));
+        for part in parts.iter().filter(|part| part.journey == self.compiled.name) {
+            let (key, run) = Origin::key_and_run(part.origin.as_deref(), record, part.run);
+            let run = run_hash(key, part.instance.as_deref(), run);
+            self.steps.extend(TimelineStep::new(run, cause.clone(), &part.events));
+
+            if part.instance == self.instance {
                 is_dropped |= part.refusal() == Some(SIGNAL_DROPPED_REASON);
                 let first = part.events.first();
                 is_absorbed |= first.is_some_and(|e| !matches!(e.what, EventKind::Started { .. }));
@@ -135,7 +144,9 @@ impl RecalledHistory {
             if is_absorbed {
                 self.record_entry_received_mid_run(&early);
             }
-            if early.is_relevant(&self.compiled, &self.customer) {
+            if early.is_relevant(&self.compiled, &self.customer)
+                && (!is_absorbed || self.has_room_for_repeat(&early))
+            {
                 self.keep_signal(record, early);
             }
         }
@@ -154,9 +165,22 @@ impl RecalledHistory {
         }
     }
 
+    /// Whether to keep a signal that a run has already received. Those that only tie with the input
+    /// have their own limit, so that a burst which arrives in order raises no incident.
+    fn has_room_for_repeat(&mut self, early: &EarlySignal) -> bool {
+        if early.occurred_at() > self.window.occurred_after {
+            return true;
+        }
+        let count = self.repeated_ties.entry(early.signal.kind.clone()).or_default();
+        *count += 1;
+        *count <= limits::MAX_REPEATED_TIES_PER_TYPE
+    }
+
+    /// An entry that has been added to a total is not recorded, because it has had its effect.
     fn record_entry_received_mid_run(&mut self, early: &EarlySignal) {
         let occurred = early.occurred_at();
-        if self.absorbed_entry.as_ref().is_none_or(|(_, latest)| *latest < occurred)
+        if !self.compiled.adds_up(&early.signal)
+            && self.absorbed_entry.as_ref().is_none_or(|(_, latest)| *latest < occurred)
             && matches_entry_rule(&self.compiled, &self.customer, &early.signal, early.arrived)
         {
             self.absorbed_entry = Some((early.signal.kind.clone(), occurred));

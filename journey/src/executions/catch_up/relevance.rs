@@ -34,6 +34,12 @@ impl CompiledJourney {
             && (self.can_move_on_signal_type(kind) || self.reads_facts_of(kind) || sets_variable())
     }
 
+    /// Whether a variable adds this signal to a total.
+    pub(crate) fn adds_up(&self, signal: &Signal) -> bool {
+        let mut totals = self.variables.iter().filter(|variable| variable.is_total());
+        totals.any(|variable| variable.is_set_by_signal() && variable.accepts(Some(signal)))
+    }
+
     /// The `when` of every transition and exit rule.
     pub(crate) fn conditions(&self) -> impl Iterator<Item = &Expression> {
         let transitions = self.stages.iter().flat_map(|stage| &stage.transitions);

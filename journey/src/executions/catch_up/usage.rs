@@ -1,41 +1,15 @@
 //! Reads from timelines what an execution has already done with each signal.
 
-use super::precision::{latest_possible_event_time, stated_time_unless_date_only};
+use super::RecalledHistory;
+use super::occurrence::{Occurrence, SignalRef, signal_hash};
 use crate::customers::waiting::run_hash;
-use crate::data::identifier::hash_of;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::executions::event::{Event, EventKind};
+use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution, RecentSignal};
+use crate::executions::notes::CatchUpOrigin;
 use crate::language::compiled::CompiledJourney;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Identifies a signal by its source and ID.
-pub(super) fn signal_hash(signal: &Signal) -> u64 {
-    hash_of(&[&signal.source, &signal.id])
-}
-
-/// A signal without its data.
-#[derive(Clone, Debug)]
-pub(super) struct SignalRef {
-    pub hash: u64,
-    pub kind: String,
-    pub occurred: Time,
-    /// Whether `occurred` is a time of day from the sender.
-    pub is_timed: bool,
-}
-
-impl SignalRef {
-    pub fn new(compiled: &CompiledJourney, signal: &Signal, arrived: Time) -> SignalRef {
-        SignalRef {
-            hash: signal_hash(signal),
-            kind: signal.kind.clone(),
-            occurred: signal.occurred_at(arrived),
-            is_timed: stated_time_unless_date_only(compiled, signal)
-                .is_some_and(|time| time <= arrived),
-        }
-    }
-}
 
 /// Whether an event may let the execution use a signal that it could not use before.
 pub(crate) fn may_make_signals_usable(event: &Event) -> bool {
@@ -86,7 +60,8 @@ impl TimelineStep {
 /// What has been done with one signal.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct SignalUsage {
-    /// The number of the last event that the signal caused in this execution itself.
+    /// The numbers of the first and last events that the signal caused in this execution itself.
+    first_event: Option<u64>,
     pub last_event: Option<u64>,
     /// The signal has set its values, in this execution or one that was merged into it.
     pub is_received: bool,
@@ -94,7 +69,9 @@ pub(super) struct SignalUsage {
     pub has_acted: bool,
     /// The signal has started, moved or ended the run, or the run has refused it.
     pub is_spent: bool,
-    /// Like `is_spent`, but for another run of the same instance.
+    /// Like `is_received`, but for another run of the journey.
+    pub is_received_elsewhere: bool,
+    /// Like `is_spent`, but for another run of the journey.
     pub is_spent_elsewhere: bool,
 }
 
@@ -109,16 +86,20 @@ pub(super) struct SignalMove {
 /// The use that one execution has made of signals.
 pub(super) struct SignalUsageLedger<'a> {
     compiled: &'a CompiledJourney,
+    /// See [`CatchUpWindow::offers_ties`](super::CatchUpWindow::offers_ties).
+    offers_ties: bool,
     usage: BTreeMap<u64, SignalUsage>,
     /// The signals that have counted towards each trigger of the current visit, by its place.
     pub counted: BTreeMap<String, Vec<SignalRef>>,
     pub moves: Vec<SignalMove>,
     /// The event time of each fact's last change, by its path.
     pub fact_changes: BTreeMap<String, Time>,
-    /// The event time of the last signal that changed each variable, by its name.
+    /// The event time of the newest signal that changed each variable, by its name.
     pub variable_changes: BTreeMap<String, Time>,
-    /// The number and the latest possible event time of each event that made progress.
-    progress: Vec<(u64, Time)>,
+    /// Each event that made progress, with its number.
+    progress: Vec<(u64, Occurrence)>,
+    /// The signal behind each start, move and action in a stage, by its event time and number.
+    step_causes: BTreeMap<(Time, u64), Option<SignalRef>>,
     /// The signals that were processed, by processing time.
     processed: BTreeMap<Time, Vec<SignalRef>>,
     queued: Vec<SignalRef>,
@@ -128,25 +109,27 @@ impl<'a> SignalUsageLedger<'a> {
     fn empty(compiled: &'a CompiledJourney) -> Self {
         SignalUsageLedger {
             compiled,
+            offers_ties: false,
             usage: BTreeMap::new(),
             counted: BTreeMap::new(),
             moves: Vec::new(),
             fact_changes: BTreeMap::new(),
             variable_changes: BTreeMap::new(),
             progress: Vec::new(),
+            step_causes: BTreeMap::new(),
             processed: BTreeMap::new(),
             queued: Vec::new(),
         }
     }
 
-    /// Builds an execution's ledger from the steps of all the runs of its instance.
-    pub fn from_timeline_steps(
+    /// Builds an execution's ledger from the steps of all the journey's runs.
+    pub fn from_history(
         compiled: &'a CompiledJourney,
         state: &Execution,
-        steps: &[TimelineStep],
+        history: &RecalledHistory,
     ) -> Self {
         let mut timelines: BTreeMap<u64, Vec<&TimelineStep>> = BTreeMap::new();
-        for step in steps {
+        for step in &history.steps {
             timelines.entry(step.run).or_default().push(step);
         }
 
@@ -161,9 +144,12 @@ impl<'a> SignalUsageLedger<'a> {
             let other =
                 SignalUsageLedger::take_from_run_timelines(compiled, instance, run, &mut timelines);
             for (hash, usage) in other.usage {
-                ledger.usage.entry(hash).or_default().is_spent_elsewhere |= usage.is_spent;
+                let ours = ledger.usage.entry(hash).or_default();
+                ours.is_received_elsewhere |= usage.is_received;
+                ours.is_spent_elsewhere |= usage.is_spent;
             }
         }
+        ledger.offers_ties = history.window.offers_ties();
         ledger
     }
 
@@ -209,10 +195,46 @@ impl<'a> SignalUsageLedger<'a> {
         self.usage.get(&signal_hash(signal)).copied().unwrap_or_default()
     }
 
-    /// Whether anything that occurred before `time` has made progress since event `number`.
-    pub fn has_older_progress_since(&self, number: u64, time: Time) -> bool {
+    /// When the step at an origin occurred, given the signal that caused it. It had been processed
+    /// by `at`.
+    pub fn occurrence_of_step(&self, origin: CatchUpOrigin, at: Time) -> Occurrence {
+        let CatchUpOrigin { occurred, last_event } = origin;
+        let step = self.step_causes.range((occurred, 0)..=(occurred, last_event)).next_back();
+        let cause = step.and_then(|(_, cause)| cause.as_ref());
+
+        let mut occurrence = Occurrence::new(self.compiled, EventTimes { at, occurred }, cause);
+        occurrence.event = step.map(|((_, number), _)| *number);
+        occurrence
+    }
+
+    /// The point from which an execution's current visit catches up.
+    pub fn visit_start(&self, state: &Execution) -> Occurrence {
+        self.occurrence_of_step(state.visit_origin(), state.visit.began.at)
+    }
+
+    /// Whether a signal may have occurred after a step. If their times do not tell, it does so if it
+    /// ties with the step, or if the execution received it afterwards.
+    pub fn may_follow(&self, step: &Occurrence, signal: &SignalRef) -> bool {
+        let received = self.usage.get(&signal.hash).and_then(|usage| usage.first_event);
+        let is_received_later = step.event.zip(received).is_some_and(|(step, first)| step < first);
+
+        step.precedes(signal)
+            || self.is_usable_tie(step, signal)
+            || (self.offers_ties && is_received_later && signal.occurred >= step.time)
+    }
+
+    /// Whether a signal ties with a step, and has not moved or ended another run. A cancellation
+    /// thus leaves the rebooking of the same second alone.
+    pub fn is_usable_tie(&self, step: &Occurrence, signal: &SignalRef) -> bool {
+        self.offers_ties
+            && step.ties_with(signal)
+            && !self.usage.get(&signal.hash).is_some_and(|usage| usage.is_spent_elsewhere)
+    }
+
+    /// Whether anything that a signal may follow has made progress since event `number`.
+    pub fn has_older_progress_since(&self, number: u64, signal: &SignalRef) -> bool {
         let mut since = self.progress.iter().rev().take_while(|(event, _)| *event > number);
-        since.any(|(_, occurred)| *occurred < time)
+        since.any(|(_, step)| self.may_follow(step, signal))
     }
 
     /// Adds the execution's events in one decision, and the signal that caused it.
@@ -246,6 +268,7 @@ impl<'a> SignalUsageLedger<'a> {
             if let Some(signal) = &current {
                 self.record_use(signal, event, is_entry);
             }
+            self.record_progress(current.as_ref(), event);
             self.record_trigger_progress(event);
         }
     }
@@ -258,6 +281,7 @@ impl<'a> SignalUsageLedger<'a> {
         }
 
         let usage = self.usage.entry(signal.hash).or_default();
+        usage.first_event.get_or_insert(event.number);
         usage.last_event = Some(event.number);
         usage.is_received = true;
         usage.is_spent |= is_entry;
@@ -268,7 +292,8 @@ impl<'a> SignalUsageLedger<'a> {
             EventKind::Variable { name, changed: true, .. }
                 if self.compiled.catches_up_on(&signal.kind) =>
             {
-                self.variable_changes.insert(name.clone(), signal.occurred);
+                let newest = self.variable_changes.entry(name.clone()).or_insert(signal.occurred);
+                *newest = signal.occurred.max(*newest);
             }
             EventKind::Acted { .. } => usage.has_acted = true,
             EventKind::Ended { .. } | EventKind::Refused { .. } => usage.is_spent = true,
@@ -285,13 +310,26 @@ impl<'a> SignalUsageLedger<'a> {
         }
     }
 
+    fn record_progress(&mut self, cause: Option<&SignalRef>, event: &Event) {
+        if !may_make_signals_usable(event) {
+            return;
+        }
+        let times = EventTimes { at: event.at, occurred: event.occurred };
+        self.progress.push((event.number, Occurrence::new(self.compiled, times, cause)));
+
+        // A move that follows a result keeps the origin of an earlier step, so it is left out.
+        let is_step = match event.what {
+            EventKind::Moved { cause: Cause::Condition { .. }, .. } => cause.is_some(),
+            EventKind::Started { .. } | EventKind::Moved { .. } | EventKind::Acted { .. } => true,
+            _ => false,
+        };
+        if is_step {
+            self.step_causes.insert((event.occurred, event.number), cause.cloned());
+        }
+    }
+
     /// Records what an event does to the signals that triggers have counted.
     fn record_trigger_progress(&mut self, event: &Event) {
-        if may_make_signals_usable(event) {
-            let times = EventTimes { at: event.at, occurred: event.occurred };
-            self.progress.push((event.number, latest_possible_event_time(self.compiled, times)));
-        }
-
         match &event.what {
             EventKind::Moved { cause, .. } => {
                 for member in self.counted.remove(cause.place()).unwrap_or_default() {

@@ -1,12 +1,14 @@
 //! Decides which of a customer's earlier signals could matter to an input.
 
-use super::precision::{LONGEST_DAY, latest_possible_event_time};
+use super::precision::{
+    LONGEST_DAY, is_date_only, is_whole_second, latest_possible_event_time, start_of_second,
+};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::TurnInput;
 
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
-use crate::executions::decide::{JourneyGate, Moment, may_change_customer};
+use crate::executions::decide::{JourneyGate, Moment, may_change_customer, result_origin};
 use crate::executions::execution::{EventTimes, Execution, Status};
 use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
@@ -41,11 +43,20 @@ fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal) -> bool {
         || compiled.exit.iter().any(|exit| exit.tests_every_signal())
 }
 
+/// The event times that may tie with an input's. The range starts with the input's second.
+#[derive(Clone, Copy, Debug)]
+struct TiedTimes {
+    first: Time,
+    last: Time,
+}
+
 /// The event times and arrival times of the signals that an execution may be offered.
 #[derive(Clone, Copy, Debug)]
 pub struct CatchUpWindow {
-    /// Only signals with a later event time matter.
+    /// Signals with a later event time matter.
     pub occurred_after: Time,
+    /// So do those in this range, which may tie with the input.
+    ties: Option<TiedTimes>,
     /// Only decisions with a later processing time matter.
     pub decided_after: Time,
     /// The start of the journey's `reorder_within`, if it has the key.
@@ -70,12 +81,14 @@ impl CatchUpWindow {
             return None;
         }
 
+        let mut is_signal = input.and_then(TurnInput::signal).is_some();
         let occurred = match (state, input) {
             (Some(state), Some(TurnInput::Release(_))) if state.awaits_catch_up() => {
                 return CatchUpWindow::for_whole_run(catalog, compiled, state, moment);
             }
             (Some(state), Some(TurnInput::Release(_))) => {
                 let released = state.waiting.first().and_then(|signal| signal.time);
+                is_signal = released.is_some();
                 released.map_or(moment.occurred, |time| time.min(moment.occurred))
             }
             (Some(state), _) if moment.waited || state.has_queued_inputs() => return None,
@@ -84,16 +97,56 @@ impl CatchUpWindow {
             {
                 return None;
             }
+            (Some(state), Some(TurnInput::ActionResult { action, result, .. })) => {
+                let origin = result_origin(compiled, state, (action, result), moment.level)?;
+                return CatchUpWindow::for_result(catalog, compiled, origin.occurred, moment);
+            }
             _ => moment.occurred,
         };
 
+        let was_queued = moment.waited || matches!(input, Some(TurnInput::Release(_)));
+        let window = CatchUpWindow::for_step(catalog, compiled, occurred, moment, was_queued)?;
+        let is_late = window.occurred_after < moment.at;
+        (is_late || (is_signal && window.ties.is_some())).then_some(window)
+    }
+
+    /// The window for an awaited action's result. It includes the origin's own time, which a signal
+    /// may share although it arrived during the action.
+    fn for_result(
+        catalog: &dyn Catalog,
+        compiled: &CompiledJourney,
+        origin: Time,
+        moment: Moment,
+    ) -> Option<CatchUpWindow> {
+        let mut window = CatchUpWindow::for_step(catalog, compiled, origin, moment, false)?;
+        window.occurred_after = origin.plus(Span(-1));
+        window.decided_after = window.lower_bound();
+        Some(window)
+    }
+
+    /// The window for the signals that may have occurred after a step with this event time.
+    fn for_step(
+        catalog: &dyn Catalog,
+        compiled: &CompiledJourney,
+        occurred: Time,
+        moment: Moment,
+        was_queued: bool,
+    ) -> Option<CatchUpWindow> {
         let latest = latest_possible_event_time(compiled, EventTimes { at: moment.at, occurred });
         // A hold or a pause must not use up the period. Queues keep an input's event time but not
         // its arrival, so the period counts back from there.
-        let was_queued = moment.waited || matches!(input, Some(TurnInput::Release(_)));
         let arrival = Moment { at: if was_queued { latest } else { moment.at }, ..moment };
-        CatchUpWindow::for_signals_after(catalog, compiled, latest, arrival)
-            .filter(|_| latest < moment.at)
+        let mut window = CatchUpWindow::for_signals_after(catalog, compiled, latest, arrival)?;
+
+        if window.offers_ties() && !is_date_only(compiled, occurred) {
+            // An exact time ties only with times in whole seconds.
+            let first = start_of_second(occurred);
+            let last_rank = first.plus(Span(limits::MAX_RANK_MICROS));
+            let last = if is_whole_second(occurred) { latest } else { last_rank };
+            window.ties = Some(TiedTimes { first, last });
+            window.decided_after = first.plus(Span(-1));
+        }
+        Some(window)
     }
 
     /// The window for the signals that occurred after `time`; `None` if the journey takes signals
@@ -113,6 +166,7 @@ impl CatchUpWindow {
             && Feature::EventOrder.is_available_at(moment.level);
         catches_up.then_some(CatchUpWindow {
             occurred_after: time,
+            ties: None,
             decided_after: time,
             arrived_since,
             resends,
@@ -133,10 +187,11 @@ impl CatchUpWindow {
 
         // Read all of the run's decisions, because a move from before the period can make a signal
         // stale.
+        let since = if arrived_since.is_some() { start_of_second(started) } else { started };
         Some(CatchUpWindow {
             arrived_since,
             resends,
-            ..CatchUpWindow::for_prediction(state, started)
+            ..CatchUpWindow::for_prediction(state, since)
         })
     }
 
@@ -147,10 +202,34 @@ impl CatchUpWindow {
         CatchUpWindow {
             // A signal with only a date may have occurred since the start.
             occurred_after: started.plus(Span(-LONGEST_DAY.0)),
-            decided_after: started.max(arrived_since).plus(Span(-1)),
+            ties: None,
+            decided_after: start_of_second(started).max(arrived_since).plus(Span(-1)),
             arrived_since: Some(arrived_since),
             resends: None,
         }
+    }
+
+    /// Narrows the window to the signals that may have occurred during an execution's visit.
+    pub fn during_visit(self, state: &Execution) -> CatchUpWindow {
+        let occurred_after = start_of_second(state.visit_origin().occurred).plus(Span(-1));
+        CatchUpWindow { occurred_after, ..self }
+    }
+
+    /// Whether signals that tie with a step are offered. A journey that catches up only because of
+    /// a restore takes those in their order of arrival.
+    pub(super) fn offers_ties(&self) -> bool {
+        self.arrived_since.is_some()
+    }
+
+    /// No signal with this event time or an earlier one matters.
+    pub fn lower_bound(&self) -> Time {
+        self.ties.map_or(self.occurred_after, |ties| ties.first.plus(Span(-1)))
+    }
+
+    /// Whether a signal with this event time matters.
+    pub fn covers(&self, occurred: Time) -> bool {
+        occurred > self.occurred_after
+            || self.ties.is_some_and(|ties| (ties.first..=ties.last).contains(&occurred))
     }
 
     /// Whether a signal that arrived at this time may be offered.

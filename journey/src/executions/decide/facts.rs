@@ -36,6 +36,14 @@ impl DecisionBuilder<'_> {
         }
     }
 
+    /// Counts a signal towards the totals, and sets no other value.
+    pub(super) fn update_totals(&mut self, signal: &Signal) {
+        let compiled = self.compiled;
+        for variable in compiled.variables.iter().filter(|variable| variable.is_total()) {
+            self.update_variable(variable, Some(signal));
+        }
+    }
+
     /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has
     /// a newer value.
     pub(super) fn apply_early_facts(&mut self, signal: &Signal) {
@@ -97,10 +105,9 @@ impl DecisionBuilder<'_> {
             return;
         }
 
-        // A late signal must not overwrite a value copied from a newer one. Accumulators, which
-        // read `vars`, are exempt because they must count every signal.
-        let follows =
-            signal.is_some() && variable.is_set_by_signal() && !from.reads_builtin("vars");
+        // A late signal must not overwrite a value copied from a newer one. Totals are exempt,
+        // because they must count every signal.
+        let follows = signal.is_some() && variable.is_set_by_signal() && !variable.is_total();
         if follows && Some(self.occurred) < self.state.variable_event_time(&variable.name) {
             return;
         }

@@ -136,7 +136,8 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Takes a stale signal's values, if they are within `lookback`. Conditions still follow those
-    /// and the customer's attributes, because the newest value wins in any order.
+    /// and the customer's attributes, because the newest value wins in any order. A signal of an
+    /// entry type always counts towards the totals, since no other run will be offered it.
     pub(super) fn apply_stale_signal(
         &mut self,
         signal: &Signal,
@@ -144,6 +145,7 @@ impl<'a> DecisionBuilder<'a> {
         reported: bool,
     ) {
         let kind = signal.kind.clone();
+        let is_entry_type = self.compiled.starts_on(&kind);
         if reported && self.compiled.uses_signal_type(&kind) {
             self.emit(EventKind::Refused { kind, reason });
         } else if reported {
@@ -151,8 +153,11 @@ impl<'a> DecisionBuilder<'a> {
         }
 
         let age = self.state.started.occurred.since(self.occurred);
-        if age <= self.compiled.lookback && !self.order_context.is_repeat {
+        let is_new = !self.order_context.is_repeat;
+        if is_new && age <= self.compiled.lookback {
             self.update_facts(signal);
+        } else if is_new && is_entry_type {
+            self.update_totals(signal);
         }
         if std::mem::take(&mut self.has_untested_values) || self.changed {
             self.try_conditions();

@@ -44,7 +44,10 @@ impl DecisionBuilder<'_> {
         // The missed signals go first. `catch_up::decide_and_catch_up` offers them after this.
         if self.state.awaits_catch_up() {
             self.emit(notes::catch_up_event(false));
-            self.reevaluate();
+            match self.state.untested_result_origin() {
+                Some(origin) => self.follow_untested_results(origin.occurred),
+                None => self.reevaluate(),
+            }
             return;
         }
 

@@ -108,7 +108,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
         let Some(name) = &action.awaited else { return };
         if self.has_feature(Feature::NewestResult) {
-            self.emit(notes::newest_action_event(name, number));
+            self.emit(notes::newest_action_event(name, number, self.result_origin));
         }
         // Clear the result left by an earlier run of the same action.
         if self.state.facts.contains_key(&result_path(name)) {

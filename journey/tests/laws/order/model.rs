@@ -1,7 +1,7 @@
 //! Journeys with branches, loops, timers and an exit rule, and a model of catching up that predicts
 //! their moves. The model keeps every signal in memory, and shares no code with the rules.
 
-use super::arrivals::{Arrival, Case, EMAIL, ENTRY, HEADER, shuffle};
+use super::arrivals::{Arrival, Case, EMAIL, ENTRY, Expected, HEADER, shuffle};
 use crate::journeys::KINDS;
 use crate::random::Random;
 use sojourn_journey::data::time::{Span, Time};
@@ -66,7 +66,7 @@ pub fn generate(random: &mut Random) -> Case {
         kinds.insert(random.below(kinds.len()), EXIT);
     }
     let arrivals = shuffle(random, kinds.into_iter().map(str::to_owned).collect());
-    Case { journey, expected: predict(&stages, &arrivals), arrivals }
+    Case { journey, expected: Expected::Path(predict(&stages, &arrivals)), arrivals }
 }
 
 fn predict(stages: &[Vec<Transition>], arrivals: &[Arrival]) -> Vec<String> {

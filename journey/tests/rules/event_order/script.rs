@@ -8,6 +8,7 @@
 //! | --- | --- |
 //! | `at=05T08:30:00` | The event time: a day and time in January 2026, or a full timestamp |
 //! | `key=a` | Adds `key` to the data |
+//! | `source=bank` | Comes from another source |
 //! | `plan=pro` | Sets that attribute |
 //! | `tag=vip`, `untag=vip` | Adds or removes that tag |
 //! | `tags=vip` | Replaces all tags |
@@ -206,6 +207,7 @@ fn parse_signal(input: &str, now: Time) -> Signal {
                 signal.time = Some(Time::parse(&time).expect("a time"));
             }
             ("key", value) => _ = signal.data.insert("key".to_owned(), text(value)),
+            ("source", name) => signal.source = name.to_owned(),
             ("plan", value) => _ = signal.attributes.insert("plan".to_owned(), text(value)),
             ("tags", tags) => _ = signal.attributes.insert("tags".to_owned(), text(tags)),
             ("tag", tag) => edit_tags(&mut signal, &ListEdit::adding(vec![tag.to_owned()])),

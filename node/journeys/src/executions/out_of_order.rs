@@ -42,9 +42,7 @@ impl MissedSignalReader<'_> {
     pub fn missed_move_within(&self, period: Span) -> Result<Option<MissedMove>, ReadError> {
         // Most customers have no relevant signal after their visit began, which memory can tell.
         let customer = &self.record.customer;
-        let mut since_visit = self.catch_up_window(period);
-        since_visit.occurred_after = self.execution.visit.began.occurred;
-        let probe = self.empty_history(since_visit);
+        let probe = self.empty_history(self.catch_up_window(period).during_visit(self.execution));
         if customer.links.linked.is_empty()
             && !recall::may_have_needed_signal(&self.shard.context, self.record, &probe)
         {
@@ -112,7 +110,7 @@ pub(super) fn add_explanation(
     }
 
     if execution.awaits_catch_up() {
-        let remark = "because of a merge or a migration, the execution will catch up on missed signals as soon as it continues";
+        let remark = "because of a merge, a migration or an action's result, the execution will catch up on missed signals as soon as it continues";
         response.out_of_order.push(remark.to_owned());
         return;
     }

@@ -334,7 +334,7 @@ pub fn execution_id(decision: &Decision, part: &DecisionPart) -> ExecutionId {
     decision.execution_id(part)
 }
 
-/// Whether a release offers the signals that a merge or a migration left to catch up on.
+/// Whether a release offers the signals that a merge, a migration or a result left to catch up on.
 fn is_catch_up(release: &Decision) -> bool {
     use sojourn_journey::executions::event::EventKind::Fact;
     use sojourn_journey::executions::notes::NoteKey;
