@@ -82,3 +82,25 @@ async fn the_upgrade_check_lists_affected_definitions_until_the_upgrade_is_finis
     ensure!(report["impact"].is_null(), "{report}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_cluster_of_the_previous_release_is_told_only_of_this_releases_corrections() -> Result<()>
+{
+    let server = start_on_fixture("0.5.0").await?;
+    let cli = server.commands();
+    cli.expect_exit(0, &["workspace", "create", "outlet"]).await?;
+    let client = server.client()?.with_workspace("outlet");
+    client.put_audience("audience: buyers\nwhen: customer.orders > 0", None, "test").await?;
+    publish(&client, &format!("{JOURNEY}reorder_within: 3d")).await?;
+
+    let report: Value = until("the checks pass", HEALTHY_TIMEOUT, async || {
+        let output = cli.run(["cluster", "upgrade", "--check", "--json"]).await?;
+        Ok(output.status.success().then_some(String::from_utf8(output.stdout)?))
+    })
+    .await?
+    .parse()?;
+    let expected = json!([["same_second", "journey", "nurture"]]);
+    ensure!(affected_in("outlet", &report["impact"]) == expected, "{report}");
+    Ok(())
+}

@@ -145,7 +145,8 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_emails_of_one_step_reach_the_relay_in_order_but_do_not_wait_for_a_retry() -> Result<()> {
+async fn the_emails_of_one_step_reach_the_relay_in_order_but_do_not_wait_for_a_retry() -> Result<()>
+{
     let relay = MailRelay::listen(0).await?;
     relay.refuse("archive", "450 4.2.1 try again later");
     let server = Server::start(with_relay(Setup::default(), &relay.url())).await?;
@@ -171,7 +172,8 @@ async fn the_emails_of_one_step_reach_the_relay_in_order_but_do_not_wait_for_a_r
     for (flags, is_warned) in [("", true), (" --time-at /time", false)] {
         cli.expect_exit(0, &words(&format!("{hook}{flags}"))).await?;
         let warnings = client.publish(BILLING_JOURNEY, "test").await?.problems;
-        let has_warning = warnings.iter().any(|w| w.message.contains("`bank`, which supplies no time"));
+        let has_warning =
+            warnings.iter().any(|w| w.message.contains("`bank`, which supplies no time"));
         ensure!(has_warning == is_warned, "{warnings:?}");
     }
     Ok(())

@@ -19,8 +19,8 @@ use crate::executions::decide::{
 use crate::executions::event::{Cause, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution};
 use crate::executions::migration::stage_named;
-use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::executions::notes::{self, CatchUpOrigin};
+use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{CompiledJourney, Reentry, Transition, Trigger};
@@ -359,7 +359,8 @@ impl<'a> CatchUpDecision<'a> {
         let Candidate { early, reference: signal, .. } = candidate;
         let state = &self.state;
         if let Some(number) = self.ledger.usage_of(&early.signal).last_event {
-            return self.is_in_visit(signal) && self.ledger.has_older_progress_since(number, signal);
+            return self.is_in_visit(signal)
+                && self.ledger.has_older_progress_since(number, signal);
         }
 
         let (own_record, _) =

@@ -75,7 +75,8 @@ impl<'a> OfferQueue<'a> {
     /// Gives another turn to the current second's signals that `is_tie` accepts.
     pub fn repeat_ties(&mut self, is_tie: impl Fn(&SignalRef) -> bool) {
         for position in self.second.clone() {
-            if !self.this_round.contains(&position) && is_tie(&self.candidates[position].reference) {
+            if !self.this_round.contains(&position) && is_tie(&self.candidates[position].reference)
+            {
                 self.next_round.insert(position);
             }
         }

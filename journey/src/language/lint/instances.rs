@@ -61,7 +61,9 @@ fn looks_like_booking(compiled: &CompiledJourney, kind: &str) -> bool {
         !stage.reminders.is_empty()
             || stage.transitions.iter().any(|way| matches!(way.trigger, Trigger::At(_)))
     });
-    !is_built_in(kind) && !compiled.can_move_on_signal_type(kind) && (waits_for_date || !sets_variable)
+    !is_built_in(kind)
+        && !compiled.can_move_on_signal_type(kind)
+        && (waits_for_date || !sets_variable)
 }
 
 /// The types that call a run off: those of exit rules, unless they convert, and those named like a

@@ -61,7 +61,8 @@ impl Arrival {
         let second = |signal: &Arrival| signal.occurred.0 / 1_000_000;
         let is_exact = |signal: &Arrival| signal.occurred.0 % 1_000_000 >= 10;
         let is_ranked = |signal: &Arrival| signal.source == RANKING_SOURCE;
-        let is_comparable = (is_exact(self) && is_exact(other)) || (is_ranked(self) && is_ranked(other));
+        let is_comparable =
+            (is_exact(self) && is_exact(other)) || (is_ranked(self) && is_ranked(other));
         second(self) < second(other) || (is_comparable && self.occurred < other.occurred)
     }
 }
@@ -192,7 +193,9 @@ impl Case {
 
 fn path(events: &[Event]) -> Vec<&str> {
     let steps = events.iter().filter_map(|event| match &event.what {
-        EventKind::Started { stage, .. } | EventKind::Moved { to: stage, .. } => Some(stage.as_str()),
+        EventKind::Started { stage, .. } | EventKind::Moved { to: stage, .. } => {
+            Some(stage.as_str())
+        }
         EventKind::Acted { .. } => Some("act"),
         EventKind::Ended { .. } => Some("end"),
         _ => None,

@@ -1,6 +1,8 @@
 //! Journeys without branches or timers, whose true order of signals leads through every stage.
 
-use super::arrivals::{Case, EMAIL, ENTRY, Expected, HEADER, awaiting_stage, shuffle, shuffle_within_seconds};
+use super::arrivals::{
+    Case, EMAIL, ENTRY, Expected, HEADER, awaiting_stage, shuffle, shuffle_within_seconds,
+};
 use crate::random::Random;
 
 pub fn generate(random: &mut Random) -> Case {

@@ -1,6 +1,8 @@
 //! Journeys with branches, loops and awaited actions, whose signals often share a second.
 
-use super::arrivals::{ANSWER, Arrival, Case, ENTRY, Expected, HEADER, awaiting_stage, shuffle_within_seconds};
+use super::arrivals::{
+    ANSWER, Arrival, Case, ENTRY, Expected, HEADER, awaiting_stage, shuffle_within_seconds,
+};
 use crate::journeys::KINDS;
 use crate::random::Random;
 use sojourn_journey::data::time::{Span, Time};
@@ -108,7 +110,8 @@ pub fn check_nobody_stranded(
 
         let stage = &stages[progress.stage.expect("a stage")];
         let mut known = arrivals.iter().filter(|s| s.kind != ANSWER && s.arrived <= input.arrived);
-        let missed = known.find(|s| stage.target(&s.kind).is_some() && progress.may_offer(s, events));
+        let missed =
+            known.find(|s| stage.target(&s.kind).is_some() && progress.may_offer(s, events));
         if let Some(signal) = missed {
             return Err(format!("after {input}, this would move the execution: {signal}"));
         }

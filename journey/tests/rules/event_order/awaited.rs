@@ -1,9 +1,9 @@
 //! Waiting for an action's result loses no signal.
 
 use super::script::{check_paths, journey, run, time, without_reorder_within};
+use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::CommandKind;
 use sojourn_journey::executions::event::EventKind;
-use sojourn_journey::data::value::Value;
 
 const RESERVATION_JOURNEY: &str = "
 entry: [{ on: $placed }]
@@ -105,11 +105,13 @@ stages:
 #[test]
 fn a_task_that_a_person_completes_starts_a_visit_that_does_not_look_back() {
     let task = "task: { to: depot, title: Reserve, await: check }";
-    let by_hand = journey(&RESERVATION_JOURNEY.replace("webhook: { to: depot, await: check }", task));
+    let by_hand =
+        journey(&RESERVATION_JOURNEY.replace("webhook: { to: depot, await: check }", task));
     let mut waiting = run(&by_hand, "placed1 paid2");
 
     let action = waiting.world.execution().owed[0].number;
-    let completion = CommandKind::CompleteTask { action, result: Ok(Value::Null), notes: String::new() };
+    let completion =
+        CommandKind::CompleteTask { action, result: Ok(Value::Null), notes: String::new() };
     assert_eq!(waiting.world.command(completion, None), "");
     assert_eq!(waiting.path(), "reserving unpaid");
     let events = waiting.world.events();

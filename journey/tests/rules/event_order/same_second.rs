@@ -19,7 +19,10 @@ fn signals_of_one_second_are_used_in_any_order_of_arrival() {
     ] {
         check_paths(&journey(ORDER_JOURNEY), &[(script, "placed paid shipped")]);
     }
-    check_paths(&with_trigger("sequence: [$a, $b, $c]"), &[("next1 c1 b1 go1 a1", "one two three")]);
+    check_paths(
+        &with_trigger("sequence: [$a, $b, $c]"),
+        &[("next1 c1 b1 go1 a1", "one two three")],
+    );
     check_paths(&without_reorder_within(&journey(ORDER_JOURNEY)), &[("paid1 placed1", "placed")]);
 }
 
@@ -44,7 +47,10 @@ fn a_cancellation_that_ended_a_run_leaves_the_rebooking_of_the_same_second_alone
         &journey(ORDER_JOURNEY),
         &[
             ("placed0 cancelled1 placed1", "placed (cancelled) | placed"),
-            ("placed0 cancelled1 placed1 paid2,device,plan=pro merge", "placed (cancelled) | placed paid"),
+            (
+                "placed0 cancelled1 placed1 paid2,device,plan=pro merge",
+                "placed (cancelled) | placed paid",
+            ),
             ("cancelled1 placed1", "placed (cancelled)"),
         ],
     );

@@ -17,7 +17,8 @@ fn a_late_purchase_does_not_collect_those_that_an_earlier_run_has_counted() {
     assert_eq!(second_run.variable("spent"), "1");
 
     // The purchase of 7 is too small to start a run, but has been counted.
-    let from_nine = VOUCHER_JOURNEY.replace("[{ on: $bought }]", "[{ on: $bought, where: signal.data.n != 7 }]");
+    let from_nine = VOUCHER_JOURNEY
+        .replace("[{ on: $bought }]", "[{ on: $bought, where: signal.data.n != 7 }]");
     assert_eq!(run(&journey(&from_nine), "bought5 bought7 bought8 bought1").variable("spent"), "1");
 }
 

@@ -72,7 +72,8 @@ pub(super) fn add_to_journey(
         let name = &untimed.hook.name;
         let source = format!("{SOURCE_PREFIX}{name}");
         let has_sent = |kind: &str| received.iter().any(|t| t.r#type == kind && t.source == source);
-        let Some(kind) = types.iter().find(|kind| untimed.names_type(kind) || has_sent(kind)) else {
+        let Some(kind) = types.iter().find(|kind| untimed.names_type(kind) || has_sent(kind))
+        else {
             continue;
         };
 

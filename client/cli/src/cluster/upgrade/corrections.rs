@@ -1,7 +1,7 @@
-//! The corrections of this release, and the rules that say which definitions each can affect.
+//! The corrections of this release and the previous one, and the rules that say which definitions each can affect.
 //!
 //! The rules read definitions, not customers' data, so a match means that results can change. Keep
-//! them in step with the release's page in `docs/production/upgrading`.
+//! them in step with the releases' pages in `docs/production/upgrading`.
 
 #[cfg(test)]
 mod tests;
@@ -11,23 +11,29 @@ use serde_json::Value;
 use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::contact::message::has_subscribe_link;
 use sojourn_journey::executions::split::NEUTRAL_OUTCOME;
+use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{CompiledJourney, Trigger};
 use sojourn_journey::language::place::{Part, Place};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
 /// The release that makes these corrections.
-pub(super) const RELEASE_WITH_CORRECTIONS: &str = "0.5.0";
+pub(super) const RELEASE_WITH_CORRECTIONS: &str = "0.6.0";
 /// The command that prints that release's upgrade notes.
-pub(super) const UPGRADE_NOTES_COMMAND: &str = "`sojourn docs production/upgrading/0.5.0`";
+pub(super) const UPGRADE_NOTES_COMMAND: &str = "`sojourn docs production/upgrading/0.6.0`";
 /// A cluster at this feature level already has all of them.
-pub(super) const FEATURE_LEVEL_WITH_CORRECTIONS: u32 = 11;
+pub(super) const FEATURE_LEVEL_WITH_CORRECTIONS: u32 = 12;
+/// The feature level of the previous release, whose corrections are also checked.
+pub(super) const PREVIOUS_FEATURE_LEVEL: u32 = 11;
 
-/// A change in behaviour. The most urgent come first.
+/// A change in behaviour. This release's come first, and within a release the most urgent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Correction {
     UnconfirmedSignUps,
     LastTopic,
+    SameSecond,
+    AwaitedActions,
+    Totals,
     JoinedAccounts,
     SampleLayout,
     ExitRules,
@@ -43,9 +49,22 @@ pub(super) enum Correction {
 }
 
 impl Correction {
+    /// The feature level of the release that makes the correction.
+    pub fn level(self) -> u32 {
+        let of_previous_release = Self::JoinedAccounts..=Self::MergedRepeats;
+        if of_previous_release.contains(&self) {
+            PREVIOUS_FEATURE_LEVEL
+        } else {
+            FEATURE_LEVEL_WITH_CORRECTIONS
+        }
+    }
+
     /// The name in `--json` output.
     pub fn name(self) -> &'static str {
         match self {
+            Self::SameSecond => "same_second",
+            Self::AwaitedActions => "awaited_actions",
+            Self::Totals => "totals",
             Self::JoinedAccounts => "joined_accounts",
             Self::SampleLayout => "sample_layout",
             Self::ExitRules => "exit_rules",
@@ -66,6 +85,18 @@ impl Correction {
     /// What changes, and what to do about it.
     pub fn description(self) -> &'static str {
         match self {
+            Self::SameSecond => {
+                "With `reorder_within`, a signal that arrives early counts even if it has the same \
+                 whole second as the one that starts its stage."
+            }
+            Self::AwaitedActions => {
+                "After --finish, a journey with `reorder_within` uses the signals that occur while \
+                 it waits for an action's result."
+            }
+            Self::Totals => {
+                "With `reorder_within`, a signal of an entry type counts towards the totals of \
+                 exactly one run, however late it arrives."
+            }
             Self::JoinedAccounts => {
                 "Merging two contacts no longer merges two accounts. After the restarts, run \
                  `sojourn identity joined` to find those that 0.4.0 merged."
@@ -142,7 +173,11 @@ pub(super) fn corrections_for_journey(
     }
 
     let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
+    let catches_up = journey.reorder_within.is_some();
     applicable_corrections(&[
+        (Correction::SameSecond, catches_up),
+        (Correction::AwaitedActions, catches_up && awaits_action_result(journey)),
+        (Correction::Totals, catches_up && uses_entry_type_during_run(journey)),
         (Correction::ExitRules, has_signal_exit_rule_without_types(journey)),
         (Correction::QuietChanges, !audiences_affected_by_quiet_changes(journey).is_empty()),
         (Correction::MessagesBetweenStages, has_only_in_stage_on_transition_or_leave(journey)),
@@ -150,6 +185,22 @@ pub(super) fn corrections_for_journey(
         (Correction::EnrolledOptOuts, entry_types.any(|kind| kind == "email.subscribed")),
         neutral_ends,
     ])
+}
+
+fn awaits_action_result(journey: &CompiledJourney) -> bool {
+    let mut awaited = journey.actions().filter(|action| action.awaited.is_some());
+    awaited.any(|action| !action.kind.has_destination(Destination::Person))
+}
+
+/// Whether a variable that reads `vars`, or a transition, takes signals of an entry type.
+fn uses_entry_type_during_run(journey: &CompiledJourney) -> bool {
+    let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
+    entry_types.any(|kind| {
+        let mut totals = journey.variables.iter().filter(|variable| variable.is_total());
+        let mut transitions = journey.stages.iter().flat_map(|stage| &stage.transitions);
+        totals.any(|total| total.on.is_empty() || total.on.contains(kind))
+            || transitions.any(|way| awaited_signal_types(&way.trigger).contains(kind))
+    })
 }
 
 fn has_neutral_outcome(journey: &CompiledJourney) -> bool {

@@ -4,8 +4,8 @@
 //! restarted.
 
 use super::corrections::{
-    self, Correction, FEATURE_LEVEL_WITH_CORRECTIONS, RELEASE_WITH_CORRECTIONS,
-    UPGRADE_NOTES_COMMAND,
+    self, Correction, FEATURE_LEVEL_WITH_CORRECTIONS, PREVIOUS_FEATURE_LEVEL,
+    RELEASE_WITH_CORRECTIONS, UPGRADE_NOTES_COMMAND,
 };
 use crate::Output;
 use crate::table::{Align, Table};
@@ -59,6 +59,8 @@ impl AffectedDefinition {
 /// What the upgrade can change in the workspaces that the caller can see.
 #[derive(Default)]
 pub(super) struct UpgradeImpact {
+    /// The cluster's feature level.
+    level: u32,
     workspaces: Vec<String>,
     affected: BTreeMap<Correction, BTreeSet<AffectedDefinition>>,
     /// What could not be checked, each with the reason.
@@ -73,8 +75,8 @@ impl UpgradeImpact {
             return None;
         }
 
-        let mut impact = UpgradeImpact::default();
-        if report.level < FEATURE_LEVEL_WITH_CORRECTIONS - 1 {
+        let mut impact = UpgradeImpact { level: report.level, ..UpgradeImpact::default() };
+        if report.level < PREVIOUS_FEATURE_LEVEL - 1 {
             impact.unchecked.push("earlier releases' corrections: read their upgrade pages".into());
         }
         // In an unhealthy cluster, each request could wait for its whole deadline.
@@ -255,7 +257,9 @@ impl UpgradeImpact {
     }
 
     fn record_affected(&mut self, correction: Correction, definition: AffectedDefinition) {
-        self.affected.entry(correction).or_default().insert(definition);
+        if correction.level() > self.level {
+            self.affected.entry(correction).or_default().insert(definition);
+        }
     }
 
     pub fn to_json(&self) -> Value {

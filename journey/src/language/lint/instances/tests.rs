@@ -19,7 +19,8 @@ fn warnings(text: &str, received: &[(&str, &str)]) -> Vec<String> {
     let context = CompileContext { seen: Some(seen), ..CompileContext::default() };
 
     let warnings = Journey::compile(text, &context).expect("a valid journey").warnings;
-    let texts = warnings.into_iter().map(|w| format!("{}; {}", w.message, w.help.unwrap_or_default()));
+    let texts =
+        warnings.into_iter().map(|w| format!("{}; {}", w.message, w.help.unwrap_or_default()));
     texts.filter(|text| text.contains("`instance_key`")).collect()
 }
 
@@ -55,7 +56,10 @@ fn a_signal_type_that_has_never_had_the_instance_key_is_reported() {
     ];
     for (key, expected) in [
         ("signal.data.id", vec!["cal.booking.deleted", "sms.reply.received"]),
-        ("'has(signal.data.id) ? signal.data.id : signal.data.booking'", vec!["sms.reply.received"]),
+        (
+            "'has(signal.data.id) ? signal.data.id : signal.data.booking'",
+            vec!["sms.reply.received"],
+        ),
         ("customer.account", vec![]),
     ] {
         let found = warnings(&format!("{BOOKING}instance_key: {key}"), &received);

@@ -104,3 +104,27 @@ fn only_saved_views_whose_figures_can_change_are_reported() {
         assert_eq!(corrections_for_view(address, &neutral_journeys), expected, "{address}");
     }
 }
+
+#[test]
+fn a_journey_with_reorder_within_is_reported_under_the_corrections_to_catching_up() {
+    let with_total = "reorder_within: 3d\nvariables: { n: { on: shop.paid, from: '(has(vars.n) ? vars.n : 0) + 1' } }";
+    for (keys, action, expected) in [
+        ("", "webhook: { to: crm, await: reply }", vec![]),
+        ("reorder_within: 3d", "webhook: { to: crm }", vec![SameSecond]),
+        ("reorder_within: 3d", "task: { to: sales, title: Call, await: reply }", vec![SameSecond]),
+        (
+            "reorder_within: 3d",
+            "webhook: { to: crm, await: reply }",
+            vec![SameSecond, AwaitedActions],
+        ),
+        (with_total, "log: hi", vec![SameSecond, Totals]),
+    ] {
+        let text = format!(
+            "journey: j\n{keys}\nentry: [{{ on: shop.paid }}]\nstages: [{{ stage: open, enter: [{{ {action} }}] }}]"
+        );
+        let journey = Journey::compile_published(&text).expect("a valid journey").compiled;
+        assert_eq!(corrections_for_journey(&journey, &text, true), expected, "{text}");
+        assert!(expected.iter().all(|correction| correction.level() == 12));
+    }
+    assert_eq!([JoinedAccounts.level(), MergedRepeats.level()], [11, 11]);
+}
