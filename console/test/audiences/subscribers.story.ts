@@ -114,7 +114,9 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
   await expectFitsPhone(user, "form");
 
   await user.link("ann@example.com").click();
-  await user.sees(/Subscribed\s*Source\s*Sign-up form.*Confirmed.*Send me <b>tips<\/b> & offers/);
+  await user.sees(
+    /Subscribed\s*Gets broadcasts, because .*Source\s*Sign-up form.*Confirmed.*Send me <b>tips<\/b> & offers/,
+  );
   await user.button("Remove tag gardener").waitFor();
   await user.sees("Added “gardener” to tags");
   await checkAccessibility(user, "subscriber");

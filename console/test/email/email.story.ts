@@ -351,7 +351,7 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
   await expectSubjects(workspace).toEqual(["Issue 1"]);
   const user = await visit(workspace, "customers#email=ann@example.com");
   const consent = user.page.getByRole("region", { name: "Consent" });
-  await consent.getByText("Never asked").waitFor();
+  await consent.getByText("Never asked", { exact: true }).waitFor();
   await user.click(user.button("Unsubscribe…"));
   await user.click(user.button("Unsubscribe customer"));
   await consent.getByText("Unsubscribed", { exact: true }).waitFor();
@@ -490,7 +490,7 @@ test("frequency caps and quiet hours set in the form postpone an email, and leav
   const hoursFromNow = (hours: number) => new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16);
   await user.click(user.button("Add quiet period"));
   await user.page.getByLabel("From", { exact: true }).fill(hoursFromNow(-1));
-  await user.page.getByLabel("Until").fill(hoursFromNow(2));
+  await user.page.getByLabel("Until", { exact: true }).fill(hoursFromNow(2));
   await user.page.getByLabel("Default time zone").fill("UTC");
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.button("Save changes"));

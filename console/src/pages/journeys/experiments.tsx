@@ -1,7 +1,7 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
 import { type Column, Notice, Panel, ProgressNote, MutedText, Table, ErrorBox } from "../../components";
 import { formatDecimal, formatList, pluralise, formatNumber } from "../../format/numbers";
-import { humaniseId } from "../../format/states";
+import { humaniseId, toSentence } from "../../format/states";
 import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
@@ -136,9 +136,7 @@ function PeriodResults({ workspace, split, period, failure }: PeriodResultsProps
       ) : (
         <>
           <ExperimentMetrics period={period} failure={failure} />
-          {metrics.length === 0 && metricsWarning !== "" && (
-            <Notice tone="warn">Read the results with care: {metricsWarning.replaceAll("`", "")}.</Notice>
-          )}
+          {metrics.length === 0 && metricsWarning !== "" && <Notice tone="warn">{toSentence(metricsWarning)}</Notice>}
           <ExperimentVerdict period={period} />
         </>
       )}
