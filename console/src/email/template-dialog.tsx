@@ -25,7 +25,7 @@ export interface TemplateDialogProps {
   fields?: readonly FieldGroup[];
   /** The text of the draft journey that sends it, given the template's text. */
   journey?: (templateText: string) => string;
-  onSaved: (name: string) => void;
+  onSaved: (name: string, text: string) => void;
   close: () => void;
 }
 
@@ -55,8 +55,8 @@ export default function TemplateDialog({
 }: TemplateDialogProps) {
   const [bar, setBar] = useState<HTMLElement | null>(null);
   const [isDiscarding, setDiscarding] = useState(false);
-  const finish = () => {
-    onSaved(name);
+  const finish = (text: string) => {
+    onSaved(name, text);
     close();
   };
   const discard = async () => {

@@ -58,7 +58,7 @@ interface TemplateFormProps {
   /** What a new template starts from. */
   plainMessage?: PlainMessage;
   saveLabel?: string;
-  onSaved?: () => void;
+  onSaved?: (text: string) => void;
 }
 
 interface TemplateWorkbenchProps extends TemplateFormProps {
@@ -103,7 +103,7 @@ function TemplateWorkbench({
       void refreshAll();
       const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
       announce(`${humaniseId(kind)} ${name} saved${caveat}`);
-      onSaved?.();
+      onSaved?.(request.text);
     } else if (!response.template) {
       // The template was deleted. Revision 0 makes the next save recreate it.
       keep({ ...shown, revision: 0n });

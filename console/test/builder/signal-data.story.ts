@@ -12,7 +12,6 @@ afterEach(releaseAllUsers);
 
 const DAY = 86_400_000;
 const workspace = "default";
-const POLLING = { timeout: 20_000 };
 
 async function checkScreen(user: User, name: string) {
   const { page } = user;
@@ -69,7 +68,7 @@ test("a checkout reminder lists its products and branches on its total", async (
   await insertField(page, button(page, "Insert field…"), "Expires at (2031-03-05T12:00:00Z)");
   await checkScreen(user, "email");
   await button(page, "Preview and test").click();
-  await page.locator("iframe[title='HTML part']").waitFor();
+  await page.frameLocator("iframe[title='HTML part']").getByText("1 × Moss at $25.00").waitFor();
   await checkScreen(user, "preview");
   await button(page, "Save email").click();
   await button(panel, "Edit email…").waitFor();
@@ -86,8 +85,8 @@ test("a checkout reminder lists its products and branches on its total", async (
   await send(server.api, [checkout("bo@example.com", "99.00", [line("Ivy", 1, "99.00")]), large], workspace);
   clock.skipTo(Date.now() + DAY + 60_000);
   const active = async () => (await server.api.journeys.report({ workspace, journey: "checkout" })).active;
-  await expect.poll(active, POLLING).toBe(0n);
-  await expect.poll(() => received.map(({ to }) => to), POLLING).toEqual(["ann@example.com"]);
+  await expect.poll(active).toBe(0n);
+  await expect.poll(() => received.map(({ to }) => to)).toEqual(["ann@example.com"]);
   expect(received.map((mail) => header(mail, "Subject"))).toEqual(["Your basket of $1,250.50"]);
   const shown = htmlPartOf(received[0]).replaceAll(/<[^>]*>/g, "");
   expect(shown).toContain("2 × Fern at $25.25 until March 5, 2031");
@@ -136,9 +135,9 @@ test("a customer with two orders, one of them refunded, gets exactly one review 
   for (const signal of [...signals, { ...closed, who: bo }]) await send(server.api, [signal], workspace);
   clock.skipTo(Date.now() + 7 * DAY + 60_000);
   const report = () => server.api.journeys.report({ workspace, journey: "review" });
-  await expect.poll(async () => (await report()).active, POLLING).toBe(0n);
+  await expect.poll(async () => (await report()).active).toBe(0n);
   await expect
-    .poll(() => received.map((mail) => [mail.to, header(mail, "Subject")]), POLLING)
+    .poll(() => received.map((mail) => [mail.to, header(mail, "Subject")]))
     .toEqual([[ann, "How was order #11"]]);
 
   await send(server.api, [fulfilled(ann, 11), fulfilled(ann, 12)], workspace);
@@ -178,10 +177,10 @@ test(
     await send(server.api, [scored("ann@example.com", 9), scored("bo@example.com", 1)], workspace);
     const report = () => server.api.journeys.report({ workspace, journey: "survey" });
     const waiting = async () => (await report()).stages.find(({ stage }) => stage === "wait_1")?.here;
-    await expect.poll(waiting, POLLING).toBe(2n);
+    await expect.poll(waiting).toBe(2n);
     clock.skipTo(Date.now() + DAY + 60_000);
-    await expect.poll(async () => (await report()).active, POLLING).toBe(0n);
-    await expect.poll(() => received.map(({ to }) => to), POLLING).toEqual(["ann@example.com"]);
+    await expect.poll(async () => (await report()).active).toBe(0n);
+    await expect.poll(() => received.map(({ to }) => to)).toEqual(["ann@example.com"]);
     expect(received[0]?.text).toContain("You gave us 9.");
     const { consent } = await server.api.customers.get({
       workspace,
@@ -190,3 +189,59 @@ test(
     expect(consent?.unsubscribedAt).toBeGreaterThan(0n);
   },
 );
+
+test("a reminder waits for the trigger's date, and shows a later signal's field", { tags: ["slow"] }, async () => {
+  const { server, clock, received } = await startSendingServer();
+  const start = Date.now();
+  const booked = (who: string, id: string, kind: string, days: number) => ({
+    who,
+    type: "diary.booking.made",
+    data: { id, kind, starts_at: new Date(start + days * DAY).toISOString() },
+  });
+  const assigned = (who: string, bookingId: string, room: string) => ({
+    who,
+    type: "diary.room.assigned",
+    data: { bookingId, room },
+  });
+  await send(
+    server.api,
+    [booked("first@example.com", "a", "call", 1), assigned("first@example.com", "a", "Oak")],
+    workspace,
+  );
+  const { user, page, panel, tests, block, publish } = await blankCanvas(workspace, { base: server.page });
+  await fillField(panel, "Name", "Visit");
+  await fillField(panel, "Signal", "diary.booking.made");
+  await chooseOption(panel, "How often", "Once per booking (id: a)");
+  await button(group(panel, "Signal filter"), "Add condition").click();
+  await fillField(panel, "Field", "kind");
+  await fillField(panel, "Value", "visit");
+  await block("Wait for a signal").click();
+  await fillField(panel, "Signal", "diary.room.assigned");
+  await block("Wait").click();
+  await chooseOption(panel, "Wait: type", "Date from a field");
+  await field(panel, "Choose a field").selectOption("vars.trigger_starts_at");
+  await checkScreen(user, "wait");
+  await block("Email").click();
+  await startPlainEmail(panel, "Room");
+  await field(panel, "Subject").press("End");
+  await field(panel, "Insert field").first().selectOption({ label: "Room (Oak)" });
+  await fillField(panel, "Message", "See you there.");
+
+  await button(page, "Test").click();
+  await button(tests, "Send diary.booking.made").click();
+  await button(tests, "Send diary.room.assigned").click();
+  await tests.getByRole("button", { name: /^Skip ahead \d/ }).click();
+  await tests.getByText("Send email “Room Room”").waitFor();
+  await publish();
+
+  // The call does not pass the trigger's filter, so it must not move the visit's date.
+  const ann = "ann@example.com";
+  const signals = [booked(ann, "b", "visit", 2), booked(ann, "c", "visit", 9), booked(ann, "b", "call", 20)];
+  for (const signal of [...signals, assigned(ann, "b", "Elm"), assigned(ann, "c", "Ash")])
+    await send(server.api, [signal], workspace);
+  const subjects = () => received.map((mail) => header(mail, "Subject"));
+  clock.skipTo(start + 2 * DAY + 60_000);
+  await expect.poll(subjects).toEqual(["Room Elm"]);
+  clock.skipTo(start + 9 * DAY + 60_000);
+  await expect.poll(subjects).toEqual(["Room Elm", "Room Ash"]);
+});

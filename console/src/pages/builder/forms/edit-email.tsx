@@ -14,7 +14,7 @@ import { useForm } from "./context";
 import { withoutFooter } from "./email-fields";
 import { useSignalFields } from "./use-fields";
 
-/** Returns a function that gives the journey's emails their fields, after a template was chosen or saved. */
+/** Returns a function that gives the journey's emails their fields, from their templates as they are saved now. */
 export function usePassFields() {
   const { workspace } = useRoute();
   const { value, known, act } = useForm();
@@ -46,10 +46,9 @@ interface EditEmailButtonProps {
 
 export function EditEmailButton({ path, choose, writePlainText }: EditEmailButtonProps) {
   const { workspace } = useRoute();
-  const { journey, known, value, signalData } = useForm();
+  const { journey, known, value, signalData, act } = useForm();
   const [openName, setOpenName] = useState<string>();
   const signalFields = useSignalFields(path);
-  const passFields = usePassFields();
   const textAtKey = (key: string) => textOf(valueAt(value, [...path, key]));
   const template = textAtKey("template");
   // A computed name stands for several templates.
@@ -59,14 +58,19 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
   const freeName = firstUnusedId(slugify(`${journey.name} email`, "email"), takenNames);
   const senders = allActionPaths(value).filter((path) => valueAt(value, [...path, "email", "template"]) === template);
   const variables = readOwnVariables(value).map(({ name }) => ({ expression: `vars.${name}` }));
+  const passFieldsOf = (name: string, text: string) => {
+    const otherLanguages = signalData.templates.get(name)?.slice(1) ?? [];
+    const templates = new Map(signalData.templates).set(name, [text, ...otherLanguages]);
+    return passFieldsToEmails({ received: known.received, templates });
+  };
   // An email gets its fields when it is saved, but its preview needs them before that.
   const draftWithTemplate = (name: string, text: string) => {
     const draft = JSON.stringify(draftSending(value, path, name));
-    const { changes } = passFieldsToEmails({
-      received: known.received,
-      templates: new Map(signalData.templates).set(name, [text]),
-    })(draft);
-    return applyChanges(draft, changes);
+    return applyChanges(draft, passFieldsOf(name, text)(draft).changes);
+  };
+  const onSaved = (name: string, text: string) => {
+    if (name !== template) choose(name);
+    act(passFieldsOf(name, text), name !== template);
   };
   return (
     <>
@@ -94,7 +98,7 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
           plainMessage={{ subject: textAtKey("subject"), text: withoutFooter(textAtKey("text")) }}
           journey={(text) => draftWithTemplate(openName, text)}
           fields={[...signalFields, { name: "Variables of this journey", fields: variables }]}
-          onSaved={(name) => (name === template ? passFields(name) : choose(name))}
+          onSaved={onSaved}
           close={() => setOpenName(undefined)}
         />
       )}
