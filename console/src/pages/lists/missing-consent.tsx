@@ -8,12 +8,18 @@ import style from "./lists.module.css";
 const describeAbsence = (columns: readonly { role?: ColumnRole }[]) =>
   `${columns.some(({ role }) => role === ColumnRole.TOPIC) ? "Apart from topics, no" : "No"} consent column was found`;
 
+const directions = [
+  ["opt-in", "Says who agreed"],
+  ["opt-out", "Says who refused"],
+] as const;
+
 interface PickerProps {
   columns: readonly AudienceColumn[];
   /** The headings of the columns that are already read as consent. */
   known: readonly string[];
   isMissing: boolean;
-  choose: (heading: string) => void;
+  /** Takes an answer in the form of `--consent`. */
+  choose: (answer: string) => void;
 }
 
 /** Chooses a column whose heading was not recognised. */
@@ -36,11 +42,15 @@ export function ConsentColumnPicker({ columns, known, isMissing, choose }: Picke
             onChange={({ target }) => choose(target.value)}
           >
             <option value="">None</option>
-            {options.map(({ heading, samples }, index) => (
-              // oxlint-disable-next-line react/no-array-index-key -- a file can repeat a heading
-              <option key={index} value={heading}>
-                {heading} ({samples.join(", ") || "empty"})
-              </option>
+            {directions.map(([meaning, label]) => (
+              <optgroup key={meaning} label={label}>
+                {options.map(({ heading, samples }, index) => (
+                  // oxlint-disable-next-line react/no-array-index-key -- a file can repeat a heading
+                  <option key={index} value={`${heading}=${meaning}`}>
+                    {heading} ({samples.join(", ") || "empty"})
+                  </option>
+                ))}
+              </optgroup>
             ))}
           </SelectField>
         </div>

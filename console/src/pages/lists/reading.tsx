@@ -180,7 +180,7 @@ export function ParsedFileView({
                 columns={columns}
                 known={file.consentColumns.map(({ name }) => name)}
                 isMissing={file.lacksConsentColumn}
-                choose={(heading) => setConsent([...request.consent, `${heading}=opt-in`])}
+                choose={(answer) => setConsent([...request.consent, answer])}
               />
             </div>
           </Panel>
