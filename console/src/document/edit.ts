@@ -181,6 +181,7 @@ const KEY_ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline"
     "lookback",
     "reorder_within",
     "topic",
+    "require_consent",
     "reentry",
     "variables",
     "owner",
