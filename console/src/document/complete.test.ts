@@ -46,7 +46,16 @@ test("completion suggests only keys that are not present yet", () => {
   );
   expect(suggestionsAt("stages:\n  - stage: a\n    transitions:\n      - { to: b, | }")).toContain("absent");
   expect(suggestionsAt("stages:\n  - |")).toContain("stage");
-  expect(suggestionsAt('{ "journey": "a", "goal": { |')).toEqual(["stage", "within"]);
+  expect(suggestionsAt('{ "journey": "a", "goal": { |')).toEqual([
+    "amount",
+    "currency",
+    "on",
+    "once_per",
+    "same_instance",
+    "stage",
+    "where",
+    "within",
+  ]);
 });
 
 test("completion suggests stages, endpoints, signal types and enum values", () => {
