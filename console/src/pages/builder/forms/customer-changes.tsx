@@ -16,7 +16,7 @@ const toShownValue = (value: Value) => formatValue(value).replace(SINGLE_FIELD_P
 
 function checkAttributeName(name: string): string | undefined {
   if (name === "") return "Enter a name.";
-  if (name === "unsubscribed") return "Use the step Unsubscribe for this.";
+  if (name === "unsubscribed") return "Use an Unsubscribe step instead.";
   return name.startsWith("customer.") ? "Leave out “customer.”." : undefined;
 }
 

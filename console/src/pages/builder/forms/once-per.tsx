@@ -76,11 +76,11 @@ function RecordField({ type, recordKey }: { type: string; recordKey: RecordKey }
 
 /** Asks beside a step or an exit rule, so that its author need not find the question in the journey's settings. */
 export function RecordFieldsOf({ types }: { types: readonly string[] }) {
-  const { journey, value } = useForm();
+  const { journey, value, known } = useForm();
   const recordKey = readRecordKey(journey, value);
   if (!recordKey) return null;
 
-  return listKeyedSignals(journey, value)
+  return listKeyedSignals(journey, value, known.received)
     .filter((type) => types.includes(type))
     .map((type) => <RecordField key={type} type={type} recordKey={recordKey} />);
 }
@@ -120,7 +120,9 @@ export function OncePerField() {
     : current === "customer at a time" &&
       "While a customer is in the journey, another trigger only updates its fields.";
   // The trigger's own field is part of the choice above.
-  const asked = listKeyedSignals(journey, value).filter((type) => type !== trigger || current === OTHER_RECORD);
+  const asked = listKeyedSignals(journey, value, received).filter(
+    (type) => type !== trigger || current === OTHER_RECORD,
+  );
   return (
     <div className={style.fields}>
       <Field path={["instance_key"]} problems={recordKey ? problems : []} label="How often" hint={hint}>

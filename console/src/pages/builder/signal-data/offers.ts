@@ -70,7 +70,7 @@ function defaultFormat(field: ReceivedField, list: OfferedField, offered: readon
   );
   const name = offered.find((one) => one.field === currency)?.name;
   const money = name === undefined ? "money" : `money: vars.${name}`;
-  return isInCents(field, list.source.types, currency?.example) ? FROM_CENTS + money : money;
+  return isInCents(field, list.source.types, currency?.example || undefined) ? FROM_CENTS + money : money;
 }
 
 function toOption(own: OfferedField, offered: readonly OfferedField[]): SignalFieldOption {

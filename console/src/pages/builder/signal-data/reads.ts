@@ -27,7 +27,14 @@ const TAG_PATTERN = /\{\{(?:"[^"]*"|'[^']*'|[^"'])*?\}\}|\{%.*?%\}/gs;
 const REFERENCE_PATTERN = new RegExp(String.raw`(?<![\w."'])([A-Za-z_]\w*)(${STEPS_PATTERN}*)`, "g");
 const LOOP_PATTERN = /^\{%-?\s*(?:for|tablerow)\s+(\w+)\s+in\s+(?:vars\.(\w+)(?![\w.[]))?/;
 /** What can follow a list when only its length matters. */
-const COUNTING_PATTERN = /^\s*(?:\|\s*size\b|[=!]=\s*(?:blank|empty|nil|\[\])|-?%\}|\))/;
+const COUNTING_PATTERN = /^\s*(?:\|\s*size\b|[=!]=\s*(?:blank|empty|nil|\[\]))/;
+
+/** Whether only a list's length or presence matters, given the parts of the tag before and after it. */
+function isOnlyCounted(before: string, after: string, manner: Read["manner"]): boolean {
+  if (/^\s*-?%\}/.test(after)) return manner === "test" && /\b(?:if|elsif|unless|and|or)\s+$/.test(before);
+  if (/^\s*\)/.test(after)) return /\b(?:size|has)\(\s*$/.test(before);
+  return COUNTING_PATTERN.test(after);
+}
 
 function mannerOf(tag: string): Read["manner"] {
   if (!tag.startsWith("{") || /^\{%-?\s*(?:if|elsif|unless|case)\b/.test(tag)) return "test";
@@ -46,8 +53,9 @@ function readsInTag(tag: string, loops: readonly Loop[]): Read[] {
     }
 
     const [name, ...below] = keysOfPath(steps);
-    const rest = tag.slice(match.index + reference.length);
-    const onlyCounts = below.join() === "size" || (below.length === 0 && COUNTING_PATTERN.test(rest));
+    const before = tag.slice(0, match.index);
+    const after = tag.slice(match.index + reference.length);
+    const onlyCounts = below.join() === "size" || (below.length === 0 && isOnlyCounted(before, after, manner));
     return name === undefined ? [] : [{ name, item: onlyCounts ? "" : undefined, manner }];
   });
 }

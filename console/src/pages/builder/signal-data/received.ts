@@ -75,8 +75,10 @@ export function findCurrency(amount: ReceivedField, fields: readonly ReceivedFie
     keysOfPath(path)
       .slice(0, -1)
       .every((key, index) => key === amountKeys[index]);
+  // An erasure or a restore empties the examples.
+  const canBeCode = ({ kind, example }: ReceivedField) => kind === "text" && /^(?:[a-z]{3})?$/i.test(example);
   return fields
-    .filter((field) => /^currency(?: code)?$/.test(ownWords(field)) && /^[a-z]{3}$/i.test(field.example))
+    .filter((field) => /^currency(?: code)?$/.test(ownWords(field)) && canBeCode(field))
     .filter(isInScope)
     .toSorted((a, b) => depthOf(b) - depthOf(a))[0];
 }

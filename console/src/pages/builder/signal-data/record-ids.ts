@@ -22,11 +22,18 @@ const wrapperKeys = new Set(["data", "object", "payload", "properties"]);
 
 const singular = (word: string) => word.replace(/ies$/, "y").replace(/(?<!s)s$/, "");
 
-/** What a type is about: "order" for `shopify.orders.fulfilled` and for `segment.order_completed`. */
+const findUsualRecord = (name: string) =>
+  wordsOf(name)
+    .map(singular)
+    .findLast((word) => usualRecords.has(word));
+
+/**
+ * What a type is about: "order" for `shopify.orders.fulfilled` and for `segment.order_completed`. The object counts
+ * before the event, so `stripe.invoice.payment_failed` is about an invoice.
+ */
 function subjectOf(type: string): string {
-  const words = wordsOf(type).map(singular);
-  const subject = words.at(-2) ?? "record";
-  return words.findLast((word) => usualRecords.has(word)) ?? subject;
+  const object = type.split(".").slice(0, -1).join(".");
+  return findUsualRecord(object) ?? findUsualRecord(type) ?? singular(wordsOf(type).at(-2) ?? "record");
 }
 
 function toRecordId(type: string, field: ReceivedField): RecordId | undefined {

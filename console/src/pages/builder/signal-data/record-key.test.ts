@@ -95,3 +95,27 @@ test("a handwritten key stays as it is, with a warning if it reads a refund's ow
   expect(keyOf(computed)).toBe("string(signal.data.id)");
   expect(problemsOf(computed)).toEqual([]);
 });
+
+test("a failed payment of an invoice is about the invoice", () => {
+  const invoice = toFields({ id: "in_1", amount_due: 2000 });
+  const all = new Map([
+    ["stripe.invoice.payment_failed", invoice],
+    ["stripe.invoice.paid", invoice],
+  ]);
+  const ids = listRecordIds("stripe.invoice.payment_failed", all);
+  expect(ids.map((id) => [id.record, findSameRecord(id, "stripe.invoice.paid", all)])).toEqual([["invoice", "id"]]);
+});
+
+test("a signal about all orders needs a field once it becomes the trigger", () => {
+  const type = "shop.account.closed";
+  const answered = apply(apply(perOrder, exitOn(type)), setRecordField(type, null, received));
+  const moved = apply(answered, setOrRemove(["entry", 0, "on"], type));
+  expect(problemsOf(moved)).toEqual([[`Choose the field of \`${type}\` that identifies the record.`, false]]);
+});
+
+test("the key covers a signal whose facts a condition reads", () => {
+  const tested = (condition: string) =>
+    apply(perOrder, setOrRemove(["stages", 0, "transitions", 0, "when"], condition));
+  expect(keyOf(tested("shop.refunds.amount > 0"))).toBe(REFUND_KEY);
+  expect(keyOf(tested('customer.source == "shop.refunds.amount"'))).toBe(keyOf(perOrder));
+});

@@ -5,6 +5,7 @@ import { groupBy } from "../../../document/group-by";
 import type { ValidationFinding } from "../checks";
 import { type Edit, combineEdits, planJourneyEdit, setOrRemove } from "../edits";
 import { readVariables } from "../variable-signals";
+import { listFactSignals } from "./fact-signals";
 import { type FieldsBySignal, STEPS_PATTERN, joinPath } from "./received";
 import { type RecordId, findSameRecord, listRecordIds } from "./record-ids";
 import { entrySignals } from "./sources";
@@ -24,8 +25,8 @@ const KEY_PATH = ["instance_key"];
 /** Sojourn's own signals find their execution without a key. */
 const needsKey = (type: string) => !type.startsWith("email.") && type !== "action.failed";
 
-/** The signal types that the journey uses, starting with its triggers. */
-export function listKeyedSignals(journey: Journey, root: Value): string[] {
+/** The signal types that the journey names, starting with its triggers. */
+function listNamedSignals(journey: Journey, root: Value): string[] {
   const goal = valueAt(root, ["goal", "same_instance"]) === true ? toStringList(valueAt(root, ["goal", "on"])) : [];
   const updating = readVariables(root).flatMap(({ on }) => on);
   const entries = entrySignals(journey);
@@ -54,7 +55,7 @@ export function readRecordKey(journey: Journey, root: Value): RecordKey | undefi
   const source = textOf(valueAt(root, KEY_PATH)).trim();
   const uniform = new RegExp(`^${FIELD_PATTERN}$`).exec(source)?.[1]?.replace(/^\./, "");
   if (uniform !== undefined)
-    return { fields: new Map(listKeyedSignals(journey, root).map((type) => [type, uniform])), isUniform: true };
+    return { fields: new Map(listNamedSignals(journey, root).map((type) => [type, uniform])), isUniform: true };
 
   const entries = [...source.matchAll(CLAUSE_PATTERN)].flatMap(([, one, several, steps]) => {
     const types = JSON.parse(several ?? `[${one}]`) as string[];
@@ -62,6 +63,14 @@ export function readRecordKey(journey: Journey, root: Value): RecordKey | undefi
   });
   const fields = new Map(entries);
   return printRecordKey(fields) === source ? { fields, isUniform: false } : undefined;
+}
+
+/** The signal types that need a field. Without one, an update to one order would set the facts of every order's run. */
+export function listKeyedSignals(journey: Journey, root: Value, received: FieldsBySignal): string[] {
+  const named = listNamedSignals(journey, root);
+  if (readRecordKey(journey, root)?.isUniform) return named;
+
+  return [...new Set([...named, ...listFactSignals(root, [...received.keys()]).filter(needsKey)])];
 }
 
 /** The fields of the key that are known to identify a record, starting with the triggers'. */
@@ -90,7 +99,10 @@ function withGuesses(journey: Journey, types: string[], fields: RecordFields, re
 }
 
 const writeRecordKey = (journey: Journey, root: Value, fields: RecordFields, received: FieldsBySignal): Edit =>
-  setOrRemove(KEY_PATH, printRecordKey(withGuesses(journey, listKeyedSignals(journey, root), fields, received)));
+  setOrRemove(
+    KEY_PATH,
+    printRecordKey(withGuesses(journey, listKeyedSignals(journey, root, received), fields, received)),
+  );
 
 /** Runs the journey once for each value of a field of its trigger. Without a field, the builder asks for one. */
 export const runOncePerRecord = (path: string | undefined, received: FieldsBySignal): Edit =>
@@ -133,8 +145,8 @@ export const withRecordKeyUpdated =
 
     const updateKey = planJourneyEdit((journey, root) => {
       const key = readRecordKey(journey, root);
-      const types = listKeyedSignals(journey, root);
-      const isUnchanged = types.join() === listKeyedSignals(before.journey, before.value).join();
+      const types = listKeyedSignals(journey, root, received);
+      const isUnchanged = types.join() === listKeyedSignals(before.journey, before.value, received).join();
       if (!key || key.isUniform || isUnchanged) return undefined;
 
       const fields = withGuesses(journey, types, key.fields, received);
@@ -149,10 +161,11 @@ export function checkRecordKey(journey: Journey, root: Value, received: FieldsBy
   if (!key) return [];
 
   const record = recordName(journey, key, received);
-  return listKeyedSignals(journey, root).flatMap((type): ValidationFinding[] => {
+  return listKeyedSignals(journey, root, received).flatMap((type): ValidationFinding[] => {
     const path = [...KEY_PATH, type];
     const chosen = key.fields.get(type);
-    if (chosen === undefined) {
+    // A trigger without a key would start nothing.
+    if (chosen === undefined || (chosen === null && entrySignals(journey).includes(type))) {
       const message = `Choose the field of \`${type}\` that identifies the ${record}.`;
       return [{ path, message, warning: false, blank: false }];
     }

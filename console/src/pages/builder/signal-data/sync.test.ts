@@ -206,3 +206,17 @@ test("a test's signal gets the key and the fields that the journey reads, but no
     zip: "Zip",
   });
 });
+
+test("a list is kept whole if a template gives it another name, but not if it only tests it", () => {
+  const keptFor = (template: string) => at(saveEmail(journey, template), "variables", "trigger_lines", "from");
+  const renamed = "{% assign all = vars.trigger_lines %}{% for line in all %}{{ line.title }}{% endfor %}";
+  expect(keptFor(renamed)).toBe("signal.data.lines");
+  expect(keptFor("{{ string(vars.trigger_lines) }}")).toBe("signal.data.lines");
+  expect(keptFor("{% if vars.trigger_lines %}{{ size(vars.trigger_lines) }}{% endif %}")).toContain("map(item, {})");
+});
+
+test("an amount keeps its currency after an erasure has emptied the examples", () => {
+  const erased = new Map([["shop.checkout.started", [text("currency", ""), number("total", "")]]]);
+  const total = offeredAt(journey, condition, erased)[0]?.fields.find(({ title }) => title === "Total");
+  expect(total?.format).toBe("money: vars.trigger_currency");
+});
