@@ -103,6 +103,7 @@ pub(super) fn execution_to_json(e: &v1::Execution) -> Value {
         "hold": e.hold.as_ref().map(actor_and_reason_json), "waiting": e.waiting, "events": e.events,
         "facts": facts, "variables": values(&e.variables), "kept": values(&e.kept),
         "timers": e.timers.iter().map(timer_to_json).collect::<Vec<_>>(), "owed": owed,
+        "awaits_address": e.awaits_address,
         "journey_state": Some(e.journey_state.as_str()).filter(|s| !s.is_empty()),
         "failed": failed,
     }))

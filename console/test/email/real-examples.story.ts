@@ -41,6 +41,6 @@ test("a preview labels its samples, shows a real checkout once there is one, and
 
   await api.templates.put({ workspace, name: "cart", text: cartEmail.replace("title", "name"), actor: "Ada" });
   await user.page.reload();
-  await user.sees(/The email reads item\.name, but no checkout\.started signal has had lines\[\]\.name/);
+  await user.sees("The email reads “item.name”, but no “checkout.started” signal has had “lines[].name”");
   await user.sees("This email would fail to send.");
 });

@@ -82,6 +82,7 @@ pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState)
             })
             .collect(),
         journey_state: journey_state_name(journey).to_owned(),
+        awaits_address: e.awaits_address(),
         failed: e
             .failures()
             .map(|f| v1::FailedInfo {

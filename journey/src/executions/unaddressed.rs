@@ -107,6 +107,11 @@ impl FailedAction {
 }
 
 impl Execution {
+    /// Whether a skipped message is kept in case its address arrives.
+    pub fn awaits_address(&self) -> bool {
+        self.failed.iter().any(FailedAction::awaits_address)
+    }
+
     /// The failed actions that someone must retry or skip, oldest first.
     pub fn failures(&self) -> impl DoubleEndedIterator<Item = &FailedAction> + Clone {
         self.failed.iter().filter(|failed| !failed.awaits_address())

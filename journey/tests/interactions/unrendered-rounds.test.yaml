@@ -1,22 +1,22 @@
-identity: { names: [user, email] }
+identity: { names: [user, inbox] }
 tests:
   - test: of several rounds, only the latest is ever sent
     customer: { user: a }
     steps:
       - signal: web.joined
-      - { after: 25m, expect: { incident: email } }
-      - { signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Round 2] } }
+      - { after: 25m, expect: { incident: customer.inbox } }
+      - { signal: crm.updated, attributes: { inbox: a@x.test }, expect: { sent: [Round 2] } }
       - { signal: crm.updated, attributes: { name: Ann }, expect: { sent: [] } }
 
   - test: an action that still cannot be rendered does not stop the others from being retried
     customer: { user: a }
     steps:
-      - { signal: crm.created, expect: { incident: email } }
+      - { signal: crm.created, expect: { incident: customer.inbox } }
       - result: { action: sync, is: failed }
       - { retry: true, expect: { facts: { action.sync.status: pending } } }
 
   - test: the missing value can be an action's result
-    customer: { email: a@x.test }
+    customer: { inbox: a@x.test }
     steps:
       - { signal: crm.created, expect: { incident: action.sync.result } }
       - { result: { action: sync, is: done, gives: X7 }, expect: { sent: [Code X7] } }
@@ -25,15 +25,15 @@ tests:
     customer: { user: a }
     steps:
       - signal: web.joined
-      - { signal: order.paid, data: { n: 1 }, expect: { incident: email } }
-      - { signal: order.paid, data: { n: 2 }, expect: { incident: email } }
-      - { signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Receipt 1, Receipt 2] } }
+      - { signal: order.paid, data: { n: 1 }, expect: { incident: customer.inbox } }
+      - { signal: order.paid, data: { n: 2 }, expect: { incident: customer.inbox } }
+      - { signal: crm.updated, attributes: { inbox: a@x.test }, expect: { sent: [Receipt 1, Receipt 2] } }
 
   - test: a round that renders replaces an earlier one that did not
     customer: { user: a }
     steps:
       - signal: web.joined
-      - { after: 15m, expect: { incident: email } }
-      - link: { email: a@x.test }
+      - { after: 15m, expect: { incident: customer.inbox } }
+      - link: { inbox: a@x.test }
       - { after: 10m, expect: { sent: [Round 2] } }
       - { signal: crm.updated, attributes: { name: Ann }, expect: { sent: [] } }

@@ -21,7 +21,7 @@ fn start(action: &str, ends: bool, attributes: &str) -> World {
     world
 }
 
-/// The numbers of skipped and failed messages. With `is_merged`, another shard counts the retries.
+/// The numbers of unaddressed and failed messages. With `is_merged`, another shard counts the retries.
 fn counts(world: &World, is_merged: bool) -> (u64, u64) {
     let mut tally: Tally = Tally::default();
     let mut state: Option<Execution> = None;
@@ -37,7 +37,7 @@ fn counts(world: &World, is_merged: bool) -> (u64, u64) {
         }
     }
     let counts = tally.total("w", "j", 0).messages.remove("stage/one/enter/0").unwrap_or_default();
-    (counts.skipped_count(), counts.unretried_failure_count())
+    (counts.unaddressed_count(), counts.unretried_failure_count())
 }
 
 fn status(world: &World) -> String {

@@ -20,6 +20,8 @@ pub struct RunPosition {
     /// When the run entered its stage (processing time).
     pub since: Time,
     pub has_incident: bool,
+    /// Whether it would still send a skipped message, which the other run may have sent already.
+    pub awaits_address: bool,
 }
 
 impl RunPosition {
@@ -29,6 +31,7 @@ impl RunPosition {
             stage: execution.visit.stage.clone(),
             since: execution.visit.began.at,
             has_incident: execution.incident.is_some(),
+            awaits_address: execution.awaits_address(),
         }
     }
 }
@@ -184,6 +187,7 @@ impl<'a> CompetingRuns<'a> {
         by_row
             .then(by_stage.unwrap_or(Ordering::Equal))
             .then(theirs.has_incident.cmp(&ours.has_incident))
+            .then(theirs.awaits_address.cmp(&ours.awaits_address))
             .then(if ours.stage == theirs.stage { by_time.reverse() } else { by_time })
     }
 }

@@ -116,6 +116,7 @@ async fn conflicting_run_positions(
             stage: execution.stage,
             since: Time(execution.entered_at),
             has_incident: execution.incident.is_some(),
+            awaits_address: execution.awaits_address,
         }));
     }
     Ok(positions)

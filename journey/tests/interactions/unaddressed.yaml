@@ -1,0 +1,12 @@
+journey: welcome
+entry: [{ on: contact.created }]
+exit: [{ on: contact.deleted, outcome: deleted }]
+stages:
+  - stage: new
+    enter: [{ email: { to: "{{ customer.email }}", subject: "Welcome {{ signal.data.name }}", text: Hi } }]
+    transitions:
+      - { to: active, on: app.used }
+      - { to: new, on: contact.reset }
+      - { to: done, on: contact.closed }
+  - { stage: active, transitions: [{ to: done, on: contact.closed }] }
+  - { stage: done, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Bye, text: Hi } }] }
