@@ -542,12 +542,12 @@ impl HooksService {
         let mut warnings = Vec::from_iter(setup_warning);
 
         let kind = &definition.r#type;
-        let is_unused = definition.form.is_some()
+        let is_unused = definition.form.as_ref().is_some_and(|form| !form.single_opt_in)
             && !Catalog::records(view.workspace_or_empty(space), kind)
             && Catalog::journeys_starting_on(view.workspace_or_empty(space), kind).is_empty();
         if is_unused {
             warnings.push(format!(
-                "no journey starts with {kind} yet, so submissions from new people are discarded"
+                "no journey starts with {kind} yet, so nothing happens after a submission"
             ));
         }
 

@@ -112,7 +112,10 @@ async fn single_opt_in_lifts_no_kind_of_opt_out() -> Result<()> {
         send(client, signal("crm.synced", &key(who), who).attributes(&profile)?).await?;
     }
     let list = site.shop.server.scratch().join("list.csv");
-    std::fs::write(&list, "email,accepts_marketing\nblank@example.org,\nno@example.org,no\n")?;
+    std::fs::write(
+        &list,
+        "email,first_name,accepts_marketing\nblank@example.org,Bea,\nno@example.org,Noa,no\n",
+    )?;
     for command in [
         format!("customer import {} --yes", list.display()).as_str(),
         "customer unsubscribe email=record@example.org",
@@ -141,7 +144,15 @@ async fn single_opt_in_lifts_no_kind_of_opt_out() -> Result<()> {
     // An existing customer keeps their name, and the topic that they did not tick.
     ensure!(site.subjects("buyer") == ["Welcome, Real"]);
     ensure!(site.topics("buyer").await? == "news offers");
-    ensure!(site.subjects("blank").len() == 1 && site.topics("blank").await? == "news");
+    ensure!(site.subjects("blank") == ["Welcome, Bea"] && site.topics("blank").await? == "news");
+
+    // Leaving their only topic has ended this person's consent, so another form cannot renew it.
+    site.run("suppression add blank@example.org --topic news").await?;
+    let other =
+        put_hook(&site.shop.server.commands(), "all --form --type all.sent --single-opt-in")
+            .await?;
+    site.browse("POST", &other, "email=blank@example.org").await?.with_status(303)?;
+    ensure_contains(&site.show("blank").await?, "Does not get broadcasts")?;
     Ok(())
 }
 

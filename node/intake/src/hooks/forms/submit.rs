@@ -119,6 +119,10 @@ impl Submission<'_> {
 
         if self.form.single_opt_in && !must_confirm {
             single_opt_in.subscribe().await.map_err(unavailable)?;
+            let results = delivered.results.iter_mut();
+            for result in results.filter(|result| result.outcome == DeliveryOutcome::Accepted) {
+                "subscribed".clone_into(&mut result.message);
+            }
         } else if self.has_no_way_to_subscribe(must_confirm) {
             for result in &mut delivered.results {
                 result.outcome = DeliveryOutcome::Ignored;
