@@ -18,7 +18,7 @@ mod topics;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
-use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::consent::RESUBSCRIBED_AT;
 use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_proto::v1;
 use sojourn_sdk::{Identifier, Read};
@@ -313,8 +313,8 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
         at => format!("  can be emailed from {}", show::time(at)),
     }));
 
-    // The lines about consent say what these mean.
-    let internal = [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE];
+    // The lines about consent say what these mean. Scripts look for `unsubscribed`, so it stays.
+    let internal = [RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE];
     let is_explained = |name: &str| customer.consent.is_some() && internal.contains(&name);
     for (name, attribute) in customer.attributes.iter().filter(|(name, _)| !is_explained(name)) {
         lines.push(format!(
