@@ -177,6 +177,24 @@ impl ActionKind {
         }
     }
 
+    /// Whether the action sends a signal whose type its author chooses.
+    pub fn sends_named_signal(self) -> bool {
+        match self {
+            Self::Signal => true,
+            Self::Webhook
+            | Self::Log
+            | Self::Email
+            | Self::Task
+            | Self::Update
+            | Self::Create
+            | Self::Convert
+            | Self::Tag
+            | Self::AddTags
+            | Self::RemoveTags
+            | Self::Call => false,
+        }
+    }
+
     pub fn changes_tags(self) -> bool {
         self.list_edit().is_some()
     }

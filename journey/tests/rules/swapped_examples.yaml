@@ -24,6 +24,13 @@
   signals: [{ signal: cart.updated, data: { items: [rug] } }, { after: 2h, signal: order.placed }]
   outcome: converted
 
+- file: docs/journeys/signal-data.md
+  journey: review
+  signals:
+    - { signal: shop.order.fulfilled, data: { id: 11, number: "#1" } }
+    - { signal: shop.refund.created, data: { id: 50, order_id: 11 } }
+  outcome: refunded
+
 - file: docs/guides/onboarding.md
   journey: onboarding
   setup: { identity: { names: [zoho_crm_id, stripe_id, zendesk_id, email] } }

@@ -7,7 +7,6 @@ use crate::customers::turn::{SignalDelivery, TurnInput};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
 use crate::executions::decide::Moment;
-use crate::language::action_kind::ActionKind;
 use std::collections::BTreeMap;
 
 const CUSTOMER_CHANGE_TYPES: [&str; 2] = ["console.attribute.edited", UNSUBSCRIBED_SIGNAL];
@@ -21,7 +20,7 @@ impl Simulation<'_> {
     /// imported history is not.
     pub(super) fn customer_change_signal(&self, recorded: &RecordedAction) -> Option<Signal> {
         let RecordedAction { execution, number, action, .. } = recorded;
-        if !matches!(action.kind, ActionKind::Signal) || !action.to.trim().is_empty() {
+        if !action.kind.sends_named_signal() || !action.to.trim().is_empty() {
             return None;
         }
 
