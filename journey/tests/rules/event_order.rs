@@ -53,7 +53,8 @@ stages:
 #[test]
 fn reorder_within_must_be_positive_and_at_most_seven_days() {
     for (period, is_valid) in [("1s", true), ("7d", true), ("169h", false), ("0s", false)] {
-        let found = problems(&journey(ORDER_JOURNEY).replace("3d", period));
+        let per_order = journey(&format!("instance_key: signal.data.key{ORDER_JOURNEY}"));
+        let found = problems(&per_order.replace("3d", period));
         assert_eq!(found.is_empty(), is_valid, "{period}: {found}");
     }
 }
