@@ -109,8 +109,8 @@ pub const MAX_OFFERED_SIGNALS: usize = 500;
 /// The largest total size of those signals.
 pub const MAX_OFFERED_SIGNAL_BYTES: usize = 1024 * 1024;
 
-/// The most signals of one type that are offered again because they tie with an input's second.
-pub const MAX_REPEATED_TIES_PER_TYPE: usize = 50;
+/// The most signals of one type that are offered again although they may have arrived in order.
+pub const MAX_REPEATED_OFFERS_PER_TYPE: usize = 50;
 
 /// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
 pub const MAX_EARLY_FACTS: usize = 64;

@@ -20,8 +20,9 @@ pub const NOTE_PATH_PREFIX: &str = "vars.";
 /// The maximum number of signals that [`NoteKey::Untimed`] can list.
 const MAX_UNTIMED_SIGNALS: usize = 32;
 
-/// The path of [`NoteKey::CatchUp`], which every input looks up.
+/// The paths of [`NoteKey::CatchUp`] and [`NoteKey::UntestedResult`], which every input looks up.
 const CATCH_UP_PATH: &str = "vars.order/pending";
+const UNTESTED_RESULT_PATH: &str = "vars.order/result";
 
 /// Identifies a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +48,7 @@ pub enum NoteKey<'a> {
     Marked(MessageWithdrawalReason),
     /// When the execution last followed a quiet change of membership with this notice type.
     Followed(&'a str),
-    /// Whether a merge, a migration or a result during a hold has left the execution to catch up.
+    /// Whether a merge or a migration has left signals for the execution to catch up on.
     CatchUp,
     /// The number of a visit that an action's result started. The note's event time is the origin
     /// of that result.
@@ -109,7 +110,7 @@ impl<'a> NoteKey<'a> {
             NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
             NoteKey::Marked(MessageWithdrawalReason::Overtaken) => ("order/", "overtaken"),
             NoteKey::VisitOrigin => ("order/", "origin"),
-            NoteKey::UntestedResult => ("order/", "result"),
+            NoteKey::UntestedResult => return UNTESTED_RESULT_PATH.to_owned(),
             NoteKey::OrderedEmails => ("order/", "emails"),
             NoteKey::StatedStart => ("start/", "stated"),
             NoteKey::FirstRun => ("start/", "first"),
@@ -302,7 +303,7 @@ pub(crate) fn previous_stage_event(visit: u32, stage: &str) -> EventKind {
     NoteKey::PreviousStage.to_event(Value::List(note), false, None)
 }
 
-/// The event that sets or clears [`Execution::awaits_catch_up`].
+/// The event that sets or clears [`Execution::may_have_missed_signals`].
 pub(crate) fn catch_up_event(awaits: bool) -> EventKind {
     NoteKey::CatchUp.to_event(Value::Bool(awaits), false, None)
 }
@@ -344,15 +345,21 @@ impl Execution {
         }
     }
 
-    /// Whether the execution must catch up on missed signals before it takes another input.
+    /// Whether the execution must catch up before it takes another input.
     pub fn awaits_catch_up(&self) -> bool {
-        let note = self.facts.get(CATCH_UP_PATH);
-        note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
+        (self.may_have_missed_signals() || self.untested_result_origin().is_some())
+            && !self.is_ended()
     }
 
-    /// The time of the merge, migration or result after which the execution has yet to catch up.
+    /// Whether the execution has yet to catch up after a merge or a migration.
+    pub(crate) fn may_have_missed_signals(&self) -> bool {
+        self.catch_up_requested_at().is_some()
+    }
+
+    /// The time of that merge or migration.
     pub(crate) fn catch_up_requested_at(&self) -> Option<Time> {
-        self.facts.get(CATCH_UP_PATH).filter(|_| self.awaits_catch_up()).map(|note| note.occurred)
+        let note = self.facts.get(CATCH_UP_PATH)?;
+        (note.value == Value::Bool(true) && !self.is_ended()).then_some(note.occurred)
     }
 
     /// The step that created the newest action with an `await` name. If that step followed another
@@ -361,17 +368,16 @@ impl Execution {
         self.note(NoteKey::NewestAction(name)).map(CatchUpOrigin::from_note)
     }
 
-    /// The step from which the current visit catches up: its start, or the origin of the result
-    /// that started it.
-    pub(crate) fn visit_origin(&self) -> CatchUpOrigin {
+    /// The origin of the result that started the current visit, if one did.
+    pub(crate) fn visit_origin(&self) -> Option<CatchUpOrigin> {
         let visit = Value::Int(self.visit.number.into());
         let note = self.note(NoteKey::VisitOrigin).filter(|note| note.value == visit);
-        note.map_or(CatchUpOrigin::at(self.visit.began.occurred), CatchUpOrigin::from_note)
+        note.map(CatchUpOrigin::from_note)
     }
 
     /// The earliest origin of the results that arrived during a hold, until their turn comes.
     pub(crate) fn untested_result_origin(&self) -> Option<CatchUpOrigin> {
-        let note = self.note(NoteKey::UntestedResult);
+        let note = self.facts.get(UNTESTED_RESULT_PATH);
         note.filter(|note| note.value == Value::Bool(true)).map(CatchUpOrigin::from_note)
     }
 

@@ -523,10 +523,9 @@ impl Variable {
         self.from.as_ref().is_some_and(|from| !self.on.is_empty() || from.reads_builtin("signal"))
     }
 
-    /// Whether the value builds on those of variables, so that every signal counts towards it,
-    /// however late.
+    /// Whether each signal adds to the previous value, as in a sum, a count or a list.
     pub fn is_total(&self) -> bool {
-        self.from.as_ref().is_some_and(|from| from.reads_builtin("vars"))
+        self.from.as_ref().is_some_and(|from| from.computes_with_variable(&self.name))
     }
 
     /// Whether the variable holds the journey's instance key, and so never changes.

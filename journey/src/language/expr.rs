@@ -415,6 +415,12 @@ impl Expression {
             && !need::needs_missing_path(&self.node, &is_missing)
     }
 
+    /// Whether the result is computed from a variable's value, as a sum or a maximum is. Falling back
+    /// on that value does not count.
+    pub(crate) fn computes_with_variable(&self, name: &str) -> bool {
+        self.node.computes_with_variable(name, true)
+    }
+
     /// Whether the condition can never be true if `root` is unavailable.
     pub(crate) fn never_holds_without(&self, root: &str) -> bool {
         need::never_holds(&self.node, tree::Root::from_name(root))

@@ -275,7 +275,7 @@ fn is_for_run(
 
 impl CompiledJourney {
     /// Whether an exit rule, or a trigger other than `idle`, names this type.
-    pub(crate) fn can_move_on_signal_type(&self, kind: &str) -> bool {
+    pub fn can_move_on_signal_type(&self, kind: &str) -> bool {
         let mut ways = self.stages.iter().flat_map(|stage| &stage.transitions);
         self.exit.iter().flat_map(|exit| &exit.on).any(|on| on == kind)
             || ways.any(|way| way.idle().is_none() && trigger_names_type(&way.trigger, kind))

@@ -96,6 +96,11 @@ impl Occurrence {
         }
     }
 
+    /// A manual move, which looks back at nothing.
+    pub fn without_ties(self) -> Self {
+        Occurrence { ties: Ties::None, ..self }
+    }
+
     /// Whether a signal certainly occurred after this step.
     pub fn precedes(&self, signal: &SignalRef) -> bool {
         signal.occurred > self.latest

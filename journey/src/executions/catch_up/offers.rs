@@ -91,7 +91,7 @@ pub(crate) fn decide_and_catch_up(
     let start = catch_up.catch_up_start(cause, changes_customer, &decided.0);
     let scope = if state.awaits_catch_up() {
         let after = Vec::from_iter(start.filter(|_| origin.is_some()));
-        Some(OfferScope { after, includes_missed: true })
+        Some(OfferScope { after, includes_missed: state.may_have_missed_signals() })
     } else {
         start.filter(|_| !is_imported).map(OfferScope::after)
     };
@@ -236,7 +236,9 @@ impl<'a> CatchUpDecision<'a> {
     fn accept_decision(&mut self, cause: StepCause<'_>, (events, state): EventsAndState) {
         let (signal, reference, origin) = match cause {
             StepCause::Signal(signal, reference) => (Some(signal), Some(reference), None),
-            StepCause::Result(origin) => (None, None, Some(origin.occurred)),
+            StepCause::Result(origin) => {
+                (None, None, Some(self.ledger.catch_up_point(origin, self.moment.at).time))
+            }
             StepCause::Other => (None, None, None),
         };
         // A release may fire a timer instead of taking its signal.
@@ -285,7 +287,7 @@ impl<'a> CatchUpDecision<'a> {
         let first = events.first()?;
         let signal = match cause {
             StepCause::Result(origin) => {
-                return Some(self.ledger.occurrence_of_step(origin, first.at));
+                return Some(self.ledger.catch_up_point(origin, first.at));
             }
             StepCause::Signal(_, reference) => Some(reference),
             StepCause::Other => None,
@@ -375,8 +377,9 @@ impl<'a> CatchUpDecision<'a> {
     fn can_offer_signal(&self, signal: &Signal) -> bool {
         let state = &self.state;
         let usage = self.ledger.usage_of(signal);
-        let is_used =
-            usage.is_spent || (usage.is_received_elsewhere && self.belongs_to_one_run(signal));
+        let is_used = usage.is_spent
+            || (usage.is_received_elsewhere
+                && matches_entry_rule(self.compiled, &self.customer, signal, self.moment.at));
 
         let paused =
             self.customer.signals_queued_for(&state.journey).filter(|w| w.is_undelivered_to(state));
@@ -386,15 +389,6 @@ impl<'a> CatchUpDecision<'a> {
         !is_used
             && !is_queued
             && !is_about_other_run(self.compiled, signal, state.public_run_number())
-    }
-
-    /// Whether only the first run to receive a signal may use it, because it is an entry or is
-    /// counted like one. An update that ends a run, in a type that also starts runs, is neither.
-    fn belongs_to_one_run(&self, signal: &Signal) -> bool {
-        let compiled = self.compiled;
-        compiled.starts_on(&signal.kind)
-            && (compiled.adds_up(signal)
-                || matches_entry_rule(compiled, &self.customer, signal, self.moment.at))
     }
 
     /// Offers one signal, and returns its [catch-up start](Self::catch_up_start).
@@ -408,6 +402,8 @@ impl<'a> CatchUpDecision<'a> {
             .filter(|way| self.has_trigger_counted_signal(way, cause));
         let order_context = SignalOrderContext {
             is_repeat: usage.is_received,
+            is_counted_elsewhere: usage.is_received_elsewhere
+                && self.compiled.starts_on(&cause.kind),
             has_acted: usage.has_acted,
             closed_places: closed.map(|way| way.place.clone()).collect(),
 

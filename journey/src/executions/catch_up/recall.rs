@@ -3,6 +3,7 @@
 use super::occurrence::SignalRef;
 use super::past_values::PastValues;
 use super::usage::TimelineStep;
+use super::window::Purpose;
 use super::{CatchUpWindow, EarlySignal};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
@@ -56,8 +57,8 @@ pub struct RecalledHistory {
     pub(super) absorbed_entry: Option<(String, Time)>,
     /// Whether the newest signals were left out, because there were too many.
     pub(super) is_truncated: bool,
-    /// How many signals of each type are kept only because they tie with the input.
-    repeated_ties: BTreeMap<String, usize>,
+    /// How many signals of each type have [their own limit](Self::has_room_for_repeat).
+    repeats: BTreeMap<String, usize>,
     signal_bytes: usize,
     decisions: u64,
 }
@@ -79,7 +80,7 @@ impl RecalledHistory {
             steps: Vec::new(),
             absorbed_entry: None,
             is_truncated: false,
-            repeated_ties: BTreeMap::new(),
+            repeats: BTreeMap::new(),
             signal_bytes: 0,
             decisions: 0,
         }
@@ -88,7 +89,13 @@ impl RecalledHistory {
     /// Whether a signal with this type and event time matters. If none of the customer's signals
     /// does, their history need not be read.
     pub fn needs_signal(&self, kind: &str, occurred: Time) -> bool {
-        self.window.covers(occurred) && self.needs_signal_type(kind)
+        // A total already includes such a signal, so a burst of them reads no history.
+        let is_counted_tie = || {
+            self.window.purpose == Purpose::RunningInput
+                && occurred <= self.window.occurred_after
+                && self.compiled.only_adds_up(kind)
+        };
+        self.window.covers(occurred) && self.needs_signal_type(kind) && !is_counted_tie()
     }
 
     /// Whether a signal of this type matters, if its event time is in the window.
@@ -165,15 +172,21 @@ impl RecalledHistory {
         }
     }
 
-    /// Whether to keep a signal that a run has already received. Those that only tie with the input
-    /// have their own limit, so that a burst which arrives in order raises no incident.
+    /// Whether to keep a signal that a run has already received. Signals that arrive in order must
+    /// raise no incident, so there is a separate limit for those that only tie with the input, and
+    /// for those that only set values during an awaited action.
     fn has_room_for_repeat(&mut self, early: &EarlySignal) -> bool {
-        if early.occurred_at() > self.window.occurred_after {
+        let kind = &early.signal.kind;
+        let is_tie = early.occurred_at() <= self.window.occurred_after;
+        let is_value_before_result =
+            self.window.purpose == Purpose::Result && !self.compiled.can_move_on_signal_type(kind);
+        if !is_tie && !is_value_before_result {
             return true;
         }
-        let count = self.repeated_ties.entry(early.signal.kind.clone()).or_default();
+
+        let count = self.repeats.entry(kind.clone()).or_default();
         *count += 1;
-        *count <= limits::MAX_REPEATED_TIES_PER_TYPE
+        *count <= limits::MAX_REPEATED_OFFERS_PER_TYPE
     }
 
     /// An entry that has been added to a total is not recorded, because it has had its effect.

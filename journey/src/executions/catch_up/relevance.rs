@@ -40,6 +40,16 @@ impl CompiledJourney {
         totals.any(|variable| variable.is_set_by_signal() && variable.accepts(Some(signal)))
     }
 
+    /// Whether signals of this type add to totals, but fire no trigger and set no other value.
+    pub(super) fn only_adds_up(&self, kind: &str) -> bool {
+        let mut named =
+            self.variables.iter().filter(|v| v.on.iter().any(|on| on == kind)).peekable();
+        named.peek().is_some()
+            && named.all(|variable| variable.is_total())
+            && !self.can_move_on_signal_type(kind)
+            && !self.reads_facts_of(kind)
+    }
+
     /// The `when` of every transition and exit rule.
     pub(crate) fn conditions(&self) -> impl Iterator<Item = &Expression> {
         let transitions = self.stages.iter().flat_map(|stage| &stage.transitions);

@@ -2,6 +2,7 @@
 
 use super::RecalledHistory;
 use super::occurrence::{Occurrence, SignalRef, signal_hash};
+use super::precision::start_of_second;
 use crate::customers::waiting::run_hash;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -100,6 +101,10 @@ pub(super) struct SignalUsageLedger<'a> {
     progress: Vec<(u64, Occurrence)>,
     /// The signal behind each start, move and action in a stage, by its event time and number.
     step_causes: BTreeMap<(Time, u64), Option<SignalRef>>,
+    /// The last move that a signal or a person made.
+    last_deliberate_move: Option<Occurrence>,
+    /// The seconds in which this run, or any other, has ended.
+    end_seconds: BTreeSet<Time>,
     /// The signals that were processed, by processing time.
     processed: BTreeMap<Time, Vec<SignalRef>>,
     queued: Vec<SignalRef>,
@@ -117,6 +122,8 @@ impl<'a> SignalUsageLedger<'a> {
             variable_changes: BTreeMap::new(),
             progress: Vec::new(),
             step_causes: BTreeMap::new(),
+            last_deliberate_move: None,
+            end_seconds: BTreeSet::new(),
             processed: BTreeMap::new(),
             queued: Vec::new(),
         }
@@ -143,6 +150,7 @@ impl<'a> SignalUsageLedger<'a> {
         while let Some(&run) = timelines.keys().next() {
             let other =
                 SignalUsageLedger::take_from_run_timelines(compiled, instance, run, &mut timelines);
+            ledger.end_seconds.extend(other.end_seconds);
             for (hash, usage) in other.usage {
                 let ours = ledger.usage.entry(hash).or_default();
                 ours.is_received_elsewhere |= usage.is_received;
@@ -207,9 +215,21 @@ impl<'a> SignalUsageLedger<'a> {
         occurrence
     }
 
+    /// The point from which to catch up, given an origin. A result never looks back past a move that
+    /// a signal or a person has made while it was awaited.
+    pub fn catch_up_point(&self, origin: CatchUpOrigin, at: Time) -> Occurrence {
+        let step = self.occurrence_of_step(origin, at);
+        let is_later = |made: &Occurrence| made.event > step.event && made.time >= step.time;
+        self.last_deliberate_move.filter(is_later).unwrap_or(step)
+    }
+
     /// The point from which an execution's current visit catches up.
     pub fn visit_start(&self, state: &Execution) -> Occurrence {
-        self.occurrence_of_step(state.visit_origin(), state.visit.began.at)
+        let began = state.visit.began;
+        match state.visit_origin() {
+            Some(origin) => self.catch_up_point(origin, began.at),
+            None => self.occurrence_of_step(CatchUpOrigin::at(began.occurred), began.at),
+        }
     }
 
     /// Whether a signal may have occurred after a step. If their times do not tell, it does so if it
@@ -223,12 +243,17 @@ impl<'a> SignalUsageLedger<'a> {
             || (self.offers_ties && is_received_later && signal.occurred >= step.time)
     }
 
-    /// Whether a signal ties with a step, and has not moved or ended another run. A cancellation
-    /// thus leaves the rebooking of the same second alone.
+    /// Whether a signal ties with a step, and was not meant for another run: it has not moved one,
+    /// and is no exit in the second in which one ended. A cancellation and its refund thus leave the
+    /// rebooking of the same second alone.
     pub fn is_usable_tie(&self, step: &Occurrence, signal: &SignalRef) -> bool {
-        self.offers_ties
-            && step.ties_with(signal)
-            && !self.usage.get(&signal.hash).is_some_and(|usage| usage.is_spent_elsewhere)
+        let is_spent =
+            || self.usage.get(&signal.hash).is_some_and(|usage| usage.is_spent_elsewhere);
+        let is_repeated_exit = || {
+            self.end_seconds.contains(&start_of_second(signal.occurred))
+                && self.compiled.exit.iter().any(|exit| exit.on.contains(&signal.kind))
+        };
+        self.offers_ties && step.ties_with(signal) && !is_spent() && !is_repeated_exit()
     }
 
     /// Whether anything that a signal may follow has made progress since event `number`.
@@ -311,11 +336,25 @@ impl<'a> SignalUsageLedger<'a> {
     }
 
     fn record_progress(&mut self, cause: Option<&SignalRef>, event: &Event) {
+        if matches!(event.what, EventKind::Ended { .. }) {
+            self.end_seconds.insert(start_of_second(event.occurred));
+        }
         if !may_make_signals_usable(event) {
             return;
         }
+
         let times = EventTimes { at: event.at, occurred: event.occurred };
-        self.progress.push((event.number, Occurrence::new(self.compiled, times, cause)));
+        let mut step = Occurrence::new(self.compiled, times, cause);
+        self.progress.push((event.number, step));
+
+        step.event = Some(event.number);
+        match event.what {
+            EventKind::Moved { cause: Cause::Override(_), .. } => {
+                self.last_deliberate_move = Some(step.without_ties());
+            }
+            EventKind::Moved { .. } if cause.is_some() => self.last_deliberate_move = Some(step),
+            _ => {}
+        }
 
         // A move that follows a result keeps the origin of an earlier step, so it is left out.
         let is_step = match event.what {

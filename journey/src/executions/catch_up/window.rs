@@ -50,6 +50,16 @@ struct TiedTimes {
     last: Time,
 }
 
+/// What a window is for, which says whether the execution has already received its signals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// An awaited action's result. The execution has received the signals since its origin.
+    Result,
+    /// Another input for a running execution, which has received the signals that tie with it.
+    RunningInput,
+    Other,
+}
+
 /// The event times and arrival times of the signals that an execution may be offered.
 #[derive(Clone, Copy, Debug)]
 pub struct CatchUpWindow {
@@ -57,6 +67,7 @@ pub struct CatchUpWindow {
     pub occurred_after: Time,
     /// So do those in this range, which may tie with the input.
     ties: Option<TiedTimes>,
+    pub(super) purpose: Purpose,
     /// Only decisions with a later processing time matter.
     pub decided_after: Time,
     /// The start of the journey's `reorder_within`, if it has the key.
@@ -83,8 +94,12 @@ impl CatchUpWindow {
 
         let mut is_signal = input.and_then(TurnInput::signal).is_some();
         let occurred = match (state, input) {
-            (Some(state), Some(TurnInput::Release(_))) if state.awaits_catch_up() => {
+            (Some(state), Some(TurnInput::Release(_))) if state.may_have_missed_signals() => {
                 return CatchUpWindow::for_whole_run(catalog, compiled, state, moment);
+            }
+            (Some(state), Some(TurnInput::Release(_))) if state.awaits_catch_up() => {
+                let origin = state.untested_result_origin()?;
+                return CatchUpWindow::for_result(catalog, compiled, origin.occurred, moment, true);
             }
             (Some(state), Some(TurnInput::Release(_))) => {
                 let released = state.waiting.first().and_then(|signal| signal.time);
@@ -99,13 +114,22 @@ impl CatchUpWindow {
             }
             (Some(state), Some(TurnInput::ActionResult { action, result, .. })) => {
                 let origin = result_origin(compiled, state, (action, result), moment.level)?;
-                return CatchUpWindow::for_result(catalog, compiled, origin.occurred, moment);
+                return CatchUpWindow::for_result(
+                    catalog,
+                    compiled,
+                    origin.occurred,
+                    moment,
+                    false,
+                );
             }
             _ => moment.occurred,
         };
 
         let was_queued = moment.waited || matches!(input, Some(TurnInput::Release(_)));
-        let window = CatchUpWindow::for_step(catalog, compiled, occurred, moment, was_queued)?;
+        let mut window = CatchUpWindow::for_step(catalog, compiled, occurred, moment, was_queued)?;
+        if state.is_some() {
+            window.purpose = Purpose::RunningInput;
+        }
         let is_late = window.occurred_after < moment.at;
         (is_late || (is_signal && window.ties.is_some())).then_some(window)
     }
@@ -117,8 +141,10 @@ impl CatchUpWindow {
         compiled: &CompiledJourney,
         origin: Time,
         moment: Moment,
+        was_queued: bool,
     ) -> Option<CatchUpWindow> {
-        let mut window = CatchUpWindow::for_step(catalog, compiled, origin, moment, false)?;
+        let mut window = CatchUpWindow::for_step(catalog, compiled, origin, moment, was_queued)?;
+        window.purpose = Purpose::Result;
         window.occurred_after = origin.plus(Span(-1));
         window.decided_after = window.lower_bound();
         Some(window)
@@ -167,6 +193,7 @@ impl CatchUpWindow {
         catches_up.then_some(CatchUpWindow {
             occurred_after: time,
             ties: None,
+            purpose: Purpose::Other,
             decided_after: time,
             arrived_since,
             resends,
@@ -203,6 +230,7 @@ impl CatchUpWindow {
             // A signal with only a date may have occurred since the start.
             occurred_after: started.plus(Span(-LONGEST_DAY.0)),
             ties: None,
+            purpose: Purpose::Other,
             decided_after: start_of_second(started).max(arrived_since).plus(Span(-1)),
             arrived_since: Some(arrived_since),
             resends: None,
@@ -211,7 +239,9 @@ impl CatchUpWindow {
 
     /// Narrows the window to the signals that may have occurred during an execution's visit.
     pub fn during_visit(self, state: &Execution) -> CatchUpWindow {
-        let occurred_after = start_of_second(state.visit_origin().occurred).plus(Span(-1));
+        let start =
+            state.visit_origin().map_or(state.visit.began.occurred, |origin| origin.occurred);
+        let occurred_after = start_of_second(start).plus(Span(-1));
         CatchUpWindow { occurred_after, ..self }
     }
 

@@ -53,7 +53,6 @@ impl DecisionBuilder<'_> {
         if must_wait && self.state.next > first_event {
             let waiting = self.state.untested_result_origin();
             let earliest = waiting.map_or(origin, |waiting| waiting.occurred.min(origin));
-            self.request_catch_up();
             self.emit(notes::untested_result_event(Some(earliest)));
         }
     }

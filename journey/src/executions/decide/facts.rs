@@ -36,11 +36,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Counts a signal towards the totals, and sets no other value.
+    /// Counts a signal towards the totals, and recomputes the variables that derive from others.
     pub(super) fn update_totals(&mut self, signal: &Signal) {
         let compiled = self.compiled;
-        for variable in compiled.variables.iter().filter(|variable| variable.is_total()) {
-            self.update_variable(variable, Some(signal));
+        for variable in &compiled.variables {
+            let from = variable.from.as_ref();
+            let is_derived =
+                from.is_some_and(|f| f.reads_builtin("vars") && !f.reads_builtin("signal"));
+            if variable.is_total() || is_derived {
+                self.update_variable(variable, Some(signal));
+            }
         }
     }
 
@@ -98,6 +103,9 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn update_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
+        if self.order_context.is_counted_elsewhere && variable.is_total() {
+            return;
+        }
         if !variable.accepts(signal)
             && !signal
                 .is_some_and(|signal| enrolment_sets_variable(self.compiled, variable, signal))
@@ -105,9 +113,10 @@ impl DecisionBuilder<'_> {
             return;
         }
 
-        // A late signal must not overwrite a value copied from a newer one. Totals are exempt,
-        // because they must count every signal.
-        let follows = signal.is_some() && variable.is_set_by_signal() && !variable.is_total();
+        // A late signal must not overwrite a value copied from a newer one. Accumulators, which
+        // read `vars`, are exempt because they must count every signal.
+        let follows =
+            signal.is_some() && variable.is_set_by_signal() && !from.reads_builtin("vars");
         if follows && Some(self.occurred) < self.state.variable_event_time(&variable.name) {
             return;
         }

@@ -23,6 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct SignalOrderContext {
     /// The signal has already set its values.
     pub is_repeat: bool,
+    /// The signal has an entry type, and another run has added it to its totals.
+    pub is_counted_elsewhere: bool,
     /// The signal has already run a transition without `to`.
     pub has_acted: bool,
     /// The places of the triggers that must not count the signal.
@@ -39,6 +41,7 @@ pub(crate) struct SignalOrderContext {
 /// The context of a signal that arrives in order.
 pub(super) static IN_ORDER_SIGNAL_CONTEXT: SignalOrderContext = SignalOrderContext {
     is_repeat: false,
+    is_counted_elsewhere: false,
     has_acted: false,
     closed_places: BTreeSet::new(),
     later_members: BTreeMap::new(),
@@ -167,7 +170,7 @@ impl<'a> DecisionBuilder<'a> {
 
     /// Has the execution catch up on what it has missed, in a turn that precedes its next input.
     pub(super) fn request_catch_up(&mut self) {
-        if !self.state.is_ended() && !self.state.awaits_catch_up() {
+        if !self.state.is_ended() && !self.state.may_have_missed_signals() {
             self.emit(notes::catch_up_event(true));
         }
     }

@@ -115,7 +115,7 @@ impl DecisionBuilder<'_> {
                 && variable.is_set_by_signal()
                 && variable.accepts(Some(signal))
                 && let Some(from) = &variable.from
-                && !variable.is_total()
+                && !from.reads_builtin("vars")
                 && !from.reads_builtin("customer")
                 && let Ok(value) = from.eval(base, &self.scope(Some(signal)))
                 && let Ok(value) = convert_to_kind(variable.kind, value, base, &self.state)

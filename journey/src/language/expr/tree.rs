@@ -40,24 +40,49 @@ impl Node {
     /// Whether the node contains a path that starts with `root`, outside the filters of `happened`,
     /// `count` and `sum`.
     pub(super) fn reads(&self, root: Root) -> bool {
-        let reads = |node: &Node| node.reads(root);
         match self {
-            Node::Literal(_) | Node::Local => false,
+            Node::Path(path) => path.root == root,
+            _ => self.any_operand(&|node| node.reads(root)),
+        }
+    }
+
+    /// Whether the node computes with a variable's value. Asking whether it exists does not count,
+    /// and neither does returning it unchanged, if `is_result`.
+    pub(super) fn computes_with_variable(&self, name: &str, is_result: bool) -> bool {
+        match self {
+            Node::Path(path) => {
+                let is_variable =
+                    path.name == "vars" && path.fields.first().is_some_and(|f| f == name);
+                is_variable && !is_result
+            }
+            Node::Has(_) => false,
+            Node::If(parts) => {
+                parts[0].computes_with_variable(name, false)
+                    || parts[1..].iter().any(|part| part.computes_with_variable(name, is_result))
+            }
+            _ => self.any_operand(&|node| node.computes_with_variable(name, false)),
+        }
+    }
+
+    /// Whether any operand passes a test. The filters of `happened`, `count` and `sum` are not
+    /// operands.
+    fn any_operand(&self, test: &dyn Fn(&Node) -> bool) -> bool {
+        match self {
+            Node::Literal(_) | Node::Local | Node::Path(_) => false,
             Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => {
                 false
             }
-            Node::Path(path) => path.root == root,
-            Node::Select(node, _) | Node::Matches(node, _) => reads(node),
-            Node::Has(node) | Node::Not(node) | Node::Negate(node) => reads(node),
-            Node::Index(from, index) => reads(from) || reads(index),
+            Node::Select(node, _) | Node::Matches(node, _) => test(node),
+            Node::Has(node) | Node::Not(node) | Node::Negate(node) => test(node),
+            Node::Index(from, index) => test(from) || test(index),
             Node::And(nodes) | Node::Or(nodes) | Node::List(nodes) | Node::Call(_, nodes) => {
-                nodes.iter().any(reads)
+                nodes.iter().any(test)
             }
-            Node::If(parts) => parts.iter().any(reads),
-            Node::Binary(_, sides) => sides.iter().any(reads),
-            Node::Map(entries) => entries.iter().any(|(k, v)| reads(k) || reads(v)),
+            Node::If(parts) => parts.iter().any(test),
+            Node::Binary(_, sides) => sides.iter().any(test),
+            Node::Map(entries) => entries.iter().any(|(k, v)| test(k) || test(v)),
             Node::Macro(each) => {
-                reads(&each.range) || each.filter.iter().any(reads) || reads(&each.body)
+                test(&each.range) || each.filter.iter().any(test) || test(&each.body)
             }
         }
     }

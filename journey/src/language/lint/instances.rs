@@ -7,6 +7,9 @@ use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 use crate::language::seen::{Fields, MAX_FIELD_DEPTH, SeenNames, is_built_in};
 
+/// The objects in signal types that stand for the customer, of whom there is only one.
+const CUSTOMER_OBJECTS: [&str; 6] = ["account", "contact", "customer", "lead", "person", "user"];
+
 pub(super) fn lint(
     definition: &definition::Journey,
     compiled: &CompiledJourney,
@@ -44,10 +47,10 @@ fn warn_of_rebooking(
         problems.warning(
             &written.place,
             format!(
-                "if a new `{booking}` arrives before the previous one's `{cancellation}`, it starts no run, even with \
+                "if a new `{booking}` arrives before the `{cancellation}` that preceded it, it starts no run, even with \
                  `reorder_within`"
             ),
-            "give each one its own run with `instance_key`, as in `instance_key: signal.data.id`",
+            "give each booking or order its own run with `instance_key`, as in `instance_key: signal.data.id`",
         );
     }
 }
@@ -61,16 +64,21 @@ fn looks_like_booking(compiled: &CompiledJourney, kind: &str) -> bool {
         !stage.reminders.is_empty()
             || stage.transitions.iter().any(|way| matches!(way.trigger, Trigger::At(_)))
     });
+    let is_about_customer =
+        kind.rsplit('.').nth(1).is_some_and(|object| CUSTOMER_OBJECTS.contains(&object));
+
     !is_built_in(kind)
+        && !is_about_customer
         && !compiled.can_move_on_signal_type(kind)
         && (waits_for_date || !sets_variable)
 }
 
-/// The types that call a run off: those of exit rules, unless they convert, and those named like a
+/// The types that call a run off: those of exit rules, unless they convert or complete it, and those named like a
 /// cancellation that lead to an end stage.
 fn cancellation_types(compiled: &CompiledJourney) -> impl Iterator<Item = &String> {
     let exits = compiled.exit.iter();
     let exits = exits.filter(|exit| exit.outcome.as_deref() != Some(CONVERTED_OUTCOME));
+    let exit_types = exits.flat_map(|exit| &exit.on).filter(|kind| !has_verb(kind, "complet"));
 
     let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
     let to_end = ways.filter(|way| way.to.is_some_and(|to| compiled.stages[to].end.is_some()));
@@ -78,10 +86,12 @@ fn cancellation_types(compiled: &CompiledJourney) -> impl Iterator<Item = &Strin
         Trigger::Any(kinds) => kinds.as_slice(),
         _ => &[],
     });
-    let is_cancellation =
-        |kind: &&String| kind.rsplit('.').next().is_some_and(|verb| verb.starts_with("cancel"));
 
-    exits.flat_map(|exit| &exit.on).chain(ending_types.filter(is_cancellation))
+    exit_types.chain(ending_types.filter(|kind| has_verb(kind, "cancel")))
+}
+
+fn has_verb(kind: &str, stem: &str) -> bool {
+    kind.rsplit('.').next().is_some_and(|verb| verb.starts_with(stem))
 }
 
 /// Whether two types differ only in their last part.

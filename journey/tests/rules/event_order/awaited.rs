@@ -1,9 +1,11 @@
 //! Waiting for an action's result loses no signal.
 
+use super::TOTAL_VARIABLE;
 use super::script::{check_paths, journey, run, time, without_reorder_within};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::CommandKind;
 use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::limits::MAX_OFFERED_SIGNALS;
 
 const RESERVATION_JOURNEY: &str = "
 entry: [{ on: $placed }]
@@ -116,4 +118,39 @@ fn a_task_that_a_person_completes_starts_a_visit_that_does_not_look_back() {
     assert_eq!(waiting.path(), "reserving unpaid");
     let events = waiting.world.events();
     assert!(!events.iter().any(|(_, event)| matches!(event.what, EventKind::CaughtUp(_))));
+}
+
+#[test]
+fn a_result_looks_back_past_a_timer_but_not_past_a_move_by_a_signal_or_a_person() {
+    let journey = journey(
+        "entry: [{ on: $placed }]
+stages:
+  - stage: unpaid
+    enter: [{ webhook: { to: depot, await: check } }]
+    transitions: [{ to: accepted, on: $paid }, { to: accepted, after: 1h }]
+  - { stage: accepted, transitions: [{ to: shipping, when: action.check.status == 'done' }] }
+  - { stage: shipping, transitions: [{ to: dunning, on: $failed }] }
+  - { stage: dunning }",
+    );
+    check_paths(
+        &journey,
+        &[
+            ("placed1 failed2 paid3 answer", "unpaid accepted shipping"),
+            ("placed1 failed2 >accepted answer", "unpaid accepted shipping"),
+            ("placed1 failed2 hold answer >accepted resume", "unpaid accepted shipping"),
+            ("placed1 paid2 failed3 answer", "unpaid accepted shipping dunning"),
+            ("placed1 failed2 +1h answer", "unpaid accepted shipping dunning"),
+        ],
+    );
+}
+
+#[test]
+fn many_signals_that_only_set_values_during_an_action_raise_no_incident() {
+    let journey = journey(&format!("{TOTAL_VARIABLE}{RESERVATION_JOURNEY}"));
+    let items = "item2 ".repeat(MAX_OFFERED_SIGNALS + 1);
+    for ending in ["answer", "hold answer resume"] {
+        let paid = run(&journey, &format!("placed1 {items} paid3 {ending}"));
+        assert_eq!(paid.path(), "reserving unpaid paid", "{ending}");
+        assert!(paid.world.execution().incident.is_none(), "{ending}");
+    }
 }

@@ -51,6 +51,8 @@ fn a_cancellation_that_ended_a_run_leaves_the_rebooking_of_the_same_second_alone
                 "placed0 cancelled1 placed1 paid2,device,plan=pro merge",
                 "placed (cancelled) | placed paid",
             ),
+            ("placed0 declined1 cancelled1 placed1", "placed declined | placed"),
+            ("placed0 cancelled1 paid1 placed1", "placed (cancelled) | placed paid"),
             ("cancelled1 placed1", "placed (cancelled)"),
         ],
     );

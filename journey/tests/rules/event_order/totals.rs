@@ -47,3 +47,33 @@ stages: [{ stage: dunning }]",
         )],
     );
 }
+
+#[test]
+fn a_counter_neither_keeps_an_update_from_a_later_run_nor_counts_it_there() {
+    let dunning = journey(
+        "entry: [{ on: $updated, where: signal.data.key == 'overdue' }]
+exit: [{ on: $updated, where: signal.data.key == 'settled', outcome: settled }]
+variables: { updates: { on: $updated, from: '(has(vars.updates) ? vars.updates : 0) + 1' } }
+stages: [{ stage: dunning }]",
+    );
+    let second_run =
+        run(&dunning, "updated1,key=overdue updated3,key=settled updated2,key=overdue");
+    assert_eq!(second_run.path(), "dunning (settled) | dunning (settled)");
+    assert_eq!(second_run.variable("updates"), "1");
+}
+
+#[test]
+fn a_stale_purchase_changes_only_totals_and_the_values_that_derive_from_them() {
+    let journey = journey(
+        "entry: [{ on: $bought }]
+variables:
+  spent: { on: $bought, from: '(has(vars.spent) ? vars.spent : 0) + signal.data.n' }
+  points: { from: vars.spent * 2 }
+  basket: { on: $bought, from: 'has(signal.data.key) ? signal.data.key : vars.basket' }
+  share: { on: $bought, from: signal.data.n * vars.spent }
+stages: [{ stage: collecting }]",
+    );
+    let late = run(&journey, "bought10,key=new bought2,key=old");
+    let values = ["spent", "points", "basket", "share"].map(|name| late.variable(name));
+    assert_eq!(values, ["12", "24", "new", "100"]);
+}

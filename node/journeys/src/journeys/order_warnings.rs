@@ -56,8 +56,9 @@ pub(super) fn add_to_journey(
 ) {
     let journey = &checked.compiled;
     let types = Vec::from_iter(journey.listens.iter().filter(|kind| !is_built_in(kind)));
-    // With a single type, the order makes no difference to the moves.
-    if journey.reorder_within.is_none() || types.len() < 2 {
+    // The order makes no difference to a journey that a signal only starts.
+    let only_starts = matches!(types[..], [kind] if !journey.can_move_on_signal_type(kind));
+    if journey.reorder_within.is_none() || only_starts {
         return;
     }
 

@@ -94,8 +94,8 @@ impl Correction {
                  it waits for an action's result."
             }
             Self::Totals => {
-                "With `reorder_within`, a signal of an entry type counts towards the totals of \
-                 exactly one run, however late it arrives."
+                "With `reorder_within`, a signal of an entry type that arrives late counts \
+                 towards the totals of the run that receives it, and no other."
             }
             Self::JoinedAccounts => {
                 "Merging two contacts no longer merges two accounts. After the restarts, run \
@@ -192,7 +192,7 @@ fn awaits_action_result(journey: &CompiledJourney) -> bool {
     awaited.any(|action| !action.kind.has_destination(Destination::Person))
 }
 
-/// Whether a variable that reads `vars`, or a transition, takes signals of an entry type.
+/// Whether a total or a transition takes signals of an entry type.
 fn uses_entry_type_during_run(journey: &CompiledJourney) -> bool {
     let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
     entry_types.any(|kind| {

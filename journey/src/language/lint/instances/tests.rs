@@ -35,6 +35,8 @@ fn a_journey_in_which_a_rebooking_could_overtake_its_cancellation_is_told_to_use
         (without_exit.replace("sms.reply.received", "cal.booking.canceled"), true),
         (with_variable.replace("after: 1d", "at: vars.start"), true),
         (with_variable, false),
+        (BOOKING.replace("cal.booking", "app.user"), false),
+        (BOOKING.replace("booking.deleted", "booking.completed"), false),
         (without_exit.replace("sms.reply.received", "cal.booking.attended"), false),
         (BOOKING.replace("sms.reply.received", "cal.booking.created"), false),
         (BOOKING.replace("outcome: cancelled", "outcome: converted"), false),
