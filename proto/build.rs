@@ -39,6 +39,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".sojourn.stored.v1.CustomerState.consent")
         .boxed(".sojourn.v1.CustomerConsent.evidence")
         .boxed(".sojourn.v1.CustomerConsent.earlier_consent")
+        .boxed(".sojourn.v1.GetCustomerResponse.tracking")
         .boxed(".sojourn.v1.TopicChoice.evidence")
         .codec_path("crate::codec::NamingCodec")
         .compile_fds_with_config(set, config)?;

@@ -35,6 +35,7 @@ use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::action_at;
 use sojourn_journey::customers::contact::reader::strip_display_name;
+use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -164,6 +165,9 @@ pub fn build_email_signal(
     data["run"] = json!(run);
     data["place"] = json!(event.place);
     data["to"] = json!(event.to);
+    if kind == SENT_SIGNAL {
+        data[TRACKED_FIELD] = json!(!event.untracked);
+    }
     if !event.template.is_empty() {
         data["template"] = json!(event.template);
     }

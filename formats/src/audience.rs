@@ -54,6 +54,8 @@ pub struct AudienceFile {
     /// Whether the decimal separator is a comma; `None` unless the file's numeric columns agree.
     decimal_comma: Option<bool>,
     consent: ConsentReader,
+    /// The column about tracking, which `consent` leaves alone.
+    tracking_column: Option<usize>,
     options: ListOptions,
 }
 
@@ -183,7 +185,7 @@ impl AudienceFile {
         };
         table.strips_apostrophes = options.purpose == ListPurpose::Import;
 
-        let mut consent = consent_reader(&table, &options);
+        let mut consent = consent_reader(&table, &options, None);
         let mut profiles = Vec::from_iter(table.headings.iter().map(|_| ColumnProfile::default()));
         let mut personal_details = PersonalDetailSurvey::new(table.headings.len());
         let mut first_error: Option<String> = None;
@@ -233,6 +235,7 @@ impl AudienceFile {
             personal_details,
             decimal_comma,
             consent,
+            tracking_column: None,
             options,
         })
     }
@@ -293,17 +296,18 @@ impl AudienceFile {
         Ok(self.with_headings(columns))
     }
 
-    /// Reads the consent columns again if `columns` changes which of them are about a single topic.
-    /// Call this before using such columns.
+    /// Reads the consent columns again if `columns` changes which of them are about a single topic
+    /// or about tracking. Call this before using such columns.
     ///
     /// # Errors
     /// The file can no longer be read.
     pub fn read_topics(&mut self, columns: &[AudienceColumn]) -> Result<(), String> {
-        if self.has_read_topics(columns) {
+        let tracking_column = columns.iter().position(crate::consent::is_tracking_column);
+        if self.has_read_topics(columns) && self.tracking_column == tracking_column {
             return Ok(());
         }
 
-        let mut consent = consent_reader(&self.table, &self.options);
+        let mut consent = consent_reader(&self.table, &self.options, tracking_column);
         consent.mark_topic_columns(&topic_indexes(columns));
         self.table.for_each_row(|_, row| {
             if !row.is_shifted {
@@ -313,6 +317,7 @@ impl AudienceFile {
         })?;
         consent.finish_observing();
         self.consent = consent;
+        self.tracking_column = tracking_column;
         Ok(())
     }
 
@@ -457,8 +462,9 @@ impl AudienceFile {
     }
 }
 
-fn consent_reader(table: &Table, options: &ListOptions) -> ConsentReader {
-    let unrelated = own_export::attribute_indexes(&table.headings);
+fn consent_reader(table: &Table, options: &ListOptions, tracking: Option<usize>) -> ConsentReader {
+    let mut unrelated = own_export::attribute_indexes(&table.headings);
+    unrelated.extend(tracking);
     ConsentReader::new(FileKind::Audience, &table.headings, &unrelated, &options.consent)
 }
 

@@ -9,6 +9,7 @@ mod heading;
 mod partly_understood;
 mod signals;
 mod topics;
+mod tracking;
 mod value;
 
 pub use answers::ConsentAnswers;
@@ -16,6 +17,7 @@ pub(crate) use heading::{address_channel, suggests_consent};
 pub use signals::ImportConsentReader;
 pub(crate) use signals::{FileConsent, OptOutMark};
 pub(crate) use topics::heading_is_about_topic;
+pub(crate) use tracking::{is_tracking_column, parse_tracking_answer};
 pub(crate) use value::parse_latest_possible_time;
 
 use column::{Column, ConsentStatement};
@@ -69,7 +71,8 @@ impl ConsentReader {
         answers: &ConsentAnswers,
     ) -> ConsentReader {
         let columns = headings.iter().enumerate().map(|(index, heading)| {
-            let role = addresses.contains(&index).then_some(ColumnKind::Unrelated);
+            let is_unrelated = addresses.contains(&index) || tracking::is_tracking_heading(heading);
+            let role = is_unrelated.then_some(ColumnKind::Unrelated);
             match heading.as_str() {
                 "" => Column::new(&format!("Column {}", index + 1), role, file, answers),
                 heading => Column::new(heading, role, file, answers),

@@ -286,6 +286,7 @@ async fn preview(
         value["warnings"] = preview.warnings.into();
         value["email"] = sample.email.as_ref().map(sent::email_json).into();
         value["untracked"] = preview.untracked.into();
+        value["tracks_only_agreed"] = preview.tracks_only_agreed.into();
         value["email_warnings"] = email_warnings.into();
         value["duration"] = preview
             .duration
@@ -301,6 +302,8 @@ async fn preview(
     output.data(reach::reach_table(&counts, "would be contacted"));
     if preview.untracked {
         output.talk("opens and clicks would not be tracked");
+    } else if preview.tracks_only_agreed {
+        output.talk("opens and clicks would be tracked only for recipients who have agreed");
     }
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));

@@ -14,6 +14,7 @@ mod retention;
 mod set;
 mod tags;
 mod topics;
+mod tracking;
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -74,6 +75,8 @@ pub enum CustomerCommand {
     RecordConsent(consent::RecordConsentArgs),
     /// Show which topics a customer gets, unless they have unsubscribed from everything
     Topics(ShowArgs),
+    /// Show whether a customer's opens and clicks are tracked, or record their choice
+    Tracking(tracking::TrackingArgs),
     /// Link identifiers of one person, as a signal that carries all of them would
     ///
     /// Exits with code 1 if one of them conflicts. Needs `sojourn identity put`.
@@ -189,6 +192,7 @@ pub(super) async fn run(
         }
         CustomerCommand::Consent(args) => consent::print_counts(&client, &args, output).await?,
         CustomerCommand::RecordConsent(args) => consent::record(&client, &args, output).await?,
+        CustomerCommand::Tracking(args) => tracking::run(&client, &args, output).await?,
         CustomerCommand::Link(args) => linking::link(&client, &args, output).await?,
         CustomerCommand::Merge(args) => linking::merge(&client, &args, output).await?,
         CustomerCommand::Unlink(args) => linking::unlink(&client, &args, output).await?,
@@ -306,6 +310,7 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
     lines.extend(customer.consent.iter().flat_map(evidence::consent_evidence_lines));
     lines.extend(customer.broadcast_check.iter().map(|check| format!("  {}", check.explanation)));
     let is_left_out = customer.broadcast_check.as_ref().is_some_and(|check| !check.receives);
+    lines.extend(customer.tracking.as_deref().and_then(tracking::summary_line));
     lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
         _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
         None if is_left_out => "  journeys can still email them".to_owned(),

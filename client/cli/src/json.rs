@@ -12,6 +12,7 @@ pub(crate) use crate::value::{time_to_json, value_to_json};
 pub(crate) use customers::{
     conflict_to_json, consent_evidence_to_json, consent_state_name, customer_to_json,
     found_customer_to_json, joined_accounts_to_json, membership_to_json, suppression_to_json,
+    tracking_to_json,
 };
 
 use super::show;

@@ -45,6 +45,7 @@ use sojourn_email::template::{Library, Recipient, normalise_template_name};
 use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
+use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Span;
@@ -172,8 +173,9 @@ pub(super) async fn run(
             // Save the result first, because the leadership may end while the `email.sent` signal
             // is being committed.
             attempt.save_result(result(delivery.clone(), detail.clone()));
+            let tracked = (TRACKED_FIELD.to_owned(), Value::Bool(!delivery.untracked));
             delivery.signalled =
-                notify_journeys(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
+                notify_journeys(context, attempt, SENT_SIGNAL, BTreeMap::from([tracked])).await;
             result(delivery, detail)
         }
         Ok(Err(not_sent)) => not_sent,
@@ -255,6 +257,19 @@ fn to_inbox_message(attempt: &Attempt, message: &ComposedEmail) -> InboxMessage 
     }
 }
 
+/// Whether the emails that a workspace sends through `relay` track a reader who has made this
+/// `choice`.
+pub fn tracks_reader(
+    context: &ActionContext,
+    workspace: &str,
+    relay: &Relay,
+    choice: Option<bool>,
+) -> bool {
+    let policy = context.contacts.policy(context, workspace).unwrap_or_default();
+    relay.public_url().is_some()
+        && policy.tracking_mode().tracks(choice, relay.is_tracking_enabled())
+}
+
 /// The name of the broadcast that sends an email, if it adds UTM tags.
 fn utm_campaign(attempt: &Attempt) -> Option<String> {
     let name = broadcast_of_journey(&attempt.key.journey)?;
@@ -287,6 +302,10 @@ fn compose(
 
     let hooks = context.endpoints.hooks();
     let reader = attempt.email_reader();
+    let may_track = known.as_ref().is_some_and(|known| {
+        let choice = known.customer.tracking_choice();
+        tracks_reader(context, &attempt.customer.workspace, relay, choice)
+    });
     let links = match (relay.public_url(), hooks.key()) {
         _ if audience == RecipientKind::Staff => None,
         (None, _) => None,
@@ -301,7 +320,7 @@ fn compose(
         (Some(url), Some(cluster_key)) => Some(LinkBuilder {
             url,
             cluster_key,
-            tracking: relay.is_tracking_enabled() && reader != EmailReader::Other,
+            tracking: may_track && reader != EmailReader::Other,
             link: links::link_for_attempt(attempt, reader, signal_data(attempt))
                 .with_sign_up(sign_up),
         }),

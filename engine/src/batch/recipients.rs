@@ -139,7 +139,7 @@ impl<'a> Recipients<'a> {
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
         if self.is_resend() && (choice.is_listed || has_entered) {
             let events = stored_events(shard, hash, record, self.resend_history_request(space))?;
-            let found = self.choose_for_resend(space, events);
+            let found = self.choose_for_resend(space, customer, events);
             choice.is_listed &= found.is_listed;
             choice.bars_address = found.bars_address;
         }
@@ -161,7 +161,8 @@ impl<'a> Recipients<'a> {
         }
         let request = self.resend_history_request(shard.view().workspace_or_empty(workspace));
         let events = requested_events(shard, workspace, customer, request).await?;
-        Ok(self.choose_for_resend(shard.view().workspace_or_empty(workspace), events).is_listed)
+        let view = shard.view();
+        Ok(self.choose_for_resend(view.workspace_or_empty(workspace), customer, events).is_listed)
     }
 
     /// Requests the events of the original broadcast and of all its resends.
@@ -183,6 +184,7 @@ impl<'a> Recipients<'a> {
     fn choose_for_resend(
         self,
         space: &WorkspaceView,
+        customer: &Customer,
         events: Vec<MessageEvent>,
     ) -> RecipientVerdict {
         let messages = fold_into_records(events);
@@ -200,10 +202,11 @@ impl<'a> Recipients<'a> {
                     .is_some_and(|name| original_broadcast(space, name) == first)
         };
         let has_read = messages.iter().any(was_read);
-        // Tracking may have been turned off while the original was being sent.
+        // Without tracking, or once the reader has declined it, an open goes unnoticed.
+        let has_declined = customer.tracking_choice() == Some(false);
         let was_delivered = messages
             .iter()
-            .filter(|one| !one.untracked)
+            .filter(|one| !one.untracked && !has_declined)
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
         RecipientVerdict { is_listed: was_delivered && !has_read, bars_address: has_read }
     }

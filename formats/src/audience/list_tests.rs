@@ -283,3 +283,23 @@ fn a_value_that_sounds_like_a_heading_does_not_make_its_row_the_header() {
         assert_eq!(file.row_count(), rows, "{text}");
     }
 }
+
+#[test]
+fn a_tracking_column_records_the_choice_and_unsubscribes_nobody() {
+    let agreed = r#"{"email_tracking_consent":true}"#;
+    let declined = r#"{"email_tracking_consent":false}"#;
+    let cells = ["Ja", "declined", "", "perhaps"];
+
+    let (proposed, _) = read(&csv_with_column("Email tracking consent", &cells), script_options());
+    let choose = |column: &mut AudienceColumn| {
+        column.set_role(ColumnRole::Attribute);
+        column.name = "email_tracking_consent".to_owned();
+    };
+    let text = csv_with_column("Email opt-in", &cells);
+    let (chosen, _) = read_with(&text, script_options(), choose).unwrap();
+
+    for rows in [proposed, chosen] {
+        assert_eq!(rows[..3], [agreed, declined, ""]);
+        assert!(rows[3].contains("expected yes or no"), "{rows:?}");
+    }
+}

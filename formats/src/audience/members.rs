@@ -7,7 +7,9 @@ use super::repeated_people::{FirstRowByPerson, RowPosition};
 use super::table::Table;
 use super::validate::validate_columns;
 use super::{AudienceFile, ListOptions, extract_email_address, opt_outs, truncate_sample};
-use crate::consent::{Channel, ConsentVerdict, address_channel};
+use crate::consent::{
+    Channel, ConsentVerdict, address_channel, is_tracking_column, parse_tracking_answer,
+};
 use crate::mapping::{DateOrder, Mapping};
 use crate::placeholders::is_placeholder;
 use crate::table::list::Row;
@@ -474,6 +476,9 @@ impl<'a> RowConverter<'a> {
                 }
                 ColumnRole::Attribute | ColumnRole::Data | ColumnRole::Unspecified => {
                     let value = match field.to_json(cell) {
+                        _ if is_tracking_column(field.column) => {
+                            parse_tracking_answer(cell).map_err(wrong)?.map(|yes| yes.to_string())
+                        }
                         // An earlier file with only yes and no has made the attribute a boolean.
                         Err(_) if verdict.is_pending_in(field.index) => Some("null".to_owned()),
                         converted => converted.map_err(wrong)?,

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::tracking::TRACKING_ATTRIBUTE;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::limits::{
     MAX_ATTRIBUTE_BYTES, MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_TYPE_BYTES,
@@ -29,7 +30,7 @@ type Object = Map<String, Value>;
 
 /// Whether an identifier or attribute decides if, or at which address, a customer is contacted.
 pub fn affects_consent(name: &str) -> bool {
-    let protected = ["email", "phone", UNSUBSCRIBED, RESUBSCRIBED_AT];
+    let protected = ["email", "phone", UNSUBSCRIBED, RESUBSCRIBED_AT, TRACKING_ATTRIBUTE];
     protected.iter().any(|one| one.eq_ignore_ascii_case(name))
 }
 

@@ -28,6 +28,7 @@ pub use input::{ExecutionKey, SignalDelivery, TurnInput};
 pub use replay::{OverdueReplay, OverdueTurn};
 
 use crate::customers::audience::{Audiences, Memberships};
+use crate::customers::contact::tracking::is_declined_engagement;
 use crate::customers::customer::Customer;
 use crate::customers::plan::{
     Catalog, Enrolment, EnrolmentObstacle, PlanPart, late, plan_with_entry_caps,
@@ -164,7 +165,11 @@ fn prepare_signal(
     let signal = &*signal;
     let moment =
         Moment { level: context.moment.level, ..Moment::for_signal(signal, context.moment.at) };
-    if record.as_ref().is_some_and(|r| Engagement::is_redundant(catalog, &r.activity, signal)) {
+    let is_ignored = |known: &Customer| {
+        Engagement::is_redundant(catalog, &known.activity, signal)
+            || is_declined_engagement(known, signal)
+    };
+    if record.as_deref().is_some_and(is_ignored) {
         return Ok(PreparedTurn::Done(TurnOutcome::Duplicate));
     }
 

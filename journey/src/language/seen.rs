@@ -12,7 +12,7 @@ pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
 pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 12] = [
+const BUILT_IN_TYPES: [&str; 14] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -23,6 +23,8 @@ const BUILT_IN_TYPES: [&str; 12] = [
     "email.sent",
     "email.subscribed",
     "email.subscription.confirmed",
+    "email.tracking.agreed",
+    "email.tracking.declined",
     "email.unsubscribed",
     "import.opted_out",
 ];
@@ -61,7 +63,8 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
             "action.failed" => &[&["name", "place", "kind", "error"]],
             "email.bounced" => &[EMAIL, &["to", "error", "hard"]],
             "email.clicked" => &[EMAIL, TRACKING, &["url"]],
-            "email.complained" | "email.sent" | "email.unsubscribed" => &[EMAIL, &["to"]],
+            "email.complained" | "email.unsubscribed" => &[EMAIL, &["to"]],
+            "email.sent" => &[EMAIL, &["to", "tracked"]],
             "email.opened" => &[EMAIL, TRACKING],
             "email.subscription.confirmed" => &[&["form", "topics"]],
             "email.preferences.changed" => &[&["actor", "subscribed", "unsubscribed"]],

@@ -64,6 +64,7 @@ mod tasks;
 mod testfile;
 mod time;
 mod tour;
+mod tracking;
 mod unaddressed;
 mod unreceived;
 mod upgraded;

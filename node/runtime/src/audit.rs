@@ -60,6 +60,7 @@ impl RecordingMode {
                 | "Secrets.CreateKey"
                 | "Suppressions.SetConsent"
                 | "Suppressions.SetTopics"
+                | "Suppressions.SetTracking"
                 | "Templates.SendTest",
                 _,
             ) => Some(RecordingMode::Immediate),

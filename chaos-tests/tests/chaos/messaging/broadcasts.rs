@@ -12,6 +12,7 @@ mod own_email;
 mod pace;
 mod review;
 mod schedules;
+mod tracking;
 
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::journeys::batches::words;

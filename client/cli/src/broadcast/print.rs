@@ -87,6 +87,7 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "entered": counts.entered,
         "waiting": counts.waiting,
         "sent": counts.sent,
+        "sent_untracked": counts.sent_untracked,
         "skipped": counts.skipped,
         "time_passed": counts.time_passed,
         "failed": counts.failed,
@@ -196,6 +197,9 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("sent", show::count(counts.sent));
         row("skipped", skipped);
         row("failed", show::count(counts.failed));
+        if counts.sent_untracked > 0 && !broadcast.untracked {
+            row("tracked", show::count(counts.sent.saturating_sub(counts.sent_untracked)));
+        }
         row("opened", engagement_count_text(broadcast, counts.opened));
         row("clicked", engagement_count_text(broadcast, counts.clicked));
         row("unsubscribed", show::count(counts.unsubscribed));

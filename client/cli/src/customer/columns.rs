@@ -14,6 +14,8 @@ const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 6] = [
     ("topic", ColumnRole::Topic),
     ("ignore", ColumnRole::Unspecified),
 ];
+/// The use that `--column HEADING=tracking` stands for.
+const TRACKING_COLUMN_USE: &str = "attribute:email_tracking_consent:boolean";
 const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 9] = [
     ("text", ColumnFormat::Unspecified),
     ("number", ColumnFormat::Number),
@@ -90,6 +92,7 @@ fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(
     let is_named = |c: &v1::AudienceColumn| c.heading.to_lowercase() == heading.to_lowercase();
     let index =
         columns.iter().position(is_named).ok_or("the file has no column with this heading")?;
+    let usage = if usage == "tracking" { TRACKING_COLUMN_USE } else { usage };
     let mut parts = usage.splitn(3, ':');
     let role = parse_choice(&COLUMN_ROLE_NAMES, parts.next().unwrap_or_default())?;
     if role == ColumnRole::Key {

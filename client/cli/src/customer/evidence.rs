@@ -25,6 +25,9 @@ pub(super) fn consent_evidence_lines(consent: &CustomerConsent) -> Vec<String> {
 /// Where a choice came from, and when.
 pub(super) fn describe_evidence(evidence: &ConsentEvidence) -> String {
     let source = match evidence.source() {
+        ConsentSource::Form if evidence.submitted_at.is_none() => {
+            &format!("form {}", evidence.form)
+        }
         ConsentSource::Form => return describe_form_evidence(evidence),
         ConsentSource::Unspecified => "source not recorded",
         ConsentSource::Link => "link in an email",

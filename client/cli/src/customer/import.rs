@@ -44,7 +44,8 @@ pub struct ImportArgs {
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
     /// ROLE is key, identifier, attribute, topic or ignore. FORMAT is text, number, boolean, date,
-    /// time, day-first, month-first, list (adds items) or list-replace.
+    /// time, day-first, month-first, list (adds items) or list-replace. HEADING=tracking reads a
+    /// column as each person's choice about the tracking of opens and clicks.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
     /// Add this tag to everyone in the file; repeat it for several tags

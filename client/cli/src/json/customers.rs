@@ -56,6 +56,7 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         "broadcast_check": c.broadcast_check.as_ref().map(|check| json!({
             "receives": check.receives, "code": check.code, "explanation": check.explanation,
         })),
+        "tracking": c.tracking.as_deref().map(tracking_to_json),
         "email_check": c.email_check.as_ref().map(|check| json!({
             "code": check.code, "reason": check.reason, "delayed_until": time_to_json(check.delayed_until),
         })),
@@ -64,6 +65,15 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         "waiting_entries": c.waiting_entries.iter().map(waiting).collect::<Vec<_>>(),
         "links": c.links.iter().map(link_to_json).collect::<Vec<_>>(),
         "conflicts": c.conflicts.iter().map(conflict_to_json).collect::<Vec<_>>(),
+    })
+}
+
+pub(crate) fn tracking_to_json(tracking: &v1::CustomerTracking) -> Value {
+    json!({
+        "tracked": tracking.tracked,
+        "agreed": tracking.agreed,
+        "evidence": tracking.evidence.as_ref().map(consent_evidence_to_json),
+        "enabled": tracking.enabled,
     })
 }
 

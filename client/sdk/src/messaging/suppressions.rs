@@ -169,6 +169,25 @@ impl Client {
         self.call(rpc::suppressions::List, request).await
     }
 
+    /// Records that a customer agrees to the tracking of their opens and clicks, or declines it.
+    ///
+    /// # Errors
+    /// The cluster is below feature level 12, or no server responds. Repeating the call is safe.
+    pub async fn set_tracking(
+        &self,
+        customer: &Identifier,
+        agreed: bool,
+        actor: &str,
+    ) -> Result<(), Error> {
+        let request = v1::SetTrackingRequest {
+            workspace: self.workspace.to_string(),
+            customer: Some(customer.wire()),
+            agreed,
+            actor: actor.to_owned(),
+        };
+        self.call_patiently(rpc::suppressions::SetTracking, request).await.map(drop)
+    }
+
     /// Unsubscribes a customer, or records their explicit consent. Returns the entries that now
     /// block their email addresses.
     ///

@@ -268,7 +268,7 @@ impl Relay {
         self.config.public_url.as_deref()
     }
 
-    /// Whether opens and clicks are tracked.
+    /// Whether opens and clicks are tracked in the workspaces that have not chosen for themselves.
     pub fn is_tracking_enabled(&self) -> bool {
         self.config.tracking
     }

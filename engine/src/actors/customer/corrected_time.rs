@@ -8,6 +8,7 @@ use super::state::PendingState;
 use crate::catalog::consent::resent_signals::original_signal_time;
 use crate::request::CustomerInput;
 use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::contact::tracking::choice_of_signal_type;
 use sojourn_journey::customers::turn::future_consent::opt_out_time_for_future_consent;
 use sojourn_journey::customers::turn::{self, SignalDelivery};
 use sojourn_journey::data::reading::{NumericTime, parse_numeric_time};
@@ -102,14 +103,16 @@ fn original_consent_time(
     sent: &v1::Signal,
     now: Time,
 ) -> Option<CorrectedTime> {
-    if signal.kind != consent::SUBSCRIBED_SIGNAL && !consent::opts_out(signal) {
+    let tracking_choice = choice_of_signal_type(&signal.kind);
+    let refuses = consent::opts_out(signal) || tracking_choice == Some(false);
+    if signal.kind != consent::SUBSCRIBED_SIGNAL && tracking_choice.is_none() && !refuses {
         return None;
     }
 
     let view = state.context.view();
     let restored = view.restored_consent.as_ref()?;
     let time = original_signal_time(restored, &state.customer_key.workspace, sent)?;
-    if !consent::opts_out(signal) && state.context.env.clock.is_future(time) {
+    if !refuses && state.context.env.clock.is_future(time) {
         let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
         return Some(CorrectedTime { time: consent::UNKNOWN_CONSENT_TIME, note: note.to_owned() });
     }
@@ -117,7 +120,7 @@ fn original_consent_time(
     // Once the deduplication window has passed, the same ID may belong to a new opt-out, which
     // must not be backdated.
     let may_be_new = now.since(Time(restored.at)) > state.context.dedup_window;
-    if time >= signal.time.unwrap_or(now) || (may_be_new && consent::opts_out(signal)) {
+    if time >= signal.time.unwrap_or(now) || (may_be_new && refuses) {
         return None;
     }
     let note = format!("this signal first arrived before the restore, and keeps its time, {time}");

@@ -10,6 +10,7 @@ use crate::record_id::RecordId;
 use crate::shard::decision::Decision;
 use crate::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::tracking::choice_of_signal_type;
 use sojourn_journey::customers::contact::unconfirmed::is_form_only_cleared;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
@@ -151,6 +152,13 @@ struct ConsentChanges {
 }
 
 impl ConsentChanges {
+    fn add_signal(&mut self, decision: &Decision, signal: &sojourn_proto::v1::Signal) {
+        self.signals.push(stored::ConsentSignal {
+            hash: crate::catalog::consent::resent_signals::signal_hash(&decision.workspace, signal),
+            occurred: decision.occurred.0,
+        });
+    }
+
     fn add_decision(&mut self, decision: &Decision) {
         self.sets_evidence |= sets_evidence(decision);
         self.any |= sets_consent(decision)
@@ -160,16 +168,13 @@ impl ConsentChanges {
 
         match &decision.cause {
             Cause::Signal(signal) if sets_consent(decision) => {
-                self.signals.push(stored::ConsentSignal {
-                    hash: crate::catalog::consent::resent_signals::signal_hash(
-                        &decision.workspace,
-                        signal,
-                    ),
-                    occurred: decision.occurred.0,
-                });
+                self.add_signal(decision, signal);
                 let given = decision.change.attributes.get(RESUBSCRIBED_AT);
                 self.given = given.map(|given| (given.occurred, decision.at));
                 self.merged_since.clear();
+            }
+            Cause::Signal(signal) if choice_of_signal_type(&signal.r#type).is_some() => {
+                self.add_signal(decision, signal);
             }
             // Log the corrected date, because consent dated in the future would override later
             // opt-outs.

@@ -20,6 +20,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
 
+/// The data field of `email.sent` that says whether the email can report opens and clicks.
+pub const TRACKED_FIELD: &str = "tracked";
 /// The attribute that is true if a reader has agreed to tracking, and false if they have declined.
 pub const TRACKING_ATTRIBUTE: &str = "email_tracking_consent";
 /// The signal type that records a reader's agreement to tracking.
@@ -117,6 +119,14 @@ impl Customer {
     pub fn tracking_choice(&self) -> Option<bool> {
         parse_answer(&self.attributes.get(TRACKING_ATTRIBUTE)?.value)
     }
+}
+
+/// Whether a signal is an open or a click of an earlier email by someone who has since declined.
+pub(crate) fn is_declined_engagement(customer: &Customer, signal: &Signal) -> bool {
+    matches!(signal.kind.as_str(), "email.opened" | "email.clicked")
+        && signal.source == "sojourn"
+        && !signal.history
+        && customer.consent_record().tracking.as_ref().is_some_and(|known| !known.has_agreed())
 }
 
 /// How a signal states a choice.

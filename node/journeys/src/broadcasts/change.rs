@@ -218,6 +218,7 @@ pub(super) async fn preview(
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
         untracked: !tracking::is_email_tracking_enabled(api, space),
+        tracks_only_agreed: tracking::tracks_only_agreed(api, space),
         duration,
         reach,
         estimate,

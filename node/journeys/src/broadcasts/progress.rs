@@ -62,6 +62,7 @@ impl BroadcastProgress {
                 entered: journey.started,
                 waiting,
                 sent: emails.sent,
+                sent_untracked: emails.sent_untracked,
                 skipped: listed.saturating_sub(waiting + emails.sent + failed),
                 failed,
                 opened: emails.opened,

@@ -29,8 +29,9 @@ async fn to_proto(
         None => None,
     };
     let counts = BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts;
-    let untracked =
-        counts.opened == 0 && crate::tracking::broadcast_started_without_tracking(state, broadcast);
+    let were_all_untracked = counts.sent > 0 && counts.sent_untracked == counts.sent;
+    let started_untracked = crate::tracking::broadcast_started_without_tracking(state, broadcast);
+    let untracked = counts.opened == 0 && (were_all_untracked || started_untracked);
     let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
     let (state, note) = match (broadcast.state(), &batch) {
         (BroadcastState::Sending, None) if is_scheduled => {

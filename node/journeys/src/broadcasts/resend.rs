@@ -64,14 +64,14 @@ pub(super) async fn require_open_tracking(
         return Ok(None);
     }
     let original = find(state, space, name)?;
-    let opened =
-        read::with_counts(api, call, state, original).await?.counts.unwrap_or_default().opened;
+    let shown = read::with_counts(api, call, state, original).await?;
+    let opened = shown.counts.unwrap_or_default().opened;
     let refuse =
         |why: &str| Err(invalid_field("content.resend_of", format!("broadcast {name} {why}")));
     let warn = |why: &str| Ok(Some(format!("broadcast {name} {why}")));
     match opened {
         _ if original.ended_at.is_none() => refuse("has not ended; resend it when it has"),
-        0 if !original.tracked => {
+        0 if !original.tracked || shown.untracked => {
             refuse("has no tracked opens, so a resend would also reach those who have read it")
         }
         0 => warn("has not been opened by anyone yet, so all of its recipients would get it again"),

@@ -50,7 +50,10 @@ fn customer_response(
     let forecast = forecast_for(api, &known.shard, record);
     let policy = api.actions.contacts.policy(&api.actions, &known.workspace).unwrap_or_default();
     let consent = customer.consent.as_ref();
+    let tracking =
+        crate::tracking::describe_customer_tracking(api, &known.workspace, &record.customer);
     Ok(v1::GetCustomerResponse {
+        tracking: Some(Box::new(tracking)),
         email_check: consent.and_then(|_| predict_email_delivery(&forecast)),
         broadcast_check: consent.map(|consent| broadcast_check::check(&forecast, &policy, consent)),
         position: Some(seen.position),

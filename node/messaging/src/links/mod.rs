@@ -9,6 +9,7 @@ mod preferences;
 mod register;
 mod subscribe;
 mod topics;
+mod tracking;
 mod unsubscribe;
 mod visit;
 mod wording;

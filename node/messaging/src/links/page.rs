@@ -7,6 +7,7 @@ use super::wording::{Wording, accepted_languages};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use sojourn_journey::customers::contact::topic::Topic;
+use sojourn_journey::customers::contact::tracking::checkbox_label;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::language::template::{escape_html, language};
@@ -75,14 +76,30 @@ impl<'a> Page<'a> {
         self.add_form(&inputs, label);
     }
 
-    /// Adds a checkbox for each topic. The form says which were ticked, so that saving changes only
-    /// what the reader changed.
-    pub fn add_topic_checkboxes(&mut self, topics: &[(&Topic, bool)]) {
-        let mut html = format!(
-            "{}<fieldset><legend>{}</legend>",
-            hidden_input("action", "save"),
-            self.words.choose
-        );
+    /// Adds a checkbox for each topic, and one for `tracking` if the page asks about it. The form
+    /// says which were ticked, so that saving changes only what the reader changed.
+    pub fn add_checkboxes(&mut self, topics: &[(&Topic, bool)], tracking: Option<bool>) {
+        if topics.is_empty() && tracking.is_none() {
+            return;
+        }
+
+        let mut html = hidden_input("action", "save");
+        if !topics.is_empty() {
+            html += &self.topic_checkboxes(topics);
+        }
+        if let Some(is_tracked) = tracking {
+            html += &hidden_input("tracking_was", if is_tracked { "yes" } else { "no" });
+            html += &format!(
+                "<fieldset><label><input type=\"checkbox\" name=\"tracking\" value=\"yes\"{}><span>{}</span></label></fieldset>",
+                if is_tracked { " checked" } else { "" },
+                checkbox_label(self.words.language),
+            );
+        }
+        self.add_form(&html, self.words.save);
+    }
+
+    fn topic_checkboxes(&self, topics: &[(&Topic, bool)]) -> String {
+        let mut html = format!("<fieldset><legend>{}</legend>", self.words.choose);
         for (topic, is_subscribed) in topics {
             let language = self.language_of(topic);
             if *is_subscribed {
@@ -96,7 +113,7 @@ impl<'a> Page<'a> {
                 escape_html(topic.description(language)),
             );
         }
-        self.add_form(&(html + "</fieldset>"), self.words.save);
+        html + "</fieldset>"
     }
 
     fn add_form(&mut self, content: &str, label: &str) {

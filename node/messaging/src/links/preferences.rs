@@ -16,7 +16,7 @@ use tonic::Status;
 
 const INCOMPLETE_LINK_TITLE: &str = "This link is incomplete";
 /// The most fields that one of the page's forms has.
-const MAX_FORM_FIELDS: usize = 2 * MAX_TOPICS_PER_POLICY + 2;
+const MAX_FORM_FIELDS: usize = 2 * MAX_TOPICS_PER_POLICY + 4;
 
 /// The fields of a form. The page's own names and values never need URL encoding.
 struct Form(Vec<(String, String)>);
@@ -39,6 +39,13 @@ impl Form {
 
     fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|field| field.0 == name).map(|field| field.1.as_str())
+    }
+
+    /// The state of the tracking checkbox, if the reader has changed it.
+    fn changed_tracking_choice(&self) -> Option<bool> {
+        let was_ticked = self.get("tracking_was")? == "yes";
+        let is_ticked = self.has("tracking", "yes");
+        (is_ticked != was_ticked).then_some(is_ticked)
     }
 
     fn has(&self, name: &str, topic: &str) -> bool {
@@ -72,12 +79,15 @@ pub async fn show(
     // The reader can still unsubscribe while their settings cannot be read.
     let known = tokio::try_join!(visit.consent(visit.customer()), visit.topics());
     let (consent, topics) = known.ok().filter(|_| visit.is_complete).unwrap_or_default();
+    let tracking = visit.tracking(visit.customer());
     if consent.is_unsubscribed {
         match consent.undoable {
             Some(_) => page.add_button(words.undo, &Form::new("undo_all").0),
             // The opt-out may cover only the address, or only the customer.
             None => page.add_button(words.unsubscribe_all, &Form::new("all").0),
         }
+        // Essential messages are still sent, and may be tracked.
+        page.add_checkboxes(&[], tracking);
         return page.respond(StatusCode::OK, words.left_all);
     }
 
@@ -98,9 +108,7 @@ pub async fn show(
         }
     };
 
-    if !topics.is_empty() {
-        page.add_topic_checkboxes(&topics);
-    }
+    page.add_checkboxes(&topics, tracking);
     if wants_preferences || visit.topic().is_some() {
         page.add_button(words.unsubscribe_all, &Form::new("all").0);
     }
@@ -175,12 +183,14 @@ fn status_and_heading(page: &Page<'_>, is_done: bool, heading: &str) -> StatusAn
 async fn add_settings_forms(visit: &LinkVisit, page: &mut Page<'_>) -> Result<(), Status> {
     let customer = visit.current_customer().await?;
     let (consent, topics) = tokio::try_join!(visit.consent(customer.as_deref()), visit.topics())?;
+    let tracking = visit.tracking(customer.as_deref());
     if consent.undoable.is_some() {
         page.add_button(page.words.undo, &Form::new("undo_all").0);
-    } else if !consent.is_unsubscribed {
-        if !topics.is_empty() {
-            page.add_topic_checkboxes(&topics);
-        }
+    }
+    if consent.undoable.is_some() || consent.is_unsubscribed {
+        page.add_checkboxes(&[], tracking);
+    } else {
+        page.add_checkboxes(&topics, tracking);
         page.add_button(page.words.unsubscribe_all, &Form::new("all").0);
     }
     Ok(())
@@ -230,8 +240,12 @@ async fn save(
     let after = visit.topics().await?;
     let joined =
         select_topics(&after, |name, gets| gets && wanted.iter().any(|topic| topic == name));
-    let is_done = joined.len() == wanted.len();
-    add_undo_button(page, left, at, joined);
+    let mut is_done = joined.len() == wanted.len();
+    match form.changed_tracking_choice() {
+        // An undo would restore only the topics.
+        Some(agrees) => is_done &= visit.set_tracking(agrees).await?,
+        None => add_undo_button(page, left, at, joined),
+    }
     Ok(status_and_heading(page, is_done, page.words.saved))
 }
 

@@ -10,6 +10,7 @@ pub(super) mod listing;
 mod register;
 mod senders;
 pub(super) mod topics;
+pub(super) mod tracking;
 
 pub(crate) use register::register;
 

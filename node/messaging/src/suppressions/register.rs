@@ -12,6 +12,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Remove => entries::remove, CatalogOwner, ExecutionsAct, needs Suppressions, check SuppressionsService::check_remove;
         List => SuppressionsService::list, Receiver, ExecutionsRead;
         SetConsent => SuppressionsService::set_consent, Receiver, ExecutionsAct;
+        SetTracking => SuppressionsService::set_tracking, Receiver, ExecutionsAct, needs TrackingChoice;
         GetTopics => SuppressionsService::get_topics, Receiver, ExecutionsRead;
         SetTopics => SuppressionsService::set_topics, Receiver, ExecutionsAct;
         GetListing => listing::get, CatalogOwner, NodesOnly;

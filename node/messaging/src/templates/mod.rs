@@ -92,6 +92,12 @@ impl TemplatesService {
 
         let mut warnings = crate::suppressions::topics::check_policy(&self.api, space, &policy)?;
         warnings.extend(policy.unknown_channel_warnings(&known));
+        let relay = self.api.actions.relay_for(space);
+        if policy.tracking_mode().tracks_anyone(false)
+            && relay.is_none_or(|relay| relay.public_url().is_none())
+        {
+            warnings.push("nothing is tracked until the cluster has a public URL".to_owned());
+        }
         Ok(warnings)
     }
 

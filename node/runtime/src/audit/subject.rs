@@ -97,6 +97,8 @@ pub(super) fn row_for_call(
             let left = request.unsubscribe.iter().map(|topic| format!("unsubscribed from {topic}"));
             row.detail = Vec::from_iter(joined.chain(left)).join(", ");
         }
+        "Suppressions.SetTracking" if flag("agreed")? => row.detail = "agreed".to_owned(),
+        "Suppressions.SetTracking" => row.detail = "declined".to_owned(),
         "Suppressions.SetConsent" if flag("subscribed")? => row.detail = "subscribed".to_owned(),
         "Suppressions.SetConsent" => row.detail = "unsubscribed".to_owned(),
         _ => {}

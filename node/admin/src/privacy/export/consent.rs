@@ -3,6 +3,7 @@
 use super::lines::values_to_json;
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::convert::consent::evidence_to_proto;
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::contact::sign_up::SignUp;
 use sojourn_journey::customers::customer::Customer;
@@ -21,11 +22,14 @@ pub(super) fn consent_to_json(
         .into_iter()
         .filter_map(|choice| Some((choice.topic, evidence_to_json(choice.evidence.as_deref()?))))
         .collect();
+    let tracking = customer.consent_record().tracking.as_ref();
+    let tracking = tracking.map(|choice| evidence_to_proto(choice.evidence.clone()));
     json!({
         "state": state_name(consent.state()),
         "evidence": consent.evidence.as_deref().map(evidence_to_json),
         "earlier_consent": consent.earlier_consent.as_deref().map(evidence_to_json),
         "topics": topics,
+        "tracking": tracking.as_ref().map(evidence_to_json),
         "sign_ups": Vec::from_iter(customer.consent_record().sign_ups.iter().map(sign_up_to_json)),
     })
 }

@@ -8,8 +8,7 @@ use crate::dashboards::emails::{RATE_COLUMNS, purchase_window};
 use crate::dashboards::plan::CardPlan;
 use sojourn_proto::v1::{CardCell, CardResult, CardUnit, WarningCode};
 
-const NO_OPENS_WARNING: &str =
-    "no opens or clicks were recorded; check that `email.tracking` is on";
+const NO_OPENS_WARNING: &str = "no opens or clicks were recorded; check `tracking` in the contact policy, and `email.tracking`";
 
 const UNTRACKED_NOTE: &str = "open and click rates leave out the emails that were not tracked";
 

@@ -167,6 +167,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("SetClusterSecretRequest", &["name", "value"]),
     ("SetConsentRequest", &["customer"]),
     ("SetSecretRequest", &["name", "value"]),
+    ("SetTrackingRequest", &["customer"]),
     ("SettleCallRequest", &["result"]),
     ("Signal", &["id", "source", "type", "identifiers"]),
     ("SkipActionRequest", &["command", "action"]),
