@@ -6,6 +6,8 @@ import {
   type Condition,
   type HistoryCondition,
   type FieldCondition,
+  matchesUntracked,
+  printTrackedEmailTest,
   isLiteral,
   operatorMethods,
   operandKindOf,
@@ -70,10 +72,13 @@ function printRow(row: FieldCondition): string {
   }
 }
 
-function printHistoryCondition({ signal, happened, within, email, link }: HistoryCondition): string {
+function printHistoryCondition(row: HistoryCondition): string {
+  const { signal, happened, within, email, link } = row;
   const filter = [email, signal === "email.clicked" && link].filter(Boolean).join(" && ");
   const type = signal === "" ? "" : JSON.stringify(signal);
-  return `${happened ? "" : "!"}happened(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;
+  const call = `happened(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;
+  if (row.onlyTracked && matchesUntracked(row)) return `(!${call} && ${printTrackedEmailTest(row)})`;
+  return happened ? call : `!${call}`;
 }
 
 export function printCondition(condition: Condition, nested = false): string {

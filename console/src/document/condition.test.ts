@@ -127,3 +127,22 @@ test("a field of digits is compared as text, unless the condition already compar
   const printAfterEdit = (value: string) => printCondition(editRow(row({ value }), { value: "1067" }, "digits", []));
   expect(["", "150"].map(printAfterEdit)).toEqual(['customer.x == "1067"', "customer.x == 1067"]);
 });
+
+test("“did not open” stays one row when it leaves out readers who were not tracked", () => {
+  const email = 'signal.data.journey == "broadcast.may"';
+  const unread = {
+    kind: "history",
+    signal: "email.opened",
+    happened: false,
+    within: "90d",
+    email,
+    onlyTracked: true,
+  } as const;
+  const source = `(!happened("email.opened", "90d", ${email}) && happened("email.sent", "90d", ${email} && signal.data.tracked == true))`;
+  expect(printCondition(unread)).toBe(source);
+  expect(parseCondition(source).items).toEqual([{ ...unread, source }]);
+  expect(parseCondition(`${source} || ${source}`).items).toMatchObject([unread, unread]);
+
+  expect(printCondition({ ...unread, happened: true })).toBe(`happened("email.opened", "90d", ${email})`);
+  expect(parseCondition(source.replace('"email.sent", "90d"', '"email.sent", "7d"')).items).toHaveLength(2);
+});

@@ -65,6 +65,8 @@ export interface HistoryCondition {
   email?: string;
   /** For a click, the condition that selects one link: see `linkFilter`. */
   link?: string;
+  /** For “did not open” and “did not click”: whether the customer must also have been sent a tracked email. */
+  onlyTracked?: boolean;
   /** The original spelling, used until the row is edited. */
   source?: string;
 }
@@ -170,7 +172,8 @@ function parseRowIncludingMissing(source: string): FieldCondition | undefined {
 }
 
 function parseSubcondition(source: string): Condition {
-  const compound = parseDateRow(source) ?? parseCaselessRow(source) ?? parseRowIncludingMissing(source);
+  const compound =
+    parseDateRow(source) ?? parseCaselessRow(source) ?? parseRowIncludingMissing(source) ?? parseOnlyTrackedRow(source);
   if (compound) return compound;
   const outline = maskNestedParts(source);
   if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
@@ -212,6 +215,24 @@ export const LINK_FILTER_PATTERN = String.raw`signal\.data\.url(?: == ${QUOTED_U
 
 /** The URL that a link filter names, followed by an ellipsis if it is only the start. */
 export const filteredUrl = (filter: string) => `${/"(.*)"/.exec(filter)?.[1] ?? ""}${filter.endsWith(")") ? "…" : ""}`;
+
+/** Whether a row would also match the readers whose emails were not tracked. */
+export const matchesUntracked = ({ signal, happened }: HistoryCondition) =>
+  !happened && (signal === "email.opened" || signal === "email.clicked");
+
+/** The test that the customer was sent a tracked email among those that a row asks about. */
+export function printTrackedEmailTest({ within, email }: HistoryCondition): string {
+  const period = within === "" ? "" : `, "${within}"`;
+  return `happened("email.sent"${period}, ${email ? `${email} && ` : ""}signal.data.tracked == true)`;
+}
+
+function parseOnlyTrackedRow(source: string): HistoryCondition | undefined {
+  const [, first, test] = /^\((!happened\(.*\)) && (happened\("email\.sent".*\))\)$/.exec(source) ?? [];
+  if (first === undefined) return undefined;
+  const row = parseHistoryCondition(first) ?? parseLinkClickCondition(first);
+  const fits = row && matchesUntracked(row) && printTrackedEmailTest(row) === test;
+  return fits ? { ...row, onlyTracked: true, source } : undefined;
+}
 
 /** A click on one link. */
 function parseLinkClickCondition(source: string): HistoryCondition | undefined {

@@ -18,6 +18,8 @@ const emailSignals = new Map<string, (email: string) => string>([
   ["email.unsubscribed", () => "Unsubscribed"],
   ["email.opted_out", (email) => `Used the unsubscribe link in ${email}`],
   ["email.preferences.changed", () => "Topics changed"],
+  ["email.tracking.agreed", () => "Agreed to tracking"],
+  ["email.tracking.declined", () => "Declined tracking"],
   ["customer.confirmation_requested", () => "Asked to confirm their sign-up"],
   ["email.subscription.confirmed", () => "Confirmed their sign-up"],
   ["email.sent", (email) => `Was sent ${email}`],

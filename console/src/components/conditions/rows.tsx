@@ -11,6 +11,7 @@ import {
   isCustomerField,
   isField,
   isNumber,
+  matchesUntracked,
   operandKindOf,
   operatorLabels,
   parseCondition,
@@ -322,6 +323,15 @@ function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) 
         <div className={`${style.line} ${style.whole}`}>
           <span className={style.word}>on</span>
           <known.LinkSelect email={item.email ?? ""} value={item.link ?? ""} choose={(link) => update({ link })} />
+        </div>
+      )}
+      {matchesUntracked(item) && (known.emails || item.onlyTracked) && (
+        <div className={style.whole}>
+          <Checkbox
+            label="Only readers who were sent a tracked email"
+            checked={item.onlyTracked ?? false}
+            onChange={({ target }) => update({ onlyTracked: target.checked })}
+          />
         </div>
       )}
     </>

@@ -19,6 +19,7 @@ import { useRecipientLimit } from "../../components/reach";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
+import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, broadcastHeading, withSubject } from "./choices";
 import { DuplicateButton, supportsInlineEmails } from "./drafts";
@@ -191,12 +192,12 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
       </Panel>
     );
   }
-  const figure = (title: string, count: bigint, isShare = false) => (
+  const tracked = trackedCount(counts);
+  const figure = (title: string, count: bigint, base = 0n) => (
     <div>
       <dt>{title}</dt>
       <dd>
-        <b>{formatNumber(count)}</b>{" "}
-        {isShare && counts.sent > 0n && <MutedText>({formatPercent(count, counts.sent)})</MutedText>}
+        <b>{formatNumber(count)}</b> {base > 0n && <MutedText>({formatPercent(count, base)})</MutedText>}
       </dd>
     </div>
   );
@@ -205,11 +206,11 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
       <div className={style.stack}>
         <dl className={style.numbers}>
           {figure("Sent", counts.sent)}
-          {untracked ? <UntrackedMetric title="Opened" /> : figure("Opened", counts.opened, true)}
-          {untracked ? <UntrackedMetric title="Clicked" /> : figure("Clicked", counts.clicked, true)}
-          {figure("Unsubscribed", counts.unsubscribed, true)}
-          {counts.bouncedLater > 0n && figure("Bounced later", counts.bouncedLater, true)}
-          {counts.complained > 0n && figure("Complained", counts.complained, true)}
+          {untracked ? <UntrackedMetric title="Opened" /> : figure("Opened", counts.opened, tracked)}
+          {untracked ? <UntrackedMetric title="Clicked" /> : figure("Clicked", counts.clicked, tracked)}
+          {figure("Unsubscribed", counts.unsubscribed, counts.sent)}
+          {counts.bouncedLater > 0n && figure("Bounced later", counts.bouncedLater, counts.sent)}
+          {counts.complained > 0n && figure("Complained", counts.complained, counts.sent)}
           {figure("Waiting", counts.waiting)}
           {figure("Skipped", counts.skipped)}
           {figure("Failed", counts.failed)}
@@ -217,10 +218,15 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
         {untracked && (
           <p>
             <MutedText>
-              Tracking was off, so this broadcast can’t be resent to non-openers. The setting for later emails is under{" "}
-              <Link to={{ page: "settings", part: "sending" }}>Email sending</Link>.
+              No recipient was tracked, so this broadcast can’t be resent to non-openers. The setting for later emails
+              is under <Link to={{ page: "settings", part: "messaging" }}>Messaging</Link>.
             </MutedText>
           </p>
+        )}
+        {!untracked && counts.sentUntracked > 0n && (
+          <MutedText>
+            Open and click rates leave out {formatNumber(counts.sentUntracked)} sent without tracking.
+          </MutedText>
         )}
         {counts.skipped > 0n && (
           <MutedText>
@@ -289,7 +295,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const { content, counts, listed, endedAt } = broadcast ?? {};
   const mayPublish = useCan("journeys.publish");
   const mayCompose = useCan("executions.act");
-  const hasNonOpeners = !broadcast?.untracked && counts && counts.sent > counts.opened;
+  const hasNonOpeners = !broadcast?.untracked && counts && trackedCount(counts) > counts.opened;
 
   const [isEditing, setEditing] = useState(false);
   if (isEditing && content) {

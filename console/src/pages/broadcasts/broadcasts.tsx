@@ -19,6 +19,7 @@ import {
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
 import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
+import { trackedCount } from "../../api/messaging/tracking";
 import { BroadcastPage } from "./broadcast";
 import { DraftsPanel, useDrafts } from "./drafts";
 import { StateTag, summariseRecipients } from "./status";
@@ -39,7 +40,8 @@ const shareColumn = (key: "opened" | "clicked" | "unsubscribed", title: string):
   render: ({ counts, untracked }) => {
     if (!counts?.sent) return "–";
     if (untracked && key !== "unsubscribed") return <MutedText>Not tracked</MutedText>;
-    return `${formatNumber(counts[key])} (${formatPercent(counts[key], counts.sent)})`;
+    const base = key === "unsubscribed" ? counts.sent : trackedCount(counts);
+    return `${formatNumber(counts[key])} (${formatPercent(counts[key], base)})`;
   },
 });
 

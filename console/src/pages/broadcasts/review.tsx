@@ -153,6 +153,12 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
                   <dd>Not tracked, so you can’t resend to non-openers</dd>
                 </>
               )}
+              {read.data?.tracksOnlyAgreed && (
+                <>
+                  <dt>Opens and clicks</dt>
+                  <dd>Tracked only for recipients who agreed</dd>
+                </>
+              )}
             </dl>
             <Checkbox
               label="Send once per address"

@@ -12,6 +12,7 @@ import { emailWithSamples } from "../../document/samples";
 import { formatNumber, formatPercent, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { formatDateTime } from "../../format/times";
+import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
 
 interface Props {
@@ -106,6 +107,7 @@ export function LinksPanel({ workspace, broadcast: { name, journey, counts } }: 
     .filter(({ heading }) => heading?.kind !== CardHeadingKind.TOTAL)
     .map(({ heading, cells }) => ({ url: heading?.label ?? "", clicks: cells.at(-1)?.value ?? 0 }));
 
+  const tracked = counts ? Number(trackedCount(counts)) : 0;
   const columns: Column<LinkClicks>[] = [
     {
       key: "link",
@@ -121,7 +123,7 @@ export function LinksPanel({ workspace, broadcast: { name, journey, counts } }: 
       key: "clicks",
       title: "Clicked",
       number: true,
-      render: ({ clicks }) => `${formatNumber(clicks)} (${formatPercent(clicks, Number(counts?.sent ?? 0))})`,
+      render: ({ clicks }) => `${formatNumber(clicks)} (${formatPercent(clicks, tracked)})`,
     },
   ];
   return (

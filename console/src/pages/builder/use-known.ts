@@ -49,6 +49,8 @@ const emailSignals = [
   "email.complained",
   "email.unsubscribed",
   "email.preferences.changed",
+  "email.tracking.agreed",
+  "email.tracking.declined",
   "email.subscription.confirmed",
 ];
 const builtInFields = ["execution.visits", "signal.source"];

@@ -31,6 +31,7 @@ import {
 import { supportsTags } from "../../api/customers/tags";
 import { attributeSource } from "../../api/executions/timeline";
 import { supportsConsentRules } from "../../api/messaging/consent";
+import { supportsTrackingChoice, TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
 import style from "./attributes.module.css";
 
 const valueTypeLabels = {
@@ -185,7 +186,9 @@ export function AttributesPanel({ record: { identifiers, attributes, consent }, 
   const [showsAll, setShowsAll] = useState(false);
   const isUnconfirmed = consent?.state === ConsentState.PENDING && consent.unsubscribedAt === undefined;
   const hasOwnPanel = (name: string, value: Value | undefined) =>
-    isConsentAttribute(name) || (name === "tags" && value?.kind.case === "list" && supportsTags());
+    isConsentAttribute(name) ||
+    (name === TRACKING_ATTRIBUTE && supportsTrackingChoice()) ||
+    (name === "tags" && value?.kind.case === "list" && supportsTags());
   const rows = Object.entries(attributes)
     .filter(([name, { value }]) => !hasOwnPanel(name, value))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));

@@ -20,6 +20,7 @@ import { AttributesPanel, customerName } from "./attributes";
 import { CustomerConsent } from "./consent";
 import { TagsPanel } from "./tags";
 import { TopicsPanel } from "./topics";
+import { CustomerTracking } from "./tracking";
 import style from "./executions.module.css";
 import { IdentifiersPanel } from "./identifiers";
 import { MembershipsPanel } from "./memberships";
@@ -140,6 +141,7 @@ function CustomerDetails({
         </div>
         <div className={style.cards}>
           <CustomerConsent workspace={workspace} customer={key} record={known} />
+          <CustomerTracking workspace={workspace} customer={key} record={known} />
           <TopicsPanel workspace={workspace} customer={key} record={known} />
           {supportsTags() && <TagsPanel workspace={workspace} customer={key} tags={known.tags} />}
           <MembershipsPanel workspace={workspace} customer={key} memberships={known.audiences} />

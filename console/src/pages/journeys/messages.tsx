@@ -9,6 +9,7 @@ import { formatNumber, formatPercent } from "../../format/numbers";
 import type { ReportResponse } from "../../api";
 import type { GetGoalResponse } from "../../api/analytics/goals";
 import { parsePlace } from "../../document/place";
+import { trackedCount } from "../../api/messaging/tracking";
 import style from "./stage-panel.module.css";
 
 export type MessageCounts = ReportResponse["messages"][number];
@@ -22,8 +23,8 @@ function skipReasons({ kind, skippedNoRelay, skippedNoAddress }: MessageCounts):
 }
 
 function countLines(counts: MessageCounts) {
-  const { kind, sent, sentUntracked, opened, clicked, skipped, failed, untracked } = counts;
-  const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(sent - sentUntracked));
+  const { kind, sent, opened, clicked, skipped, failed, untracked } = counts;
+  const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(trackedCount(counts)));
   return [
     { name: "Sent", count: sent },
     ...(kind === "email"

@@ -6,7 +6,15 @@ import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from 
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
 import { supportsTags } from "../../api/customers/tags";
 import { SuppressionReason } from "../../api/messaging/suppressions";
+import { supportsTrackingChoice, TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
 import style from "./lists.module.css";
+
+/** Offered like a role, but stands for one particular attribute. */
+const TRACKING_ROLE = "tracking";
+const trackingColumn = { role: ColumnRole.ATTRIBUTE, name: TRACKING_ATTRIBUTE, format: ColumnFormat.BOOLEAN };
+
+export const isTrackingColumn = ({ role, name }: AudienceColumn) =>
+  role === trackingColumn.role && name === trackingColumn.name;
 
 const columnRoles = [
   [ColumnRole.KEY, "Primary identifier"],
@@ -109,6 +117,8 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
         ([role, label]) =>
           [role, role === ColumnRole.UNSPECIFIED && consent.includes(heading) ? "Consent only" : label] as const,
       );
+  const trackingOptions = supportsTrackingChoice() ? ([[TRACKING_ROLE, "Tracking consent"]] as const) : [];
+  const isShownAsTracking = (column: AudienceColumn) => supportsTrackingChoice() && isTrackingColumn(column);
   const rows = columns.map((column, index) => ({ ...column, index }));
   const change = (index: number, changed: Partial<AudienceColumn>) =>
     set(
@@ -128,30 +138,37 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
     {
       key: "role",
       title: "Import as",
-      render: ({ heading, role, index }) => (
-        <Select
-          label={`Import ${heading} as`}
-          options={roleOptionsFor(heading)}
-          value={role}
-          set={(to) => change(index, { role: to })}
+      render: (column) => (
+        <Select<ColumnRole | typeof TRACKING_ROLE>
+          label={`Import ${column.heading} as`}
+          options={[...roleOptionsFor(column.heading), ...trackingOptions]}
+          value={isShownAsTracking(column) ? TRACKING_ROLE : column.role}
+          set={(role) => {
+            if (role === TRACKING_ROLE) change(column.index, trackingColumn);
+            else change(column.index, { role, ...(isShownAsTracking(column) && { name: "" }) });
+          }}
         />
       ),
     },
     {
       key: "name",
       title: "Name",
-      render: (column) => <ColumnName column={column} topics={topics} set={(name) => change(column.index, { name })} />,
+      render: (column) =>
+        !isShownAsTracking(column) && (
+          <ColumnName column={column} topics={topics} set={(name) => change(column.index, { name })} />
+        ),
     },
     {
       key: "format",
       title: "Format",
-      render: ({ heading, role, format, index }) =>
-        (role === ColumnRole.ATTRIBUTE || role === ColumnRole.DATA) && (
+      render: (column) =>
+        (column.role === ColumnRole.ATTRIBUTE || column.role === ColumnRole.DATA) &&
+        !isShownAsTracking(column) && (
           <Select
-            label={`Format of ${heading}`}
+            label={`Format of ${column.heading}`}
             options={formats}
-            value={format}
-            set={(to) => change(index, { format: to })}
+            value={column.format}
+            set={(to) => change(column.index, { format: to })}
           />
         ),
     },

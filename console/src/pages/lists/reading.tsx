@@ -13,7 +13,7 @@ import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { supportsTags } from "../../api/customers/tags";
 import { TIMEOUT_MS } from "./batches";
-import { ColumnMapping, PreviewTable } from "./columns";
+import { ColumnMapping, isTrackingColumn, PreviewTable } from "./columns";
 import style from "./lists.module.css";
 import { ConsentColumnPicker } from "./missing-consent";
 import { isRenamedDetail } from "./personal-details";
@@ -40,9 +40,10 @@ async function readUpload(file: File): Promise<Upload> {
   }
 }
 
-/** The `--column` value for a list, a topic or a personal detail, which the command does not propose. */
+/** The `--column` value for a list, a topic, tracking or a personal detail, which the command does not propose. */
 function unproposedColumnFlag(column: AudienceColumn) {
   const { heading, role, name, format } = column;
+  if (isTrackingColumn(column)) return [`${heading}=tracking`];
   if (isRenamedDetail(column)) return [`${heading}=attribute:${name}:text`];
   if (role === ColumnRole.TOPIC) return [`${heading}=topic:${name}`];
   if (role !== ColumnRole.ATTRIBUTE && role !== ColumnRole.DATA) return [];

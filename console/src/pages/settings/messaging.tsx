@@ -24,6 +24,7 @@ import { RequirementFields } from "../../consent/requirement-fields";
 import { countries } from "./countries";
 import { type Policy, readPolicy, writePolicy } from "./policy";
 import { TopicsPanel } from "./topics";
+import { TrackingPanel } from "./tracking";
 import shared from "./access.module.css";
 import { Channels, FrequencyCaps, QuietPeriods } from "./contact-rules";
 import style from "./settings.module.css";
@@ -93,6 +94,7 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
       <TopicsPanel topics={policy.topics} set={(topics) => edit({ topics })} />
       <FrequencyCaps rules={policy.caps} names={names} set={(caps) => edit({ caps })} />
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />
+      <TrackingPanel mode={policy.tracking} set={(tracking) => edit({ tracking })} />
       <Panel title="Other channels">
         <div className={style.section}>
           <MutedText>

@@ -12,6 +12,7 @@ test("a handwritten contact policy is parsed into the form's values", () => {
   expect(readPolicy(text)).toEqual({
     country: "",
     channels: [],
+    tracking: "default",
     caps: [{ of: ["email"], atMost: "3", amount: "36", unit: "h", postpone: false, maxDelay: "" }],
     topics: [],
     quiet: [{ of: ["email", "sms"], from: "21:00", to: "08:00", zone: "UTC" }],
@@ -47,4 +48,10 @@ test("the consent setting is written only once it is chosen, and choosing none i
     require_consent: "broadcasts",
     country: "NO",
   });
+});
+
+test("going back to the default tracking is written out, because the server keeps an omitted setting", () => {
+  const agreed = writePolicy("", { ...readPolicy(""), tracking: "agreed" });
+  expect(parse(agreed)).toEqual({ tracking: "agreed" });
+  expect(parse(writePolicy(agreed, readPolicy("")))).toEqual({ tracking: "default" });
 });

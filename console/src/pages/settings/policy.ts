@@ -39,6 +39,8 @@ export interface Policy {
   channels: string[];
   caps: FrequencyCap[];
   quiet: QuietHours[];
+  /** `default`, `everyone`, `agreed` or `nobody`. */
+  tracking: string;
   topics: Topic[];
 }
 
@@ -85,6 +87,7 @@ interface StoredPolicy {
     translations?: Record<string, Partial<TopicText>>;
   })[];
   quiet?: { of: OneOrManyNames; from: string; to: string; zone?: string }[];
+  tracking?: string | null;
 }
 
 /** `text` is empty or has been validated by the server. */
@@ -94,6 +97,7 @@ export function readPolicy(text: string): Policy {
     requireConsent: stored.require_consent ?? undefined,
     country: (stored.country ?? "").toUpperCase(),
     channels: toNameList(stored.channels),
+    tracking: stored.tracking ?? "default",
     caps: (stored.caps ?? []).map((cap) => ({
       of: toNameList(cap.of),
       atMost: String(cap.at_most),
@@ -149,5 +153,7 @@ export function writePolicy(text: string, policy: Policy): string {
     else document.set(key, document.createNode(sections[key], { aliasDuplicateObjects: false }));
   }
   if (policy.requireConsent) document.set("require_consent", policy.requireConsent);
+  // The server keeps a setting that the text omits, so even the default is written out.
+  if (before.tracking !== policy.tracking) document.set("tracking", policy.tracking);
   return Object.keys((document.toJS() ?? {}) as object).length === 0 ? "" : document.toString();
 }

@@ -131,7 +131,7 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
             )}
             <Checkbox
               label="Track opens and clicks"
-              hint="You may need your readers’ consent."
+              hint="You may need your readers’ consent. Each workspace can choose differently under Messaging."
               disabled={isFixed}
               checked={tracking}
               onChange={({ target }) => edit({ tracking: target.checked })}

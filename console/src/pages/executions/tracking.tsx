@@ -1,0 +1,75 @@
+// Whether a customer's opens and clicks are tracked, and their choice about it.
+import { useState } from "react";
+import type { Identifier } from "../../routing";
+import { Button, ConfirmDialog, Panel, useActorFields } from "../../components";
+import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
+import { Suppressions } from "../../api/messaging/suppressions";
+import { supportsTrackingChoice } from "../../api/messaging/tracking";
+import { EvidenceList } from "./consent-evidence";
+import style from "./executions.module.css";
+
+interface CustomerRef {
+  workspace: string;
+  customer: Identifier;
+}
+
+type Tracking = NonNullable<GetCustomerResponse["tracking"]>;
+
+function describeTracking({ tracked, agreed, enabled }: Tracking): string {
+  if (agreed === false) return "Opens and clicks are not tracked, because they declined.";
+  if (!enabled) return "They agreed, but this workspace does not track opens and clicks.";
+  if (agreed) return "Opens and clicks are tracked, because they agreed.";
+  return tracked
+    ? "Opens and clicks are tracked, because they have not declined."
+    : "Opens and clicks are not tracked, because they have not agreed.";
+}
+
+function ChoiceDialog({ workspace, customer, agreed, close }: CustomerRef & { agreed: boolean; close: () => void }) {
+  const who = useActorFields({ why: false });
+  return (
+    <ConfirmDialog
+      title={`${agreed ? "Allow" : "Stop"} tracking for ${customer.value}?`}
+      verb={agreed ? "Record agreement" : "Record refusal"}
+      needs={who.needs}
+      close={close}
+      act={() =>
+        callWrite(Suppressions.method.setTracking, { workspace, customer, agreed, actor: who.actor() }).finally(
+          refreshAll,
+        )
+      }
+      done="Choice recorded"
+    >
+      <p>
+        {agreed
+          ? "Do this only if the customer has agreed to the tracking of their opens and clicks. It applies to the emails that are sent afterwards."
+          : "Their opens and clicks stop being recorded, even in emails that were already sent. They keep getting your emails."}
+      </p>
+      {who.fields}
+    </ConfirmDialog>
+  );
+}
+
+export function CustomerTracking({ record: { tracking }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
+  const [choice, setChoice] = useState<boolean>();
+  if (!tracking || !supportsTrackingChoice() || (!tracking.enabled && tracking.agreed === undefined)) return null;
+
+  const isAllowed = tracking.agreed ?? tracking.tracked;
+  return (
+    <Panel
+      title="Tracking"
+      beside={
+        <Button needs="executions.act" small look="quiet" onClick={() => setChoice(!isAllowed)}>
+          {isAllowed ? "Stop tracking" : "Allow tracking"}…
+        </Button>
+      }
+    >
+      <ul className={style.known}>
+        <li>
+          {describeTracking(tracking)}
+          {tracking.evidence && <EvidenceList evidence={tracking.evidence} />}
+        </li>
+      </ul>
+      {choice !== undefined && <ChoiceDialog {...owner} agreed={choice} close={() => setChoice(undefined)} />}
+    </Panel>
+  );
+}

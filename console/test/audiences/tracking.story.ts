@@ -1,0 +1,79 @@
+// A workspace that tracks only the readers who agreed.
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { Audiences, BroadcastState } from "../../src/api/audiences/audiences";
+import { sharedBrowser } from "../support/browser";
+import { button, chooseOption, fillField } from "../support/canvas";
+import { saveScreenshot } from "../support/screens";
+import { startSojournWithPublicUrl } from "../support/server";
+import { releaseAllUsers, User } from "../support/user";
+
+afterEach(releaseAllUsers);
+
+const workspace = "default";
+const options = { tags: ["slow"], timeout: 240_000 };
+const list = "Email,Pixel\nann@example.com,yes\nbo@example.com,no\ncy@example.com,\ndi@example.com,\n";
+
+test("rates and “Did not open” count only the readers who agreed to tracking", options, async () => {
+  const { api, ...server } = await startSojournWithPublicUrl("--shards", "1");
+  onTestFinished(server.stop);
+  const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: server.url }));
+  const user = await User.create(await sharedBrowser(), server.page, { width: 1440, height: 900 });
+  const { page } = user;
+
+  await user.open(`/w/${workspace}/settings/messaging`);
+  await chooseOption(page, "Track", "Only readers who agreed");
+  await fillField(page, "Your name", "Ada");
+  await user.button("Save changes").click();
+  await user.sees("Messaging settings saved");
+  await saveScreenshot(user, "tracking-setting");
+
+  await user.open(`/w/${workspace}/customers/import`);
+  const file = { name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(list) };
+  await page.getByLabel("Contact list").setInputFiles(file);
+  await page.getByLabel("Import Pixel as").selectOption({ label: "Tracking consent" });
+  await saveScreenshot(user, "tracking-import");
+  await user.button("Review").click();
+  await user.sees("4 new, 0 changed");
+  await user.button("Import").click();
+  await expect.poll(async () => (await api.customers.list({ workspace })).customers).toHaveLength(4);
+
+  await user.open(`/w/${workspace}/customers#email=cy@example.com`);
+  await user.sees("Opens and clicks are not tracked, because they have not agreed.");
+  await user.button("Allow tracking…").click();
+  await user.button("Record agreement").click();
+  await user.sees("Opens and clicks are tracked, because they agreed.");
+  await saveScreenshot(user, "tracking-customer");
+
+  const actor = "Ada";
+  await api.templates.put({ workspace, actor, name: "news", text: "Subject: News\n\nHello.\n" });
+  const content = { everyone: true, template: "news" };
+  await audiences.sendBroadcast({ workspace, name: "may", content, atMost: 4n, actor });
+  await expect
+    .poll(async () => (await audiences.getBroadcast({ workspace, name: "may" })).state, { timeout: 60_000 })
+    .toBe(BroadcastState.SENT);
+  const { messages } = await api.templates.listInbox({ workspace });
+  const id = messages.find(({ customer }) => customer?.value === "ann@example.com")?.id;
+  const html = (await api.templates.getInboxMessage({ workspace, id })).message?.email?.html ?? "";
+  await fetch(`${server.url}${/\/mail\/o\/[^"]+/.exec(html)?.[0]}`);
+
+  await user.open(`/w/${workspace}/broadcasts/may`);
+  await user.sees(/Opened\s*1\s*\(50(\.0)?%\)/);
+  await user.sees("Open and click rates leave out 2 sent without tracking.");
+  await saveScreenshot(user, "tracking-broadcast");
+
+  await user.link("Audiences").click();
+  await user.link("New audience").click();
+  await fillField(page, "Name", "Not opened");
+  await button(page, "Remove condition").click();
+  await button(page, "Add email activity").click();
+  await chooseOption(page, "Email activity", "Did not open");
+  await user.sees("3 of 4 customers");
+  await user.sees(/tracked only for readers who agreed/);
+  await saveScreenshot(user, "tracking-audience-warning");
+  await page.getByLabel("Only readers who were sent a tracked email").check();
+  await user.sees("1 of 4 customers");
+  await saveScreenshot(user, "tracking-audience");
+  expect(user.errors).toEqual([]);
+});
