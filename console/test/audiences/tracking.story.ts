@@ -24,7 +24,6 @@ test("rates and “Did not open” count only the readers who agreed to tracking
 
   await user.open(`/w/${workspace}/settings/messaging`);
   await chooseOption(page, "Track", "Only readers who agreed");
-  await fillField(page, "Your name", "Ada");
   await user.button("Save changes").click();
   await user.sees("Messaging settings saved");
   await saveScreenshot(user, "tracking-setting");
@@ -56,7 +55,8 @@ test("rates and “Did not open” count only the readers who agreed to tracking
   const { messages } = await api.templates.listInbox({ workspace });
   const id = messages.find(({ customer }) => customer?.value === "ann@example.com")?.id;
   const html = (await api.templates.getInboxMessage({ workspace, id })).message?.email?.html ?? "";
-  await fetch(`${server.url}${/\/mail\/o\/[^"]+/.exec(html)?.[0]}`);
+  const image = await fetch(/http[^"]+\/mail\/o\/[^"]+/.exec(html)?.[0] ?? "");
+  expect(image.status).toBe(200);
 
   await user.open(`/w/${workspace}/broadcasts/may`);
   await user.sees(/Opened\s*1\s*\(50(\.0)?%\)/);
