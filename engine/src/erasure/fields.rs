@@ -21,6 +21,7 @@ const STAFF_WORDS: &str = "owner manager agent assignee assigned rep staff csm a
                      salesperson support team supervisor colleague";
 const THIRD_PARTY_WORDS: &str = "by referrer referral inviter invitee friend spouse partner parent guardian emergency gift \
                            payer cardholder seller cc bcc";
+const ID_WORDS: &str = "id no nr number key ref uuid";
 const OBJECT_WORDS: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
                       appointment ticket case claim loan application quote deal lead subscription contract policy \
                       visit visitor session device cookie anonymous";
@@ -106,7 +107,7 @@ pub(super) fn is_third_party_phone_field(name: &str) -> bool {
 /// `None` for `id`.
 pub(super) fn field_name_stem(name: &str) -> Option<String> {
     let mut words = split_into_words(name);
-    words.retain(|word| !is_in_word_list(word, &["id no nr number key ref uuid"]));
+    words.retain(|word| !is_in_word_list(word, &[ID_WORDS]));
     (!words.is_empty()).then(|| words.join(" "))
 }
 
@@ -145,6 +146,13 @@ pub(super) fn refers_to_other_person(name: &str) -> bool {
 /// Whether an identifier names something of which one person can have several, such as an order.
 pub(super) fn is_object_identifier(name: &str) -> bool {
     split_into_words(name).iter().any(|word| is_in_word_list(word, &[OBJECT_WORDS]))
+}
+
+/// Like [`is_object_identifier`], but also for a name that is written as one word, such as `orderid`.
+pub(super) fn is_object_key(name: &str) -> bool {
+    let lower = name.to_lowercase();
+    let stem = ID_WORDS.split(' ').find_map(|word| lower.strip_suffix(word));
+    is_object_identifier(name) || stem.is_some_and(is_object_identifier)
 }
 
 /// Whether a field is nothing but the number of such a thing, like `invoice` or `order_id`.

@@ -21,14 +21,14 @@ pub(super) fn has_contact_key(customer: &Customer, is_imported: bool) -> bool {
     let key = &customer.key;
     is_imported
         && address_of(key).is_none()
-        && !fields::is_object_identifier(&key.name)
+        && !fields::is_object_key(&key.name)
         && !fields::is_person_identifier(&key.name)
 }
 
 /// Adds a record's other details. One person's orders or tickets differ in most attributes, so
 /// those records have none.
 pub(super) fn add_details(customer: &Customer, is_imported: bool, details: &mut PersonalDetails) {
-    if fields::is_object_identifier(&customer.key.name) {
+    if fields::is_object_key(&customer.key.name) {
         return;
     }
     if has_contact_key(customer, is_imported) {
@@ -124,6 +124,8 @@ mod tests {
             ("+nr=1 vorname=Anna ort=Bonn", "email=a@x.org first_name=ANNA", None),
             ("nr=1 gsm=06-12345678", "nr=2 gsm=+31612345678", None),
             ("order=1 artikel=Lampe", "order=2 artikel=Tisch", None),
+            ("+orderid=1 item=Lamp", "+orderid=2 item=Desk", None),
+            ("ordernumber=1 item=Lamp", "ordernumber=2 item=Desk", None),
             ("+order=1 artikel=Lampe", "+nr=1 artikel=Tisch", None),
             ("kauf=1 name=Bo betrag=9,50", "kauf=2 name=Bo betrag=120", None),
             ("kauf=1 um=2026-01-05T10:00:00Z", "kauf=2 um=2026-02-05T11:00:00Z", None),
