@@ -5,8 +5,7 @@ use crate::values::json_string;
 use serde_json::Value;
 use sojourn_journey::data::list::{TAGS_ATTRIBUTE, item_comparison_key};
 use sojourn_proto::v1::{
-    self, AudienceColumn, ColumnFormat, ColumnRole, ImportedAnswer, ImportedListItems,
-    ImportedTopic,
+    self, AudienceColumn, ColumnFormat, ColumnRole, ImportedListItems, ImportedTopic,
 };
 use std::collections::{BTreeMap, HashSet};
 
@@ -37,7 +36,7 @@ impl ListColumnMode {
 #[derive(Default)]
 pub(super) struct ListsAndTopics {
     lists: BTreeMap<(ListColumnMode, String), Vec<String>>,
-    topics: BTreeMap<String, ImportedAnswer>,
+    topics: BTreeMap<String, ImportedTopic>,
 }
 
 impl ListsAndTopics {
@@ -54,17 +53,20 @@ impl ListsAndTopics {
     }
 
     /// Adds an answer. No outweighs pending, which outweighs yes, which outweighs a blank.
-    pub fn add_answer(&mut self, topic: &str, answer: ImportedAnswer) {
-        let known = self.topics.entry(topic.to_owned()).or_insert(answer);
-        *known = answer.max(*known);
+    pub fn add_answer(&mut self, given: ImportedTopic) {
+        let known = self.topics.entry(given.topic.clone()).or_default();
+        known.topic = given.topic;
+        known.answer = known.answer.max(given.answer);
+        known.withdrawn |= given.withdrawn;
+        known.dated |= given.dated;
     }
 
     pub fn merge(&mut self, other: ListsAndTopics) {
         for ((usage, name), items) in other.lists {
             self.add_items(usage, &name, items);
         }
-        for (topic, answer) in other.topics {
-            self.add_answer(&topic, answer);
+        for answer in other.topics.into_values() {
+            self.add_answer(answer);
         }
     }
 
@@ -86,9 +88,7 @@ impl ListsAndTopics {
             }
         }
 
-        let topics = self.topics.into_iter();
-        member.topics =
-            topics.map(|(topic, answer)| ImportedTopic { topic, answer: answer.into() }).collect();
+        member.topics = self.topics.into_values().collect();
     }
 }
 

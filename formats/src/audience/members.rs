@@ -245,7 +245,7 @@ impl<'a> RowConverter<'a> {
             } else if let Some(key) = self.valid_key(&row) {
                 for refusal in self.refused_topics(&row) {
                     let known = found.refused.entry((key.name.clone(), key.value.clone()));
-                    known.or_default().add_answer(&refusal.topic, ImportedAnswer::No);
+                    known.or_default().add_answer(refusal);
                 }
             }
             Ok(())
@@ -279,11 +279,8 @@ impl<'a> RowConverter<'a> {
 
     fn refused_topics(&self, row: &Row) -> Vec<v1::ImportedTopic> {
         self.topic_fields()
-            .filter(|field| field.topic_answer(row) == Some(ImportedAnswer::No))
-            .map(|field| v1::ImportedTopic {
-                topic: field.column.name.clone(),
-                answer: ImportedAnswer::No.into(),
-            })
+            .filter_map(|field| field.topic_answer(row))
+            .filter(|given| given.answer() == ImportedAnswer::No)
             .collect()
     }
 
@@ -462,7 +459,7 @@ impl<'a> RowConverter<'a> {
             match role {
                 ColumnRole::Topic => {
                     if let Some(answer) = field.topic_answer(row) {
-                        values.add_answer(&field.column.name, answer);
+                        values.add_answer(answer);
                     }
                 }
                 ColumnRole::Key
@@ -517,8 +514,8 @@ impl<'a> RowConverter<'a> {
 }
 
 impl MappedColumn<'_> {
-    fn topic_answer(&self, row: &Row) -> Option<ImportedAnswer> {
-        self.file.consent.topic_answer(self.index, row.cell(self.index))
+    fn topic_answer(&self, row: &Row) -> Option<v1::ImportedTopic> {
+        self.file.consent.topic_answer(self.index, row.cell(self.index), &self.column.name)
     }
 
     fn parse_identifier(&self, cell: &str) -> Result<v1::Identifier, String> {

@@ -7,7 +7,7 @@ use super::{Channel, ConsentReader};
 use crate::audience::snake_case;
 use crate::unpack::format_names;
 use crate::values::squash;
-use sojourn_proto::v1::{ImportedAnswer, SuppressionReason};
+use sojourn_proto::v1::{ImportedAnswer, ImportedTopic, SuppressionReason};
 
 impl ConsentReader {
     /// Makes each of these columns apply to a topic only. Call before observing any row.
@@ -27,15 +27,21 @@ impl ConsentReader {
     }
 
     /// What a cell says about its column's topic. Not having opted out is not consent.
-    pub fn topic_answer(&self, column: usize, cell: &str) -> Option<ImportedAnswer> {
+    pub fn topic_answer(&self, column: usize, cell: &str, topic: &str) -> Option<ImportedTopic> {
         use ConsentStatement::*;
-        match self.columns[column].interpret_cell(cell).unwrap_or(Unanswered) {
-            Nothing | NoRefusal | Named(SuppressionReason::HardBounce) => None,
-            Unanswered => Some(ImportedAnswer::Blank),
-            Consent => Some(ImportedAnswer::Yes),
-            Pending => Some(ImportedAnswer::Pending),
-            NoConsent | Flagged(_) | Named(_) => Some(ImportedAnswer::No),
-        }
+        let statement = self.columns[column].interpret_cell(cell).unwrap_or(Unanswered);
+        let withdrawn = matches!(statement, Flagged(_) | Named(_));
+        let answer = match statement {
+            Nothing | NoRefusal | Named(SuppressionReason::HardBounce) => return None,
+            Unanswered => ImportedAnswer::Blank,
+            Consent => ImportedAnswer::Yes,
+            Pending => ImportedAnswer::Pending,
+            NoConsent | Flagged(_) | Named(_) => ImportedAnswer::No,
+        };
+
+        let dated =
+            answer == ImportedAnswer::No && matches!(Meaning::classify(cell), Meaning::Date);
+        Some(ImportedTopic { topic: topic.to_owned(), answer: answer.into(), withdrawn, dated })
     }
 
     /// Warns if topics are all that the file says about consent.

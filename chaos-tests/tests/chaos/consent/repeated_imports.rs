@@ -67,16 +67,32 @@ async fn only_a_changed_refusal_undoes_a_later_confirmation() -> Result<()> {
 #[ignore = "slow"]
 async fn a_repeated_no_to_a_topic_does_not_undo_a_later_confirmation() -> Result<()> {
     let publisher = Publisher::start().await?;
-    let names = ["same", "turned"];
+    let names = ["same", "turned", "harder", "left"];
     let as_topic = ["--column=News=topic:news"];
-    import(&publisher, "News", "same,no turned,yes", &as_topic).await?;
+    import(&publisher, "News", "same,no turned,yes harder,no left,unsubscribed", &as_topic).await?;
     sign_up_and_confirm(&publisher, &names).await?;
 
-    let summary = import(&publisher, "News", "same,no turned,no", &as_topic).await?;
+    let later = "same,no turned,no harder,unsubscribed left,unsubscribed";
+    let summary = import(&publisher, "News", later, &as_topic).await?;
     let topic = &summary["topics"]["news"];
-    ensure!(topic["stay_subscribed"] == 1 && topic["overridden"] == 1, "{summary}");
+    ensure!(topic["stay_subscribed"] == 2 && topic["overridden"] == 2, "{summary}");
     publisher.broadcast(0).await?;
-    ensure!(readers(&publisher, &names, TOPIC_SUBJECT) == "same");
+    ensure!(readers(&publisher, &names, TOPIC_SUBJECT) == "same left");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_newly_dated_opt_out_from_a_topic_undoes_a_confirmation() -> Result<()> {
+    let publisher = Publisher::start().await?;
+    let as_topic = ["--column=Unsubscribed=topic:news"];
+    import(&publisher, "Unsubscribed", "ann,2020-01-05", &as_topic).await?;
+    sign_up_and_confirm(&publisher, &["ann"]).await?;
+
+    let row = format!("ann,{}", jiff::Timestamp::now());
+    let summary = import(&publisher, "Unsubscribed", &row, &as_topic).await?;
+    let topic = &summary["topics"]["news"];
+    ensure!(topic["stay_subscribed"] == 0 && topic["unsubscribed"] == 1, "{summary}");
     Ok(())
 }
 

@@ -30,7 +30,11 @@ fn to_imported_customer(args: CreateArgs) -> v1::ImportedCustomer {
     let items = Vec::from_iter(args.tag.iter().flat_map(|text| split_items(text)));
     let tags = (!items.is_empty())
         .then(|| v1::ImportedListItems { attribute: TAGS_ATTRIBUTE.to_owned(), items });
-    let agreed = |topic| v1::ImportedTopic { topic, answer: v1::ImportedAnswer::Yes.into() };
+    let agreed = |topic| v1::ImportedTopic {
+        topic,
+        answer: v1::ImportedAnswer::Yes.into(),
+        ..v1::ImportedTopic::default()
+    };
     v1::ImportedCustomer {
         identifiers: vec![args.customer.wire()],
         attributes: Value::Object(args.attributes.into_iter().collect()).to_string().into(),

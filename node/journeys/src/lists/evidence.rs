@@ -47,7 +47,9 @@ pub fn listed_answers(
     for (topic, answer) in super::topics::answers_by_topic(topics) {
         match answer {
             v1::ImportedAnswer::Yes => answers.push((topic, ListAnswer::Yes)),
-            v1::ImportedAnswer::No => answers.push((topic, ListAnswer::No)),
+            v1::ImportedAnswer::No => {
+                answers.push((topic, super::topics::refusal_of(topics, topic)))
+            }
             _ => {}
         }
     }

@@ -36,6 +36,18 @@ pub(super) fn answers_by_topic(given: &[ImportedTopic]) -> BTreeMap<&str, Import
     answers
 }
 
+/// How strongly a row refuses a topic to which it says no.
+pub(super) fn refusal_of(given: &[ImportedTopic], topic: &str) -> ListAnswer {
+    let is_withdrawn = given.iter().any(|one| one.topic == topic && one.withdrawn);
+    if is_withdrawn { ListAnswer::Withdrawn } else { ListAnswer::No }
+}
+
+/// Whether a row's no to a topic is undated, and says no more than an earlier list did.
+fn is_repeated_refusal(given: &[ImportedTopic], topic: &str, customer: &Customer) -> bool {
+    let is_dated = given.iter().any(|one| one.topic == topic && one.dated);
+    !is_dated && customer.consent_record().listed_since(topic, refusal_of(given, topic)).is_some()
+}
+
 /// What a row's answers would change. A blank or pending answer counts only for a new customer, and
 /// a repeated no does not undo a later subscription.
 pub fn predict_changes(
@@ -58,7 +70,7 @@ pub fn predict_changes(
         let has_left = choice.is_some_and(|choice| choice.unsubscribed_at.is_some());
         let has_no_choice = !has_left && state != ConsentState::Subscribed;
         let is_subscribed = state == ConsentState::Subscribed;
-        let is_repeated = customer.consent_record().listed_since(topic, ListAnswer::No).is_some();
+        let is_repeated = is_repeated_refusal(given, topic, customer);
         let source = choice.and_then(|choice| choice.evidence.as_deref()).map(|e| e.source());
 
         let affected = match answer {
