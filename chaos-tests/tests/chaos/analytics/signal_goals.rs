@@ -60,7 +60,7 @@ async fn an_order_after_the_last_email_counts_and_one_before_it_is_shown_separat
     order(client, "ann", 7.0, "USD").await?;
 
     let text = shop.run(&["journey", "report", "cart"]).await?;
-    ensure_contains(&text, "1 of 3 converted (33.3%), 1 still have time")?;
+    ensure_contains(&text, "1 of 3 converted (33.3%), 1 still open")?;
     ensure_contains(&text, "1 reached the goal before the first message")?;
     ensure_contains(&text, "revenue before refunds: 40.50 EUR, 7.00 USD")?;
     let report = shop.server.commands().json(&["journey", "report", "cart"]).await?;

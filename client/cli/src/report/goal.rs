@@ -73,7 +73,7 @@ pub(super) fn results_text(results: &GetGoalResponse) -> String {
         show::count(results.executions)
     );
     if results.pending > 0 {
-        summary += &format!(", {} still have time", show::count(results.pending));
+        summary += &format!(", {} still open", show::count(results.pending));
     }
 
     let mut lines = vec![format!("goal: {}", describe_goal(&goal)), summary];

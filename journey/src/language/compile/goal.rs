@@ -4,12 +4,17 @@
 use super::JourneyCompiler;
 use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Goal};
-use crate::language::definition::{self, Condition, Prose};
+use crate::language::definition::{self, Prose};
 use crate::language::expr::Expression;
 use crate::language::template::language::parse_currency_code;
 use crate::problem::Code;
 use crate::reports::goal::SignalGoal;
 use crate::reports::marks::{USUAL_CURRENCY_FIELDS, reads_only_signal};
+
+/// Other spellings of the [`USUAL_CURRENCY_FIELDS`].
+const CAMEL_CASE_CURRENCY_FIELDS: [&str; 2] = ["currencyCode", "CurrencyCode"];
+/// How many of the objects around a nested amount are searched. Each adds columns to a report.
+const MAX_CURRENCY_LEVELS: usize = 6;
 
 impl JourneyCompiler<'_> {
     /// The outer `None` means that the goal has errors.
@@ -130,7 +135,8 @@ impl JourneyCompiler<'_> {
     /// The expressions that may give a signal's currency, in order of precedence.
     fn goal_currency(&mut self, goal: &definition::Goal) -> Option<Vec<String>> {
         let Some(currency) = &goal.currency else {
-            return Some(goal.amount.as_ref().map(usual_currency_fields).unwrap_or_default());
+            let usual = goal.amount.as_ref().map(|amount| usual_currency_fields(&amount.text));
+            return Some(usual.unwrap_or_default());
         };
         if goal.amount.is_none() {
             self.problems.error(&currency.place, "a goal's `currency` needs an `amount`");
@@ -142,17 +148,53 @@ impl JourneyCompiler<'_> {
     }
 }
 
-/// The field `currency` beside a nested field that the amount reads, followed by the usual fields at
-/// the top of the data.
-fn usual_currency_fields(amount: &Condition) -> Vec<String> {
-    let expression = Expression::read(&amount.text).ok();
-    let paths = expression.iter().flat_map(Expression::builtins);
-    let nested = paths.filter(|path| path.0.len() > 3 && path.0[1] == "data");
-    let beside = nested.take(1).map(|path| {
-        let mut sibling = path.clone();
-        sibling.0.pop();
-        sibling.0.push("currency".to_owned());
-        sibling.to_string()
-    });
-    beside.chain(USUAL_CURRENCY_FIELDS.map(|field| format!("signal.data.{field}"))).collect()
+/// The fields that may name an amount's currency, nearest first: beside the field that the amount
+/// reads, and then in each object around it, up to the top of the data.
+fn usual_currency_fields(amount: &str) -> Vec<String> {
+    let expression = Expression::read(amount).ok();
+    let mut paths = expression.iter().flat_map(Expression::builtins);
+    let nested = paths.find(|path| path.0.len() > 3 && path.0[1] == "data");
+
+    let mut objects = Vec::new();
+    if let Some(path) = nested {
+        for length in (3..path.0.len()).rev().take(MAX_CURRENCY_LEVELS) {
+            let mut object = path.clone();
+            object.0.truncate(length);
+            objects.push(object.to_string());
+        }
+    }
+    objects.push("signal.data".to_owned());
+
+    let mut fields = Vec::new();
+    for object in objects {
+        let names = USUAL_CURRENCY_FIELDS.into_iter().chain(CAMEL_CASE_CURRENCY_FIELDS);
+        fields.extend(names.map(|name| format!("{object}.{name}")));
+    }
+    fields
+}
+
+#[cfg(test)]
+mod tests {
+    use super::usual_currency_fields;
+
+    /// The field that gives the currency, if a signal has only the `present` ones.
+    fn chosen(amount: &str, present: &[&str]) -> Option<String> {
+        let fields = usual_currency_fields(amount);
+        let mut names = fields.iter().filter_map(|field| field.strip_prefix("signal.data."));
+        names.find(|name| present.contains(name)).map(str::to_owned)
+    }
+
+    #[test]
+    fn the_currency_nearest_to_the_amount_applies() {
+        for (amount, nearest) in [
+            ("signal.data.amount.value", "amount.currency_code"),
+            ("signal.data.total.amount", "total.currencyCode"),
+            ("signal.data.order.totals.gross", "order.currency"),
+            ("double(signal.data.object.amount) / 100.0", "object.currency"),
+        ] {
+            assert_eq!(chosen(amount, &["currency", nearest]).as_deref(), Some(nearest));
+            assert_eq!(chosen(amount, &["currency"]).as_deref(), Some("currency"));
+        }
+        assert_eq!(chosen("signal.data.total", &["shipping.currency"]), None);
+    }
 }
