@@ -201,7 +201,9 @@ fn new_basis(
     }
 
     let is_created = is_submission(signal) && unconfirmed::is_form_only_set(&change.attributes);
-    (is_created || is_unconfirmed(customer)).then_some(ConsentBasis::Unconfirmed)
+    // A derived basis is stored too, because later signals can remove what it was derived from.
+    let lacks_confirmation = customer.consent_basis(&|_| Vec::new()) == ConsentBasis::Unconfirmed;
+    (is_created || lacks_confirmation).then_some(ConsentBasis::Unconfirmed)
 }
 
 fn basis_after_confirmation(customer: &Customer, confirmation: &Confirmation) -> ConsentBasis {
@@ -215,5 +217,7 @@ fn basis_after_confirmation(customer: &Customer, confirmation: &Confirmation) ->
 
     let form_topics =
         |form: &str| if form == confirmation.form { joined.clone() } else { Vec::new() };
-    customer.consent_basis(&form_topics).union(confirmed)
+    let earlier = customer.consent_basis(&form_topics);
+    // A subscriber's single opt-in is evidence only for its topics, because anyone can submit it.
+    if confirmation.single_opt_in && joined.is_empty() { earlier } else { earlier.union(confirmed) }
 }

@@ -8,7 +8,7 @@ use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::Customer;
 use crate::language::compiled::CompiledJourney;
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Which messages go only to customers who have subscribed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -113,6 +113,8 @@ pub struct ConsentRules {
     is_required: bool,
     /// Limits only broadcasts, so it is general for a journey.
     basis: ConsentBasis,
+    /// The topics of the basis that the contact policy does not have.
+    removed_topics: BTreeSet<String>,
 }
 
 impl ConsentRules {
@@ -126,12 +128,33 @@ impl ConsentRules {
             MessageOrigin::Broadcast => customer.consent_basis(form_topics),
             MessageOrigin::Journey { .. } => ConsentBasis::General,
         };
-        ConsentRules { is_required: origin.requires_consent(policy), basis }
+        let removed_topics = match &basis {
+            ConsentBasis::Topics(confirmed) => {
+                confirmed.iter().filter(|topic| policy.topic(topic).is_none()).cloned().collect()
+            }
+            ConsentBasis::General | ConsentBasis::Unconfirmed => BTreeSet::new(),
+        };
+        ConsentRules { is_required: origin.requires_consent(policy), basis, removed_topics }
     }
 
     /// Whether even a message without a topic depends on the customer's topics.
     pub fn depends_on_topics(&self) -> bool {
         matches!(self.basis, ConsentBasis::Topics(_))
+    }
+
+    /// A topic that has been removed is not among the `choices`, so its evidence decides.
+    fn has_left_topic(
+        &self,
+        customer: &Customer,
+        topic: &str,
+        choices: &ExplicitTopicChoices<'_>,
+    ) -> bool {
+        if let Some(is_joined) = choices.get(topic) {
+            return !*is_joined;
+        }
+        let evidence = customer.consent_record().topics.get(topic);
+        self.removed_topics.contains(topic)
+            && evidence.is_some_and(|evidence| evidence.state == ConsentState::OptedOut)
     }
 
     /// The consent that the customer lacks for a message on this topic, if any.
@@ -144,10 +167,13 @@ impl ConsentRules {
         let lacks_consent = || !has_consented(customer, topic, choices);
         match &self.basis {
             ConsentBasis::Topics(confirmed) => {
-                let has_left = |topic: &String| choices.get(topic.as_str()) == Some(&false);
+                let has_left = |topic: &String| self.has_left_topic(customer, topic, choices);
+                let has_ended =
+                    |topic: &String| has_left(topic) || self.removed_topics.contains(topic);
+                let has_left_last =
+                    confirmed.iter().any(has_left) && confirmed.iter().all(has_ended);
                 let has_another = choices.values().any(|is_joined| *is_joined);
-                (confirmed.iter().all(has_left) && !has_another)
-                    .then_some(MissingConsent::LeftTopics)
+                (has_left_last && !has_another).then_some(MissingConsent::LeftTopics)
             }
             ConsentBasis::Unconfirmed => lacks_consent().then_some(MissingConsent::Unconfirmed),
             ConsentBasis::General if !self.is_required || !lacks_consent() => None,

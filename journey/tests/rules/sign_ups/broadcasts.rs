@@ -103,6 +103,10 @@ fn a_customer_whom_a_form_created_gets_broadcasts_only_after_consenting() {
         ("sync submit vouch", None),
         ("submit upgrade sync", Some(Unconfirmed)),
         ("submit sync upgrade", Some(Unconfirmed)),
+        (
+            "submit sync upgrade wait submit wait submit wait submit wait submit wait submit wait submit",
+            Some(Unconfirmed),
+        ),
         ("submit sync upgrade vouch", None),
         ("sync submit sync upgrade", None),
     ] {
@@ -139,6 +143,7 @@ fn consent_that_only_a_confirmation_gave_ends_with_its_last_topic() {
         ("submit confirm:news submit confirm:events leave:events", None),
         ("submit confirm:news join:events leave:news", None),
         ("submit confirm:news leave:news join:news", None),
+        ("submit confirm:news join_as_stranger leave:news", Some(LeftTopics)),
         ("submit confirm leave:news", None),
         ("yes submit confirm:news leave:news", None),
         ("submit confirm:news yes leave:news", None),
@@ -152,6 +157,25 @@ fn consent_that_only_a_confirmation_gave_ends_with_its_last_topic() {
         let customer = customer_after(steps);
         assert_eq!(customer.consent_state(), ConsentState::Subscribed, "{steps}");
         assert_eq!(missing_for_broadcast(&customer, "{}", None), expected, "{steps}");
+    }
+}
+
+#[test]
+fn removing_a_topic_from_the_policy_resumes_nobodys_broadcasts() {
+    let policy = ContactPolicy::default();
+    for (steps, expected) in [
+        ("submit confirm:news", None),
+        ("submit confirm:news leave:news", Some(LeftTopics)),
+        ("submit confirm:news+events leave:news", Some(LeftTopics)),
+    ] {
+        let customer = customer_after(steps);
+        let rules =
+            ConsentRules::new(MessageOrigin::Broadcast, &policy, &customer, &|_| Vec::new());
+        assert_eq!(
+            rules.missing_consent(&customer, None, &Default::default()),
+            expected,
+            "{steps}"
+        );
     }
 }
 
