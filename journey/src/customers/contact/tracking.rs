@@ -4,6 +4,8 @@
 //! signal or a list is only a *copy* of an answer that is kept elsewhere, and may be out of date. So
 //! a copy counts only when it differs from the last one, and never lifts an explicit refusal.
 
+#[cfg(test)]
+mod tests;
 mod wording;
 
 pub use wording::checkbox_label;
@@ -98,10 +100,30 @@ impl TrackingRecord {
 
     /// The choice of a merged customer. A refusal wins, as an opt-out does.
     pub(super) fn merged(sides: [&Customer; 2]) -> Option<TrackingRecord> {
-        let choices = sides.into_iter().filter_map(|side| side.consent_record().tracking.as_ref());
-        let strictest =
-            choices.max_by_key(|one| (!one.has_agreed(), one.is_explicit, one.evidence.at));
-        strictest.cloned()
+        // Only a record shows that the cluster's feature level allows one.
+        if sides.iter().all(|side| side.consent_record().tracking.is_none()) {
+            return None;
+        }
+
+        let choices = sides.into_iter().filter_map(TrackingRecord::for_customer);
+        choices.max_by_key(|one| (!one.has_agreed(), one.is_explicit, one.evidence.at))
+    }
+
+    /// A customer's choice. An attribute that was set below feature level 12 has no record, and
+    /// counts as a copy.
+    fn for_customer(customer: &Customer) -> Option<TrackingRecord> {
+        if let Some(record) = &customer.consent_record().tracking {
+            return Some(record.clone());
+        }
+
+        let attribute = customer.attributes.get(TRACKING_ATTRIBUTE)?;
+        let agrees = parse_answer(&attribute.value)?;
+        let evidence = ConsentEvidence {
+            state: if agrees { ConsentState::Subscribed } else { ConsentState::OptedOut },
+            at: attribute.occurred,
+            ..ConsentEvidence::default()
+        };
+        Some(TrackingRecord { evidence, is_explicit: false, last_copy: Some(agrees) })
     }
 }
 
@@ -230,9 +252,19 @@ pub(crate) fn record_choice(
     let answer = find_answer(customer, stated, occurred, change);
     change.attributes.remove(TRACKING_ATTRIBUTE);
     change.left_out.retain(|name| name != TRACKING_ATTRIBUTE);
-    let Some(answer) = answer else { return };
+    let Some(mut answer) = answer else { return };
 
-    let known = customer.consent_record().tracking.as_ref();
+    let known = TrackingRecord::for_customer(customer);
+    let known = known.as_ref();
+    if let Some(copy) = known.filter(|known| !known.is_explicit)
+        && answer.kind == AnswerKind::Explicit
+        && !answer.agrees
+    {
+        // Had this refusal arrived on time, the copy would not have lifted it. It takes the copy's
+        // time, because a restore keeps the later choice.
+        answer.at = answer.at.max(copy.evidence.at);
+    }
+
     let mut choice = match known {
         Some(known) if !replaces(&answer, known) => known.clone(),
         _ => TrackingRecord {
