@@ -89,7 +89,7 @@ impl Endpoints {
     }
 
     /// The catalog's hooks, which also hold the cluster key that signs links.
-    pub(super) fn hooks(&self) -> Hooks {
+    pub fn hooks(&self) -> Hooks {
         self.catalog.hooks()
     }
 

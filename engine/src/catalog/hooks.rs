@@ -48,6 +48,13 @@ impl Hooks {
         })
     }
 
+    /// The title of a public form, if the form exists and has one.
+    pub fn form_title(&self, workspace: &str, name: &str) -> Option<String> {
+        let mut forms = self.public_forms();
+        let (_, form) = forms.find(|(hook, _)| hook.workspace == workspace && hook.name == name)?;
+        Some(form.title).filter(|title| !title.trim().is_empty())
+    }
+
     /// The name of a form that subscribes people to this topic.
     pub fn form_offering_topic(&self, workspace: &str, topic: &str) -> Option<&str> {
         self.public_forms().find_map(|(hook, form)| {

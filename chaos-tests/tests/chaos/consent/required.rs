@@ -96,6 +96,11 @@ async fn a_workspace_that_requires_consent_sends_broadcasts_only_to_subscribers(
         let shown = shop.run(&format!("customer show email={name}@example.org"), "").await?;
         ensure!(shown.contains(explanation) && !shown.contains("only_from_form"), "{shown}");
     }
+
+    let titled = "hook put news --form --type news.submitted --hosted --confirm --title Gardening";
+    shop.run(titled, "").await?;
+    let shown = shop.run("customer show email=eve@example.org", "").await?;
+    ensure!(shown.contains("their sign-up on the form “Gardening”."), "{shown}");
     Ok(())
 }
 

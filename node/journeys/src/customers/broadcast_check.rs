@@ -3,7 +3,6 @@
 use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::contact::topic::Topic;
-use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{self, ConsentSource, ConsentState, SuppressionReason};
 
 /// `consent` is the customer's, with its evidence.
@@ -17,7 +16,7 @@ pub(super) fn check(
 
     let (code, explanation) = match forecast.check_broadcast_consent(None) {
         Ok(()) => {
-            let why = reason_to_send(consent);
+            let why = reason_to_send(forecast, consent);
             let exceptions = match list_titles(&refused) {
                 Some(titles) => format!(", but they are not subscribed to {titles}"),
                 None => String::new(),
@@ -25,7 +24,7 @@ pub(super) fn check(
             ("", format!("Gets broadcasts, because {why}{exceptions}."))
         }
         Err(refusal) => {
-            let why = reason_to_skip(&refusal, forecast.customer, consent);
+            let why = reason_to_skip(&refusal, forecast, consent);
             match list_titles(&allowed) {
                 Some(titles) => {
                     ("", format!("Gets {titles}, but no other broadcasts, because {why}."))
@@ -45,7 +44,15 @@ fn list_titles(topics: &[&Topic]) -> Option<String> {
     })
 }
 
-fn reason_to_send(consent: &v1::CustomerConsent) -> String {
+/// A form's title in quotation marks, or else its name.
+fn form_label(forecast: &Forecast<'_>, name: &str) -> String {
+    match forecast.context.endpoints.hooks().form_title(forecast.workspace, name) {
+        Some(title) => format!("“{title}”"),
+        None => name.to_owned(),
+    }
+}
+
+fn reason_to_send(forecast: &Forecast<'_>, consent: &v1::CustomerConsent) -> String {
     if consent.state() != ConsentState::Subscribed {
         return "this person was never asked and the contact policy does not require consent"
             .into();
@@ -53,7 +60,9 @@ fn reason_to_send(consent: &v1::CustomerConsent) -> String {
 
     let evidence = consent.evidence.as_deref().cloned().unwrap_or_default();
     match evidence.source() {
-        ConsentSource::Form => format!("this person subscribed with the form {}", evidence.form),
+        ConsentSource::Form => {
+            format!("this person subscribed with the form {}", form_label(forecast, &evidence.form))
+        }
         ConsentSource::Link => "this person subscribed with a link in an email".into(),
         ConsentSource::Import => "an imported list says that this person has subscribed".into(),
         ConsentSource::Operator => "this person's consent was recorded manually".into(),
@@ -64,19 +73,25 @@ fn reason_to_send(consent: &v1::CustomerConsent) -> String {
     }
 }
 
-fn reason_to_skip(refusal: &Refusal, customer: &Customer, consent: &v1::CustomerConsent) -> String {
+fn reason_to_skip(
+    refusal: &Refusal,
+    forecast: &Forecast<'_>,
+    consent: &v1::CustomerConsent,
+) -> String {
     match refusal.code {
         "no_address" => "this person has no valid email address".into(),
         "no_consent" => {
             "this person was never asked and the contact policy requires consent".into()
         }
         "left_topics" => "this person has left the topics that they signed up for".into(),
-        "unconfirmed" => match customer.open_sign_ups().next() {
+        "unconfirmed" => match forecast.customer.open_sign_ups().next() {
             Some(sign_up) if sign_up.awaits_confirmation() => {
-                format!("this person has not confirmed their sign-up on the form {}", sign_up.form)
+                let form = form_label(forecast, &sign_up.form);
+                format!("this person has not confirmed their sign-up on the form {form}")
             }
             Some(sign_up) => {
-                format!("this person came from the form {} and has not subscribed", sign_up.form)
+                let form = form_label(forecast, &sign_up.form);
+                format!("this person came from the form {form} and has not subscribed")
             }
             None => "this person has not confirmed their sign-up".into(),
         },
