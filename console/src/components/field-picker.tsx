@@ -20,9 +20,6 @@ export interface FieldGroup {
   fields: readonly FieldOption[];
 }
 
-/** Precedes `money` for an amount in cents. */
-export const FROM_CENTS = "divided_by: 100.0 | ";
-
 export const findField = (groups: readonly FieldGroup[], expression: string) =>
   groups.flatMap(({ fields }) => fields).find((field) => field.expression === expression);
 

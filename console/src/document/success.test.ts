@@ -39,3 +39,12 @@ test("an amount in cents is divided without rounding, and other expressions are 
   const sum = "double(signal.data.a) + double(signal.data.b) / 100.0";
   expect(parseAmount(sum)).toEqual({ field: sum, inCents: false });
 });
+
+test("a Stripe amount is divided according to its signal's currency, and is recognised again", () => {
+  const amount = { field: "signal.data.amount_paid", inCents: true };
+  const source = printAmount(amount, "signal.data.currency");
+  expect(source).toContain('double(signal.data.amount_paid) / (signal.data.currency.lowerAscii() in ["bif", ');
+  expect(parseAmount(source)).toEqual(amount);
+  expect(parseAmount(`${source} * 2.0`)).toEqual({ field: `${source} * 2.0`, inCents: false });
+  expect(printAmount({ ...amount, inCents: false }, "signal.data.currency")).toBe(amount.field);
+});

@@ -1,6 +1,7 @@
 /** What counts as a journey's success. */
 import { spellOutDuration } from "./duration";
 import { conditionLabel } from "./labels";
+import { isDivisor, printDivisor } from "./minor-units";
 import type { Journey } from "./model";
 
 /** Whether an end or an exit rule has the outcome `converted`. */
@@ -30,11 +31,12 @@ export interface GoalAmount {
   inCents: boolean;
 }
 
-export const printAmount = ({ field, inCents }: GoalAmount): string =>
-  inCents && field !== "" ? `double(${field}) / 100.0` : field;
+/** `stripeCurrency` is the field with the currency, if the amount comes from Stripe. */
+export const printAmount = ({ field, inCents }: GoalAmount, stripeCurrency?: string): string =>
+  inCents && field !== "" ? `double(${field}) / ${printDivisor(stripeCurrency)}` : field;
 
 /** Any expression that `printAmount` did not write in cents is returned whole, as the field. */
 export function parseAmount(source: string): GoalAmount {
-  const [, field] = /^double\(([^()]+)\) \/ 100\.0$/.exec(source) ?? [];
-  return { field: field ?? source, inCents: field !== undefined };
+  const [, field = "", divisor = ""] = /^double\(([^()]+)\) \/ (.+)$/.exec(source) ?? [];
+  return isDivisor(divisor) ? { field, inCents: true } : { field: source, inCents: false };
 }

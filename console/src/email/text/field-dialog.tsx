@@ -2,7 +2,8 @@
 import { type Editor, isNodeSelection } from "@tiptap/core";
 import { use, useState } from "react";
 import { Checkbox, SelectField, TextField } from "../../components";
-import { FROM_CENTS, fieldPlaceholder, findField } from "../../components/field-picker";
+import { fieldPlaceholder, findField } from "../../components/field-picker";
+import { printDivision, splitDivision } from "../../document/minor-units";
 import { type Field, isValuePath, parseField, printField, quotingProblem } from "../blocks/field";
 import { EditDialog } from "./edit-dialog";
 import { AvailableFields, FieldChooser } from "./field-chooser";
@@ -21,7 +22,9 @@ const formatTitles = new Map([
 ]);
 
 function formatTitle(filters: string): string {
-  if (filters.startsWith(FROM_CENTS)) return `${formatTitle(filters.slice(FROM_CENTS.length))}, sent in cents`;
+  const { division, rest } = splitDivision(filters);
+  if (division === printDivision()) return `${formatTitle(rest)}, sent in cents`;
+  if (division !== "") return `${formatTitle(rest)}, sent in its smallest unit`;
   return filters.startsWith("money: vars.")
     ? "Amount in the signal’s currency"
     : (formatTitles.get(filters) ?? filters);
@@ -29,8 +32,8 @@ function formatTitle(filters: string): string {
 
 /** A signal does not say whether its amounts are in cents, so both readings are offered. */
 function withBothUnits(filters: string): string[] {
-  const money = filters.replace(FROM_CENTS, "");
-  return money.startsWith("money") ? [money, FROM_CENTS + money] : [filters];
+  const { division, rest } = splitDivision(filters);
+  return rest.startsWith("money") ? [rest, (division || printDivision()) + rest] : [filters];
 }
 
 const defaultFallbackText = (expression: string) =>

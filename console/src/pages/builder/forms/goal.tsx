@@ -4,6 +4,7 @@ import { Button, Checkbox } from "../../../components";
 import { textOf } from "../../../document";
 import { SIGNAL_GOAL_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { fieldLabel } from "../../../document/labels";
+import { isStripeSignal } from "../../../document/minor-units";
 import { listTriggerSignals } from "../../../document/model";
 import { canConvert, type GoalAmount, parseAmount, printAmount } from "../../../document/success";
 import { setOrRemove } from "../edits";
@@ -19,6 +20,7 @@ import { DurationField, WaitField } from "./wait";
 
 /** The choice of a signal, which cannot be mistaken for a stage's ID. */
 const SIGNAL_CHOICE = "@signal";
+const STRIPE_CURRENCY_FIELD = "signal.data.currency";
 
 interface GoalPropertyProps extends FieldProps {
   /** The label of the empty choice. */
@@ -73,12 +75,13 @@ function PropertyField(props: Omit<GoalPropertyProps, "value" | "set">) {
 }
 
 function AmountFields() {
-  const { act } = useForm();
+  const { journey, act } = useForm();
   const path = ["goal", "amount"];
   const [value, setValue] = useValue(path);
   const amount = parseAmount(textOf(value));
+  const isFromStripe = journey.goalSignals?.some(isStripeSignal) ?? false;
   const change = (part: Partial<GoalAmount>, join?: boolean) => {
-    const source = printAmount({ ...amount, ...part });
+    const source = printAmount({ ...amount, ...part }, isFromStripe ? STRIPE_CURRENCY_FIELD : undefined);
     if (source === "") act(removeGoalAmount, join);
     else setValue(source, join);
   };
@@ -94,8 +97,8 @@ function AmountFields() {
       />
       {amount.field !== "" && !amount.field.includes("(") && (
         <Checkbox
-          label="The amount is in cents"
-          hint="Stripe, for example, sends 12.50 as 1250."
+          label={isFromStripe ? "The amount is in the currency’s smallest unit" : "The amount is in cents"}
+          hint={isFromStripe ? "Stripe sends $12.50 and ¥1,250 as 1250." : "For example, 12.50 is sent as 1250."}
           checked={amount.inCents}
           onChange={({ target }) => change({ inCents: target.checked })}
         />

@@ -2,15 +2,16 @@
 import { type Journey, type Path, type Value, isMap, valueAt } from "../../../document";
 import type { FieldType } from "../../../document/field-types";
 import { groupBy } from "../../../document/group-by";
-import { FROM_CENTS, type FieldGroup, type FieldOption } from "../../../components/field-picker";
+import { isStripeSignal, printDivision } from "../../../document/minor-units";
+import type { FieldGroup, FieldOption } from "../../../components/field-picker";
 import { namesFor, readKeptFields } from "./kept-fields";
 import {
   type FieldsBySignal,
   type ReceivedField,
   depthOf,
   findCurrency,
-  isInCents,
   isMoney,
+  isNamedAsCents,
   receivedFieldTitle,
   typeOfField,
 } from "./received";
@@ -69,8 +70,10 @@ function defaultFormat(field: ReceivedField, list: OfferedField, offered: readon
     offered.map((one) => one.field),
   );
   const name = offered.find((one) => one.field === currency)?.name;
-  const money = name === undefined ? "money" : `money: vars.${name}`;
-  return isInCents(field, list.source.types, currency?.example || undefined) ? FROM_CENTS + money : money;
+  const code = name === undefined ? undefined : `vars.${name}`;
+  const money = code === undefined ? "money" : `money: ${code}`;
+  if (isNamedAsCents(field)) return printDivision() + money;
+  return list.source.types.some(isStripeSignal) ? printDivision(code) + money : money;
 }
 
 function toOption(own: OfferedField, offered: readonly OfferedField[]): SignalFieldOption {

@@ -83,10 +83,4 @@ export function findCurrency(amount: ReceivedField, fields: readonly ReceivedFie
     .toSorted((a, b) => depthOf(b) - depthOf(a))[0];
 }
 
-/** Stripe sends every amount in its currency's smallest unit. Other applications say so in the field's name. */
-export function isInCents(field: ReceivedField, types: readonly string[], currency = "USD"): boolean {
-  if (/\bcents\b/.test(ownWords(field))) return true;
-
-  const { maximumFractionDigits } = new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions();
-  return maximumFractionDigits === 2 && types.some((type) => wordsOf(type)[0] === "stripe");
-}
+export const isNamedAsCents = (field: ReceivedField) => /\bcents\b/.test(ownWords(field));

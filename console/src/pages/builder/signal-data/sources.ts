@@ -64,18 +64,29 @@ export function sourcesAt(journey: Journey, path: Path): SignalSource[] {
 }
 
 /** A filter that is still being written must not spread its error, and one with a comment cannot be embedded. */
-const finishedFilter = (rule: Value | undefined): string[] => {
-  const filter = textOf(valueAt(rule, ["where"])).trim();
+const finishedFilter = (rule: Value | undefined, key = "where"): string[] => {
+  const filter = textOf(valueAt(rule, [key])).trim();
   const isFinished = flattenRows(parseCondition(filter)).every((row) => missingRowInput(row) === undefined);
   return filter !== "" && isFinished && maskNestedParts(filter) !== undefined ? [filter] : [];
 };
 
+const SIGNAL_ONLY_NAMES = new Set("signal true false null in has size int double string bool".split(" "));
+
+function readsOnlySignal(condition: string): boolean {
+  const names = condition.replaceAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g, '""').match(/(?<![\w.])[A-Za-z_]\w*/g);
+  return names !== null && names.every((name) => SIGNAL_ONLY_NAMES.has(name));
+}
+
+/** An entry rule's `when`, if it is in effect a filter. Any other can change its answer once the customer has entered. */
+const entryCondition = (rule: Value | undefined): string[] =>
+  valueAt(rule, ["on"]) === undefined ? [] : finishedFilter(rule, "when").filter(readsOnlySignal);
+
 /** For each way in which a rule accepts a type, the filters that the signal must pass. */
-function filtersOfRule(rule: Value | undefined, type: string): string[][] {
+function filtersOfRule(rule: Value | undefined, type: string, isEntry: boolean): string[][] {
   return ["on", "all", "sequence"]
     .flatMap((key) => listOf(valueAt(rule, [key])))
     .filter((step) => stepSignal(step) === type)
-    .map((step) => finishedFilter(rule).concat(finishedFilter(step)));
+    .map((step) => finishedFilter(rule).concat(finishedFilter(step), isEntry ? entryCondition(rule) : []));
 }
 
 /**
@@ -85,7 +96,7 @@ function filtersOfRule(rule: Value | undefined, type: string): string[][] {
 export function sourceFilter(journey: Journey, root: Value, { isTrigger, types }: SignalSource): string {
   const rules = isTrigger ? journey.entry : journey.stages.flatMap(({ ways }) => ways);
   const filterOf = (type: string) => {
-    const alternatives = rules.flatMap(({ path }) => filtersOfRule(valueAt(root, path), type));
+    const alternatives = rules.flatMap(({ path }) => filtersOfRule(valueAt(root, path), type, isTrigger));
     if (alternatives.some((filters) => filters.length === 0)) return "";
     const printed = new Set(alternatives.map((filters) => filters.map((filter) => `(${filter})`).join(" && ")));
     return printed.size > 1 ? `(${[...printed].join(" || ")})` : [...printed].join("");

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type Path, applyChanges, parseJourney, parsePlainValue, valueAt } from "../../../document";
+import { printDivision } from "../../../document/minor-units";
 import { withDerivedParts } from "../derived";
 import { type Edit, removeItem, setOrRemove } from "../edits";
 import { readKeptFields } from "./kept-fields";
@@ -88,7 +89,7 @@ test("dates and money are formatted, and other numbers are not", () => {
     Zip: "",
   });
   expect(formats(journey.replace("shop.checkout.started", "stripe.invoice.paid"))).toMatchObject({
-    "Amount due": "divided_by: 100.0 | money: vars.trigger_currency",
+    "Amount due": `${printDivision("vars.trigger_currency")}money: vars.trigger_currency`,
     "Period end": 'date: "long"',
   });
 });
@@ -219,4 +220,26 @@ test("an amount keeps its currency after an erasure has emptied the examples", (
   const erased = new Map([["shop.checkout.started", [text("currency", ""), number("total", "")]]]);
   const total = offeredAt(journey, condition, erased)[0]?.fields.find(({ title }) => title === "Total");
   expect(total?.format).toBe("money: vars.trigger_currency");
+});
+
+test.each(["usd", "jpy", "kwd", ""])("a Stripe amount's format does not depend on the example, here %j", (example) => {
+  const stripe = journey.replace("shop.checkout.started", "stripe.invoice.paid");
+  const fields = new Map([["stripe.invoice.paid", [number("amount_due", "2000"), text("currency", example)]]]);
+  const format = offeredAt(stripe, condition, fields)[0]?.fields[0]?.format;
+  expect(format).toBe(`${printDivision("vars.trigger_currency")}money: vars.trigger_currency`);
+
+  const saved = saveEmail(stripe, `{{ vars.trigger_amount_due | ${format} }}`);
+  expect(at(saved, ...email, "email", "with")).toEqual({
+    trigger_amount_due: "{{ vars.trigger_amount_due | json }}",
+    trigger_currency: "{{ vars.trigger_currency | json }}",
+  });
+});
+
+test("a field follows its trigger's condition only if that reads nothing but the signal", () => {
+  const tested = apply(journey, setOrRemove(condition, 'vars.trigger_zip == "1"'));
+  const keptWith = (when: string) =>
+    at(apply(tested, setOrRemove(["entry", 0, "when"], when)), "variables", "trigger_zip", "from");
+  expect(keptWith('signal.data.form == "demo"')).toBe('(signal.data.form == "demo") ? signal.data.zip : {}.unchanged');
+  expect(keptWith("!happened(shop.order.placed, 90d)")).toBe("signal.data.zip");
+  expect(keptWith("signal.data.plan != customer.plan")).toBe("signal.data.zip");
 });
