@@ -3,7 +3,7 @@
 
 use super::ContactPolicy;
 use super::basis::{ConsentBasis, FormTopicLookup};
-use super::state::ConsentState;
+use super::state::{ConsentSource, ConsentState};
 use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::Customer;
 use crate::language::compiled::CompiledJourney;
@@ -103,14 +103,23 @@ pub fn has_consented(
     topic: Option<&str>,
     choices: &ExplicitTopicChoices<'_>,
 ) -> bool {
-    customer.consent_state() == ConsentState::Subscribed
+    let is_unticked = topic.is_some_and(|topic| was_left_unticked(customer, topic));
+    (customer.consent_state() == ConsentState::Subscribed && !is_unticked)
         || topic.is_some_and(|topic| choices.get(topic) == Some(&true))
+}
+
+/// Whether the sign-up that subscribed a customer offered a topic, and did not choose it.
+fn was_left_unticked(customer: &Customer, topic: &str) -> bool {
+    customer.consent_record().topics.get(topic).is_some_and(|evidence| {
+        evidence.state == ConsentState::NoConsent && evidence.source == ConsentSource::Form
+    })
 }
 
 /// The consent that one customer needs for the messages of one origin. The default needs none.
 #[derive(Clone, Debug, Default)]
 pub struct ConsentRules {
     is_required: bool,
+    is_broadcast: bool,
     /// Limits only broadcasts, so it is general for a journey.
     basis: ConsentBasis,
     /// The topics of the basis that the contact policy does not have.
@@ -134,7 +143,12 @@ impl ConsentRules {
             }
             ConsentBasis::General | ConsentBasis::Unconfirmed => BTreeSet::new(),
         };
-        ConsentRules { is_required: origin.requires_consent(policy), basis, removed_topics }
+        ConsentRules {
+            is_required: origin.requires_consent(policy),
+            is_broadcast: origin == MessageOrigin::Broadcast,
+            basis,
+            removed_topics,
+        }
     }
 
     /// Whether even a message without a topic depends on the customer's topics.
@@ -165,6 +179,11 @@ impl ConsentRules {
         choices: &ExplicitTopicChoices<'_>,
     ) -> Option<MissingConsent> {
         let lacks_consent = || !has_consented(customer, topic, choices);
+        let is_unticked = topic.is_some_and(|topic| was_left_unticked(customer, topic));
+        if self.is_broadcast && is_unticked && lacks_consent() {
+            return Some(MissingConsent::NeverAsked);
+        }
+
         match &self.basis {
             ConsentBasis::Topics(confirmed) => {
                 let has_left = |topic: &String| self.has_left_topic(customer, topic, choices);

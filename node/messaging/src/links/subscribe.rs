@@ -4,7 +4,7 @@
 //! repeated, and the reader is asked to try again if one fails.
 
 use super::visit::LinkVisit;
-use crate::sign_ups::{answers_with_unticked, unticked_topics_to_turn_off};
+use crate::sign_ups::{UntickedTopics, answers_with_unticked, find_unticked_topics};
 use crate::suppressions::topics;
 use crate::suppressions::{READER_ACTOR, listing};
 use sojourn_engine::catalog::consent::refused_all_messages_at;
@@ -165,8 +165,9 @@ impl<'a> SubscriptionOffer<'a> {
             if opted_out_at.is_some() {
                 request.unsubscribe = self.allowed_topics_outside_offer().await?;
             } else {
-                unticked = self.unticked_topics().await?;
-                request.unsubscribe.clone_from(&unticked);
+                let found = self.unticked_topics().await?;
+                unticked = found.without_consent;
+                request.unsubscribe = found.to_turn_off;
             }
             let who = visit.subscriber_for_opt_in();
             choices = topics::set(&visit.api, &CallContext::internal(), &who, &request).await?;
@@ -201,11 +202,11 @@ impl<'a> SubscriptionOffer<'a> {
         Ok(choices.into_iter().map(|(topic, _)| topic.topic.clone()).collect())
     }
 
-    async fn unticked_topics(&self) -> Result<Vec<String>, Status> {
+    async fn unticked_topics(&self) -> Result<UntickedTopics, Status> {
         let LinkVisit { api, link, .. } = self.visit;
         let open = self.visit.customer().zip(self.sign_up);
-        let Some((customer, sign_up)) = open else { return Ok(Vec::new()) };
-        unticked_topics_to_turn_off(api, &link.workspace, &self.form, customer, sign_up).await
+        let Some((customer, sign_up)) = open else { return Ok(UntickedTopics::default()) };
+        find_unticked_topics(api, &link.workspace, &self.form, customer, sign_up).await
     }
 
     /// Whether the link's sign-up was confirmed earlier, possibly through another email.

@@ -14,6 +14,19 @@ topics:
   - { topic: news, title: News, default: unsubscribed, translations: { de: { title: Neuigkeiten } } }
   - { topic: offers, title: Offers }
 ";
+const REPEATED_GREETING: &str = r#"
+journey: greet
+reentry: { mode: concurrent }
+entry: [{ on: email.subscription.confirmed }]
+stages:
+  - { stage: sent, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Hello, text: x } }] }
+"#;
+const OFFER_JOURNEY: &str = r#"
+journey: offer
+entry: [{ on: cart.abandoned }]
+stages:
+  - { stage: sent, end: done, enter: [{ email: { to: "{{ customer.email }}", subject: Offer, text: x, topic: offers } }] }
+"#;
 const PRIVACY_URL: &str = "https://shop.test/privacy";
 const REQUEST_SUBJECT: &str = "Please confirm your subscription";
 
@@ -60,6 +73,19 @@ impl Site {
 
     fn subjects(&self, who: &str) -> Vec<String> {
         self.shop.subjects(&format!("{who}@example.org"))
+    }
+
+    /// How many emails with a subject someone has got, once every journey is idle.
+    async fn count_emails(&self, who: &str, subject: &str) -> Result<usize> {
+        wait_until_all_settled(&self.shop.client).await?;
+        Ok(self.subjects(who).iter().filter(|sent| *sent == subject).count())
+    }
+
+    /// How many people a broadcast of the template `news` on a topic would reach.
+    async fn broadcast_reach(&self, topic: &str) -> Result<Option<u64>> {
+        let line = format!("broadcast send {topic} --everyone --template news --topic {topic}");
+        let review = self.shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
+        Ok(review["reached"].as_u64())
     }
 
     /// The text of the first email to someone, and its link to confirm.
@@ -153,6 +179,56 @@ async fn single_opt_in_lifts_no_kind_of_opt_out() -> Result<()> {
             .await?;
     site.browse("POST", &other, "email=blank@example.org").await?.with_status(303)?;
     ensure_contains(&site.show("blank").await?, "Does not get broadcasts")?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_submission_that_changes_no_consent_starts_no_welcome() -> Result<()> {
+    let site = Site::with_checkboxes("--single-opt-in --per-address 9").await?;
+    publish(&site.shop.client, REPEATED_GREETING).await?;
+    let first = site.submit("ann", "&first_name=Ann&_topic=news").await?.with_status(303)?;
+    ensure!(site.count_emails("ann", "Hello").await? == 1);
+
+    let again = site.submit("ann", "&first_name=Fake&_topic=news").await?.with_status(303)?;
+    ensure!(again.body == first.body);
+    ensure!(site.count_emails("ann", "Hello").await? == 1);
+    ensure!(!site.show("ann").await?.contains("waiting for confirmation"));
+
+    // A subscriber gains nothing from a topic that they get by default, but does from another.
+    site.run("customer create email=bo@example.org").await?;
+    site.run("customer subscribe email=bo@example.org").await?;
+    site.submit("bo", "&_topic=offers").await?.with_status(303)?;
+    ensure!(site.count_emails("bo", "Hello").await? == 0);
+    site.submit("bo", "&_topic=news").await?.with_status(303)?;
+    ensure!(site.count_emails("bo", "Hello").await? == 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_customer_keeps_the_journeys_of_an_unticked_topic_but_gains_no_broadcasts() -> Result<()>
+{
+    let site = Site::with_checkboxes("--single-opt-in").await?;
+    let client = &site.shop.client;
+    let file = site.shop.server.scratch().join("input");
+    std::fs::write(&file, format!("{POLICY}require_consent: broadcasts\n"))?;
+    site.run(&format!("contact put {}", file.display())).await?;
+    std::fs::write(&file, "Subject: News\n\n[Leave](unsubscribe:)")?;
+    site.run(&format!("template put news {}", file.display())).await?;
+    publish(client, OFFER_JOURNEY).await?;
+
+    let profile = serde_json::json!({ "first_name": "Cy" });
+    send(client, signal("crm.synced", &key("cy"), "sync").attributes(&profile)?).await?;
+    site.submit("cy", "&_topic=news").await?.with_status(303)?;
+    send(client, signal("cart.abandoned", &key("cy"), "cart")).await?;
+    ensure!(site.count_emails("cy", "Offer").await? == 1);
+    ensure!(site.broadcast_reach("news").await? == Some(1));
+    ensure!(site.broadcast_reach("offers").await? == Some(0));
+
+    site.submit("cy", "&_topic=offers").await?.with_status(303)?;
+    wait_until_all_settled(client).await?;
+    ensure!(site.broadcast_reach("offers").await? == Some(1));
     Ok(())
 }
 

@@ -110,18 +110,31 @@ impl Submission<'_> {
         let unavailable = |status: Status| Refusal::unavailable(status.message());
         let must_confirm = self.form.single_opt_in
             && single_opt_in.needs_confirmation().await.map_err(unavailable)?;
+        let agrees_to_tracking = submitted.agrees_to_tracking && self.asks_about_tracking();
+        let changes_nothing = self.form.single_opt_in
+            && !must_confirm
+            && single_opt_in.changes_nothing(agrees_to_tracking).await.map_err(unavailable)?;
 
-        let items = self.to_items(request, submitted, must_confirm)?;
+        let can_be_completed = public_form::subscribes(self.form)
+            && !changes_nothing
+            && !self.has_no_way_to_subscribe(must_confirm);
+        let statement = self.consent_evidence(&submitted, can_be_completed);
+        let items = self.to_items(request, submitted, statement, must_confirm)?;
         let mut delivered = Box::pin(intake.deliver(items, false)).await?;
         if let Some((_, _, why)) = delivered.required_retry() {
             return Err(Refusal::unavailable(why));
         }
 
         if self.form.single_opt_in && !must_confirm {
-            single_opt_in.subscribe().await.map_err(unavailable)?;
+            let message = if changes_nothing {
+                "already subscribed"
+            } else {
+                single_opt_in.subscribe().await.map_err(unavailable)?;
+                "subscribed"
+            };
             let results = delivered.results.iter_mut();
             for result in results.filter(|result| result.outcome == DeliveryOutcome::Accepted) {
-                "subscribed".clone_into(&mut result.message);
+                message.clone_into(&mut result.message);
             }
         } else if self.has_no_way_to_subscribe(must_confirm) {
             for result in &mut delivered.results {
@@ -141,6 +154,7 @@ impl Submission<'_> {
         &self,
         request: &Request,
         mut submitted: SubmittedForm,
+        statement: consent_statement::Kind,
         must_confirm: bool,
     ) -> Result<Items, Refusal> {
         let intake = self.intake;
@@ -161,7 +175,6 @@ impl Submission<'_> {
             id.push_str("-confirm");
         }
 
-        let statement = self.consent_evidence(&submitted, must_confirm);
         let mut items = submitted.into_items(&intake.settings, &id)?;
         if let Some(event) = items.items.first_mut().and_then(|item| item.event.as_mut().ok()) {
             event.signal.consent = consent::consent_statement_for_signal(statement);
@@ -178,11 +191,9 @@ impl Submission<'_> {
     fn consent_evidence(
         &self,
         submitted: &SubmittedForm,
-        must_confirm: bool,
+        can_be_completed: bool,
     ) -> consent_statement::Kind {
         let ip = self.source.filter(|_| self.form.record_ip);
-        let can_be_completed =
-            public_form::subscribes(self.form) && !self.has_no_way_to_subscribe(must_confirm);
         consent_statement::Kind::Submission(consent_statement::Submission {
             form: self.intake.hook.name.clone(),
             wording: self.form.wording.clone(),
