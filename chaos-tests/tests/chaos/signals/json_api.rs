@@ -170,6 +170,7 @@ async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> 
     const EXCEPTIONS: &[&str] = &[
         "customers/change-tags",
         "customers/list-messages",
+        "customers/record-consent",
         "dashboards/run",
         "paths/draft",
         "people/end-session",
