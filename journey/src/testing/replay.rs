@@ -187,8 +187,9 @@ pub fn stage_visits(
     });
     let customer = Identifier { name: "case".to_owned(), value: "1".to_owned() };
     for (number, AnonymousSignal { kind, micros, data }) in signals.into_iter().enumerate() {
+        // Without times of their own, signals of the same second keep the order that the log gives.
+        simulation.advance(Time(micros));
         simulation.signal(&Signal {
-            time: Some(Time(micros)),
             identifiers: vec![customer.clone()],
             data,
             ..Signal::new(WORKSPACE, number.to_string(), kind)

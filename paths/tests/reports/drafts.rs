@@ -105,7 +105,9 @@ proptest! {
         for path in &paths {
             simulation.restart();
             for (id, &(kind, hour)) in path.iter().enumerate() {
-                simulation.signal(&signal(0, id, kind, Some(time_at(hour))));
+                // Exact times put the steps of one hour in the path's order.
+                let time = Time(time_at(hour).0 + (id as i64 + 1) * 1_000);
+                simulation.signal(&signal(0, id, kind, Some(time)));
             }
             let before_goals = path.split(|(step, _)| *step == "won").rev().skip(1);
             let real = before_goals.filter(|steps| steps.iter().any(|(step, _)| entries.contains(step)));
@@ -116,6 +118,13 @@ proptest! {
         let replay = draft.replay;
         prop_assert_eq!(replay.kept_conversions + replay.conversions_without_entry, replay.conversions);
     }
+}
+
+#[test]
+fn a_drafts_replay_keeps_the_order_of_steps_that_share_a_second() {
+    let log = log_of(&[vec![("won", 0), ("seen", 0)], vec![("seen", 0), ("won", 1)]]);
+    let replay = draft_of(&log, None, json!({ "goals": "won" })).unwrap().replay;
+    assert_eq!((replay.kept_conversions, replay.extra_conversions), (1, 0));
 }
 
 #[test]
