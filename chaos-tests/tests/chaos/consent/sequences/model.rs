@@ -84,6 +84,9 @@ enum Origin {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Link {
     Valid,
+    /// It predates an opt-out, and so cannot lift it.
+    Outdated,
+    /// Its record has been erased.
     Revoked,
 }
 
@@ -194,7 +197,12 @@ impl Consent {
     }
 
     fn confirm(&mut self) {
-        if self.link.take() == Some(Link::Valid) && !self.is_blocked {
+        let is_usable = match self.link.take() {
+            Some(Link::Valid) => true,
+            Some(Link::Outdated) => self.state != State::OptedOut,
+            Some(Link::Revoked) | None => false,
+        };
+        if is_usable && !self.is_blocked {
             let has_other_consent = self.is_subscribed() && self.origin == Origin::Other;
             self.subscribe();
             if !has_other_consent {
@@ -249,7 +257,9 @@ impl Consent {
 
     fn opt_out(&mut self) {
         self.state = State::OptedOut;
-        self.link = self.link.and(Some(Link::Revoked));
+        if self.link == Some(Link::Valid) {
+            self.link = Some(Link::Outdated);
+        }
     }
 
     fn erase(&mut self) {
