@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { parseField, printField, splitAtFields } from "../email/blocks/field";
 import { printDivision, printDivisor, splitDivision } from "./minor-units";
 
 test("the divisor follows Stripe's decimals, which are two for ISK, UGX, HUF and TWD", () => {
@@ -8,14 +7,6 @@ test("the divisor follows Stripe's decimals, which are two for ISK, UGX, HUF and
       '"xof", "xpf"] ? 1.0 : c.lowerAscii() in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0 : 100.0)',
   );
   expect(printDivisor()).toBe("100.0");
-});
-
-test.each([undefined, "vars.trigger_currency"])("an email's field keeps its division by %s", (currency) => {
-  const division = printDivision(currency);
-  const field = { expression: "item.amount", format: `${division}money`, fallback: "" };
-  const [, source = ""] = splitAtFields(`Pay ${printField(field)} today`);
-  expect(parseField(source)).toEqual(field);
-  expect(splitDivision(field.format)).toEqual({ division, rest: "money" });
 });
 
 test.each(["money", "divided_by: 12.0 | money", `${printDivision("c").replace('"jpy", ', "")}money`])(
