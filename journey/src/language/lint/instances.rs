@@ -32,7 +32,13 @@ fn warn_of_rebooking(
     problems: &mut Problems,
 ) {
     let Some(written) = &definition.reorder_within else { return };
-    if compiled.reentry == Reentry::Never {
+    // These journeys would refuse a prompt rebooking in any order of arrival.
+    let refuses_rebooking = match compiled.reentry {
+        Reentry::Never => true,
+        Reentry::AfterExit { wait } => wait.0 > 0,
+        Reentry::Concurrent => false,
+    };
+    if refuses_rebooking {
         return;
     }
 

@@ -42,6 +42,7 @@ fn a_journey_in_which_a_rebooking_could_overtake_its_cancellation_is_told_to_use
         (BOOKING.replace("outcome: cancelled", "outcome: converted"), false),
         (BOOKING.replace("reorder_within: 3d\n", ""), false),
         (format!("{BOOKING}reentry: {{ mode: never }}"), false),
+        (format!("{BOOKING}reentry: {{ mode: after_exit, wait: 30d }}"), false),
         (format!("{BOOKING}instance_key: signal.data.id"), false),
     ] {
         assert_eq!(warnings(&text, &[]).len(), usize::from(is_warned), "{text}");
