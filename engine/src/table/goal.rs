@@ -35,7 +35,7 @@ pub(super) struct GoalRowReader<'r, 'a> {
     pub names: &'r mut NameInterner,
 }
 
-/// The result of one pass over a record's history.
+/// The rows and email events that are collected while reading a record's history.
 struct GoalRows {
     rows: Vec<u8>,
     emails: EmailEventCollector,

@@ -48,7 +48,10 @@ fn status(world: &World) -> String {
 fn only_an_ordinary_message_to_the_customers_own_address_is_skipped() {
     let email = |keys: &str| format!("email: {{ subject: Hi, text: Hi, {keys} }}");
     let sms = |body: &str| format!("webhook: {{ to: sms, body: {{ {body} }} }}");
-    let (skipped, failed, created) = ((1, 0), (0, 1), (0, 0));
+    let skipped = (1, 0);
+    let failed = (0, 1);
+    let created = (0, 0);
+
     for (action, attributes, expected) in [
         (email(r#"to: "{{ customer.email }}""#), "{}", skipped),
         (email(r#"to: "{{ customer.email }}""#), r#"{"email":null}"#, skipped),
