@@ -18,6 +18,7 @@ const pagePermissions: Partial<Record<Route["page"], string>> = {
   dashboard: "reports.read",
   journeys: "journeys.read",
   journey: "journeys.read",
+  "new-journey": "journeys.draft",
   builder: "journeys.draft",
   templates: "journeys.read",
   template: "journeys.read",

@@ -156,6 +156,8 @@ export type Route =
   // Saved reports, limited to the paths that started between `since` and `until`.
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
+  // The gallery of ready journeys. `name`: the one that is open.
+  | { page: "new-journey"; name?: string }
   | { page: "journey"; name: string; version?: number; show?: JourneyMetric; as?: "drawing" | "table"; at?: string }
   // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
   // `template`: an email template that the builder offers to add.
@@ -257,6 +259,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return ["/dashboard", paramsToPairs({ since: place.since, until: place.until })];
     case "journeys":
       return ["/journeys", []];
+    case "new-journey":
+      return [place.name === undefined ? "/new-journey" : `/new-journey/${name(place.name)}`, []];
     case "journey": {
       const { version, show, as, at } = place;
       return [`/journeys/${name(place.name)}`, paramsToPairs({ version, show, as, at })];
@@ -489,6 +493,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
     };
   if (first === "dashboard" && second === undefined)
     return { page: "dashboard", since: taker.text("since"), until: taker.text("until") };
+  if (first === "new-journey") return { page: "new-journey", name: second };
   if (first === "journeys" && second === undefined) return { page: "journeys" };
   if (first === "journeys" && second !== undefined) {
     return {
