@@ -7,6 +7,8 @@ export interface Mail {
   to: string;
   /** The whole message, with quoted-printable ASCII decoded. */
   text: string;
+  /** The whole message, as it was sent. */
+  raw: string;
 }
 
 const decode = (text: string) => text.replaceAll("=\n", "").replaceAll("=3D", "=");
@@ -22,7 +24,8 @@ function handleSmtpSession(socket: Socket, login: string, received: Mail[]) {
   let data: string[] | undefined;
   const replyTo = (line: string) => {
     if (data) {
-      received.push({ to, text: decode(data.join("\n")) });
+      const raw = data.join("\n");
+      received.push({ to, text: decode(raw), raw });
       data = undefined;
       return "250 Queued";
     }

@@ -103,12 +103,14 @@ export const startSojournWithRelay = (port: number, user: string, password: stri
 export const startSojournWithTracking = (...flags: string[]) =>
   startWithPublicUrl(flags, { SOJOURN_EMAIL__TRACKING: "true" });
 
-async function startWithPublicUrl(flags: string[], env: Record<string, string> = {}) {
+const startWithPublicUrl = (flags: string[], env: Record<string, string> = {}) => startPublic(["dev", ...flags], env);
+
+async function startPublic(command: string[], env: Record<string, string>) {
   const placeholder = createServer().listen(0, "127.0.0.1");
   await once(placeholder, "listening");
   const http = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
   await once(placeholder.close(), "close");
-  return start(["dev", ...flags], { ...env, SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
+  return start(command, { ...env, SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
 }
 
 /** Starts `sojourn demo`, and waits until its sample data is loaded. */
@@ -117,6 +119,10 @@ export const startDemo = (customers: number) => start(["demo", "--customers", St
 /** Starts `sojourn serve`, which has no inbox, in `folder` and with settings from `env`. */
 export const startProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
   start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
+
+/** Like `startProductionServer`, but the URLs of hooks, forms and links lead to the server. */
+export const startPublicProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
+  startPublic(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
 
 async function start(
   command: string[],

@@ -157,7 +157,7 @@ test(
     const emails = page.getByRole("row", { name: /Spring is here.*Broadcast.*Sent/ });
     await emails.filter({ hasText: "Spring resend" }).waitFor();
     expect(await emails.count()).toBe(2);
-    expect(relay.received).toEqual([{ to: "bo@example.com", text: expect.stringContaining(source) }]);
+    expect(relay.received).toMatchObject([{ to: "bo@example.com", text: expect.stringContaining(source) }]);
     expect(user.errors).toEqual([]);
   },
 );

@@ -1,0 +1,74 @@
+// A business on its first day: an empty server with a relay and a brand, a clock that tests move, and its owner's browser.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { onTestFinished } from "vitest";
+import { Secrets } from "../../../src/api/generated/sojourn/v1/secrets_pb";
+import { sharedBrowser } from "../../support/browser";
+import { createClock } from "../../support/clock";
+import { startRelay } from "../../support/relay";
+import { type Sojourn, startPublicProductionServer } from "../../support/server";
+import { User } from "../../support/user";
+import { Calendar } from "./calendar";
+import { type Email, readEmail } from "./inbox";
+
+export const workspace = "default";
+
+export interface Company {
+  name: string;
+  /** Of its website and its email addresses, such as `fern.example`. */
+  domain: string;
+  address: string;
+  colour: string;
+}
+
+export interface Business {
+  server: Sojourn;
+  /** The owner, who is looking at Home. */
+  user: User;
+  calendar: Calendar;
+  /** Everything that the relay has received, oldest first. */
+  inbox: () => Email[];
+}
+
+/** Everything stops when the test ends. If it fails and PICTURES names a folder, a screenshot is saved there. */
+export async function openBusiness(company: Company): Promise<Business> {
+  const folder = mkdtempSync(join(tmpdir(), "sojourn-business-"));
+  const relay = await startRelay("acme", "violet kettle");
+  const clock = createClock(folder);
+  const env = {
+    ...clock.env,
+    SOJOURN_EMAIL__RELAY: `smtp://127.0.0.1:${relay.port}?tls=none`,
+    SOJOURN_EMAIL__FROM: `hello@${company.domain}`,
+    SOJOURN_EMAIL__USER: "acme",
+    SOJOURN_EMAIL__PASSWORD_ENV: "RELAY_PASSWORD",
+    RELAY_PASSWORD: "violet kettle",
+  };
+  const server = await startPublicProductionServer(join(folder, "data"), env, "--bootstrap", "--shards", "2");
+  onTestFinished(async () => {
+    await server.stop();
+    relay.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  // Setting up a relay in the console creates this key, for the relay's password.
+  await createClient(Secrets, createGrpcWebTransport({ baseUrl: server.url })).createKey({ actor: "Kim" });
+  const settings = {
+    company: { name: company.name, address: company.address, website: `https://${company.domain}` },
+    brand: { colour: company.colour },
+  };
+  await server.api.workspaces.update({ workspace, settings, actor: "Kim" });
+
+  const user = await User.create(await sharedBrowser(), server.page);
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === "fail" && process.env.PICTURES)
+      await user.page.screenshot({ path: join(process.env.PICTURES, `failed-${company.domain}.png`), fullPage: true });
+    await user.leave();
+  });
+  await user.open("/");
+
+  const calendar = new Calendar(server.api, workspace, clock.skipTo);
+  return { server, user, calendar, inbox: () => relay.received.map(readEmail) };
+}
