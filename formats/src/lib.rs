@@ -26,6 +26,8 @@ mod import_definition;
 mod json;
 mod logs;
 mod mapping;
+#[doc(hidden)]
+pub mod meanings;
 mod names;
 mod notes;
 mod number_columns;

@@ -2,12 +2,14 @@
 //! and an endpoint for its API. The built-in ones are in this crate's `presets` directory, and
 //! docs/connect/integrations.md describes the format.
 
+use crate::meanings::{self, Means};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::language::document;
+use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -115,6 +117,9 @@ pub struct SignalType {
     /// The names of its identifiers.
     #[serde(default)]
     pub customer: Vec<String>,
+    /// What it means, such as `order.placed`. Earlier releases cannot read this key.
+    #[serde(default)]
+    pub means: Means,
 }
 
 /// A parsed preset.
@@ -184,6 +189,19 @@ impl Files {
         }
     }
 
+    /// Removes `means` from a built-in preset before it is stored. Earlier releases cannot read the
+    /// key, and meanings are always taken from the running release.
+    pub fn remove_meanings(&mut self) {
+        const KEY: &str = "  means:";
+        let mut is_inside = false;
+        let kept = self.signals.split_inclusive('\n').filter(|line| {
+            let is_nested = line.starts_with("   ") || line.trim().is_empty();
+            is_inside = line.starts_with(KEY) || (is_inside && is_nested);
+            !is_inside
+        });
+        self.signals = kept.collect();
+    }
+
     /// Reads a preset from a directory.
     ///
     /// # Errors
@@ -201,7 +219,7 @@ impl Files {
     }
 }
 
-fn parse<T: DeserializeOwned>(file: &str, text: &str) -> Result<T, String> {
+pub(crate) fn parse<T: DeserializeOwned>(file: &str, text: &str) -> Result<T, String> {
     document::read(text).map_err(|e| format!("{file}, line {}: {}", e.line, e.message))?;
     let json = document::to_json(text).unwrap_or_default();
     let value: serde_json::Value =
@@ -287,6 +305,22 @@ impl Preset {
         };
         values.0.insert(URL_PLACEHOLDER.to_owned(), url);
         Ok(values)
+    }
+
+    /// The meanings of its signal types, which have not been [validated](meanings::validate).
+    ///
+    /// # Errors
+    /// An expression has a placeholder without a value.
+    pub fn meanings(&self, values: &Values) -> Result<Vec<v1::SignalMeaning>, String> {
+        let mut all = Vec::new();
+        for signal in &self.signals {
+            let mut means = signal.means.clone();
+            for expression in means.values_mut().flat_map(BTreeMap::values_mut) {
+                *expression = values.fill_placeholders(expression)?;
+            }
+            all.extend(meanings::from_means(&signal.kind, &means));
+        }
+        Ok(all)
     }
 
     /// The application's own identifiers for people, which its signals have beside `email`.

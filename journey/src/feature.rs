@@ -317,6 +317,8 @@ pub enum Feature {
     AssistantProfile,
     /// `tracking` in the contact policy, and each reader's choice about it.
     TrackingChoice,
+    /// A workspace's own meanings, `means` in a stored preset, and purchases in dashboards.
+    Meanings,
     /// Single opt-in, topic checkboxes and translations in forms, and the brand's privacy link.
     FormChoices,
     /// The notes with which an execution catches up after an awaited action's result, and sends the
@@ -511,6 +513,7 @@ impl Feature {
                 (11, "first times, lifetime value, or this funnel or attribution option")
             }
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
+            Feature::Meanings => (12, "meanings of signals"),
             Feature::FormChoices => {
                 (12, "single opt-in, optional topics, a form's language or a privacy link")
             }

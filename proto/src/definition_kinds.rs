@@ -103,6 +103,8 @@ definition_kinds! {
         EventStream: "event stream", "event stream", "stream", Some("streams"), "endpoints.write";
         /// The titles of signal types.
         Titles: "signal type", "signal title", "titles", None, "signals.define";
+        /// What signal types mean, and which purchases count as revenue.
+        Meanings: "meanings", "meanings", "meanings", None, "signals.define";
         Dashboard: "dashboard", "dashboard", "dashboard", Some("dashboards"), "reports.write";
         /// The console's saved views.
         View: "view", "view", "views", None, "reports.write";

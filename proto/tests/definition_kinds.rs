@@ -3,7 +3,7 @@
 use sojourn_proto::definition_kinds::{AppliedKind, DefinitionKind};
 
 /// Each kind's name in audit rows and in restores.
-const RELEASED_NAMES: [(DefinitionKind, &str, &str); 27] = [
+const RELEASED_NAMES: [(DefinitionKind, &str, &str); 28] = [
     (DefinitionKind::Workspace, "workspace", "workspace settings"),
     (DefinitionKind::Identity, "identity settings", "identity settings"),
     (DefinitionKind::Endpoint, "endpoint", "endpoint"),
@@ -17,6 +17,7 @@ const RELEASED_NAMES: [(DefinitionKind, &str, &str); 27] = [
     (DefinitionKind::Hook, "hook", "hook"),
     (DefinitionKind::EventStream, "event stream", "event stream"),
     (DefinitionKind::Titles, "signal type", "signal title"),
+    (DefinitionKind::Meanings, "meanings", "meanings"),
     (DefinitionKind::Dashboard, "dashboard", "dashboard"),
     (DefinitionKind::View, "view", "view"),
     (DefinitionKind::Alerts, "alert settings", "alert settings"),
@@ -34,7 +35,7 @@ const RELEASED_NAMES: [(DefinitionKind, &str, &str); 27] = [
 ];
 
 /// Each applied kind's key, folder and permission, in the order in which `apply` saves them.
-const RELEASED_FILES: [(AppliedKind, &str, Option<&str>, &str); 16] = [
+const RELEASED_FILES: [(AppliedKind, &str, Option<&str>, &str); 17] = [
     (AppliedKind::Workspace, "workspace", None, "workspace.write"),
     (AppliedKind::Identity, "identity", None, "workspace.write"),
     (AppliedKind::Endpoint, "endpoint", Some("endpoints"), "endpoints.write"),
@@ -48,6 +49,7 @@ const RELEASED_FILES: [(AppliedKind, &str, Option<&str>, &str); 16] = [
     (AppliedKind::Hook, "hook", Some("hooks"), "signals.define"),
     (AppliedKind::EventStream, "stream", Some("streams"), "endpoints.write"),
     (AppliedKind::Titles, "titles", None, "signals.define"),
+    (AppliedKind::Meanings, "meanings", None, "signals.define"),
     (AppliedKind::Dashboard, "dashboard", Some("dashboards"), "reports.write"),
     (AppliedKind::View, "views", None, "reports.write"),
     (AppliedKind::Alerts, "alerts", None, "journeys.publish"),

@@ -4,6 +4,7 @@ mod history;
 mod hook_events;
 mod hooks;
 mod integrations;
+mod meanings;
 pub(crate) mod ordering;
 pub(crate) mod sender;
 mod signal_types;

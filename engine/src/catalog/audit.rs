@@ -214,6 +214,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::ContactPolicy(text) => {
             row.describe_text_change(DefinitionKind::ContactPolicy, text)
         }
+        Change::Meanings(text) => row.describe_text_change(DefinitionKind::Meanings, text),
         Change::Integration(text) => row.describe_text_change(DefinitionKind::Integration, text),
         Change::PrivacySetting(text) => row
             .set_definition(&text.workspace, DefinitionKind::PrivacySetting, text.name())

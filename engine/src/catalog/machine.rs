@@ -79,6 +79,8 @@ pub struct CatalogState {
     pub contact_policies: SavedTexts,
     /// Integrations that were set up from presets.
     pub integrations: SavedTexts,
+    /// Each workspace's own meanings of signal types.
+    pub meanings: SavedTexts,
     pub audiences: SavedTexts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
@@ -133,6 +135,7 @@ impl CatalogState {
             TextKind::Template => &self.templates,
             TextKind::ContactPolicy => &self.contact_policies,
             TextKind::Integration => &self.integrations,
+            TextKind::Meanings => &self.meanings,
             TextKind::PrivacySetting => &self.privacy_settings,
             TextKind::Audience => &self.audiences,
         }

@@ -46,6 +46,8 @@ text_kinds! {
     ContactPolicy,
     /// Integrations, each with its preset and settings.
     Integration,
+    /// The meanings of signal types, one file for each workspace.
+    Meanings,
     /// Audiences. Unlike the other texts, they affect decisions, and so are part of the view.
     Audience,
     /// Retention periods and the download restriction.
@@ -64,6 +66,7 @@ impl TextKind {
             TextKind::Template => Change::Template(change),
             TextKind::ContactPolicy => Change::ContactPolicy(change),
             TextKind::Integration => Change::Integration(change),
+            TextKind::Meanings => Change::Meanings(change),
             TextKind::PrivacySetting => Change::PrivacySetting(change),
             TextKind::Audience => Change::Audience(change),
         }

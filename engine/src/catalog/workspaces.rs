@@ -176,6 +176,7 @@ impl CatalogState {
             DefinitionKind::Hook => names.extend(self.hooks.workspaces()),
             DefinitionKind::EventStream => names.extend(self.event_streams.workspaces()),
             DefinitionKind::Titles => names.extend(self.titles.workspaces()),
+            DefinitionKind::Meanings => names.extend(self.meanings.workspaces()),
             DefinitionKind::Dashboard => names.extend(self.dashboards.workspaces()),
             DefinitionKind::View => names.extend(self.views.workspaces()),
             DefinitionKind::Alerts => {

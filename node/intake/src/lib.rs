@@ -8,6 +8,7 @@ mod customer_import;
 pub mod hooks;
 mod integrations;
 pub mod limits;
+mod meanings;
 mod signal_types;
 pub mod signals;
 
@@ -20,6 +21,7 @@ pub fn register(registry: &mut Registry<'_>) {
     customer_import::register(registry);
     let hooks = hooks::register(registry);
     integrations::register(registry, hooks);
+    meanings::register(registry);
     signal_types::register(registry);
     signals::register(registry);
 }

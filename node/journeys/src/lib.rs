@@ -13,6 +13,7 @@ pub mod journeys;
 pub mod limits;
 pub mod linking;
 pub mod lists;
+pub mod meanings;
 mod migrations;
 mod position;
 mod spare_cores;

@@ -47,6 +47,7 @@ pub(super) fn kind_of(path: &str) -> Option<AppliedKind> {
         | AppliedKind::Endpoint
         | AppliedKind::Integration
         | AppliedKind::ContactPolicy
+        | AppliedKind::Meanings
         | AppliedKind::Audience
         | AppliedKind::Paths
         | AppliedKind::Journey

@@ -29,6 +29,7 @@ pub(super) fn pruning(kind: AppliedKind) -> Pruning {
         AppliedKind::Workspace
         | AppliedKind::Identity
         | AppliedKind::ContactPolicy
+        | AppliedKind::Meanings
         | AppliedKind::Alerts => Pruning::Nothing,
     }
 }
@@ -45,6 +46,7 @@ pub(super) fn drift_subject(kind: AppliedKind) -> &'static str {
         AppliedKind::Titles => "the title of",
         AppliedKind::Workspace => "the workspace's",
         AppliedKind::ContactPolicy => "the contact policy",
+        AppliedKind::Meanings => "the list of meanings",
         AppliedKind::Alerts => "the alert configuration",
         AppliedKind::Identity => "the identity configuration",
         AppliedKind::Paths => "path definition",
@@ -69,6 +71,7 @@ pub(super) fn has_default_value(kind: AppliedKind) -> bool {
         AppliedKind::Endpoint
         | AppliedKind::Integration
         | AppliedKind::ContactPolicy
+        | AppliedKind::Meanings
         | AppliedKind::Picture
         | AppliedKind::Template
         | AppliedKind::Audience
@@ -89,6 +92,7 @@ pub(super) fn has_endpoint(kind: AppliedKind) -> bool {
         AppliedKind::Workspace
         | AppliedKind::Identity
         | AppliedKind::ContactPolicy
+        | AppliedKind::Meanings
         | AppliedKind::Picture
         | AppliedKind::Template
         | AppliedKind::Audience
@@ -112,6 +116,7 @@ pub(super) fn affects_emails(kind: AppliedKind) -> bool {
         | AppliedKind::Endpoint
         | AppliedKind::Integration
         | AppliedKind::ContactPolicy
+        | AppliedKind::Meanings
         | AppliedKind::Picture
         | AppliedKind::Audience
         | AppliedKind::Paths
@@ -138,7 +143,7 @@ mod tests {
         assert_eq!(
             output_names_where(|_| true),
             "workspace identity endpoint integration contact picture template audience paths \
-             journey hook stream titles dashboard view alerts"
+             journey hook stream titles meanings dashboard view alerts"
         );
     }
 
@@ -146,7 +151,7 @@ mod tests {
     fn pruning_spares_only_settings_and_pictures() {
         assert_eq!(
             output_names_where(|kind| pruning(kind) == Pruning::Nothing),
-            "workspace identity contact picture alerts"
+            "workspace identity contact picture meanings alerts"
         );
         assert_eq!(output_names_where(|kind| pruning(kind) == Pruning::Entries), "titles view");
     }

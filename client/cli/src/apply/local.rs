@@ -100,7 +100,7 @@ fn parse_definition(
             let name = &file.path[parent_folder(&file.path).len()..];
             (name.to_owned(), Content::Picture(data.into()))
         }
-        AppliedKind::ContactPolicy => single(text()),
+        AppliedKind::ContactPolicy | AppliedKind::Meanings => single(text()),
         AppliedKind::Titles | AppliedKind::View => {
             single(Content::Map(settings::read_map(root()?)?))
         }

@@ -154,6 +154,7 @@ impl Planner<'_> {
                 | AppliedKind::Endpoint
                 | AppliedKind::Integration
                 | AppliedKind::ContactPolicy
+                | AppliedKind::Meanings
                 | AppliedKind::Picture
                 | AppliedKind::Template
                 | AppliedKind::Audience

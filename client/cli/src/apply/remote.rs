@@ -78,6 +78,7 @@ impl RemoteWorkspace {
             | AppliedKind::Endpoint
             | AppliedKind::Integration
             | AppliedKind::ContactPolicy
+            | AppliedKind::Meanings
             | AppliedKind::Audience
             | AppliedKind::Paths
             | AppliedKind::Journey
@@ -110,6 +111,17 @@ impl RemoteWorkspace {
             AppliedKind::ContactPolicy => {
                 if let Some(policy) = client.contact_policy().await? {
                     self.add(kind, "", text_content(&policy.text));
+                }
+            }
+
+            AppliedKind::Meanings => {
+                let text = match client.meanings().await {
+                    // A server from before meanings has none.
+                    Err(error) if error.code() == Code::Unsupported => String::new(),
+                    listed => listed?.text,
+                };
+                if !text.is_empty() {
+                    self.add(kind, "", text_content(&text));
                 }
             }
 

@@ -272,6 +272,11 @@ impl StepBuilder<'_> {
                 request!(self, PublishDefinitionRequest { text, note }),
                 ignore_response,
             ),
+            AppliedKind::Meanings => rpc_step(
+                rpc::meanings::Put,
+                request!(self, PutMeaningsRequest { text: Some(text) }),
+                |put| Reply::from_warnings(put.warnings),
+            ),
             AppliedKind::ContactPolicy => rpc_step(
                 rpc::templates::PutContactPolicy,
                 request!(self, PutContactPolicyRequest { text }),
@@ -365,6 +370,7 @@ impl StepBuilder<'_> {
             AppliedKind::Workspace
             | AppliedKind::Identity
             | AppliedKind::ContactPolicy
+            | AppliedKind::Meanings
             | AppliedKind::Titles
             | AppliedKind::Alerts
             | AppliedKind::Picture => {

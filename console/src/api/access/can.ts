@@ -6,7 +6,7 @@ export { useCan } from "../../routing/access";
 
 /** `can.test.ts` compares this with the server's table. */
 export const readsByPermission: Record<string, string> = {
-  "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
+  "signals.read": "Hooks.List Meanings.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
   "signals.define": "Hooks.Get",
   "executions.read":
     "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +

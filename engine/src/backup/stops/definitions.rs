@@ -51,6 +51,7 @@ fn needs_operator_decision(entry: &ChangedDefinition) -> bool {
         | DefinitionKind::Journey
         | DefinitionKind::EventStream
         | DefinitionKind::Titles
+        | DefinitionKind::Meanings
         | DefinitionKind::Dashboard
         | DefinitionKind::View
         | DefinitionKind::Alerts

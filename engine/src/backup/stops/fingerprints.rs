@@ -55,6 +55,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         pictures,
         contact_policies,
         integrations,
+        meanings,
         audiences,
         privacy_settings,
         // A restore carries these forward.
@@ -100,6 +101,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
             event_streams.all().map(|one| fingerprint_event_stream(one)).collect()
         }
         DefinitionKind::Titles => fingerprint_titles(titles, state.workspace_names()),
+        DefinitionKind::Meanings => fingerprint_texts(meanings),
         DefinitionKind::Dashboard => fingerprint_texts(dashboards),
         DefinitionKind::View => views.all().map(|one| fingerprint_view(one)).collect(),
         DefinitionKind::Alerts => alerts.all().filter_map(fingerprint_alert_settings).collect(),

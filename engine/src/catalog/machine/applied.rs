@@ -72,6 +72,7 @@ impl CatalogState {
             Change::Dashboard(c) => text(AppliedKind::Dashboard, c.name(), c),
             Change::Integration(c) => text(AppliedKind::Integration, c.name(), c),
             Change::ContactPolicy(c) => text(AppliedKind::ContactPolicy, "", c),
+            Change::Meanings(c) => text(AppliedKind::Meanings, "", c),
             Change::Publish(c) => edit(&c.workspace, AppliedKind::Journey, &c.journey, true),
             Change::State(c) if c.deleted && c.version == 0 => {
                 edit(&c.workspace, AppliedKind::Journey, &c.journey, false)

@@ -95,6 +95,9 @@ impl CatalogState {
             Change::ContactPolicy(c) => {
                 self.contact_policies.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
+            Change::Meanings(c) => {
+                self.meanings.apply_change(index, at, actor, c.into()).map(|_| Keep)?
+            }
             Change::Integration(c) => {
                 self.integrations.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
@@ -435,6 +438,7 @@ impl CatalogState {
                 self.event_streams.remove_workspace(&workspace.name);
                 self.secrets.remove_workspace(&workspace.name);
                 self.named_relays.remove_workspace(&workspace.name);
+                self.meanings.remove_workspace(&workspace.name);
                 self.pictures.remove_workspace(&workspace.name);
                 self.broadcast_drafts.remove_workspace(&workspace.name);
                 self.applied.remove_workspace(&workspace.name);

@@ -55,6 +55,7 @@ fn methods_of_kind(kind: AppliedKind) -> &'static [&'static str] {
             &[rpc::eventstreams::Put::PATH, rpc::eventstreams::Delete::PATH]
         }
         AppliedKind::Titles => &[rpc::signals::PutTitles::PATH],
+        AppliedKind::Meanings => &[rpc::meanings::Put::PATH],
         AppliedKind::Dashboard => &[rpc::dashboards::Put::PATH, rpc::dashboards::Delete::PATH],
         AppliedKind::View => &[rpc::views::Put::PATH, rpc::views::Delete::PATH],
         AppliedKind::Alerts => &[rpc::alerts::PutSettings::PATH],

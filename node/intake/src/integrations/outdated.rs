@@ -22,6 +22,7 @@ pub(super) fn adapt_preset(
     files: &mut Files,
     installed: Option<&IntegrationRecord>,
 ) {
+    files.remove_meanings();
     if let Some(installed) = installed.filter(|record| record.incoming) {
         files.keep_installed_behaviour(&installed.files);
     }

@@ -8,8 +8,10 @@
 use super::{
     IntegrationRecord, IntegrationsService, WEBHOOK_SECRET_NAME, describe, overrides, run_blocking,
 };
+use sojourn_formats::meanings;
 use sojourn_formats::presets::{Files, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_journeys::journeys::endpoints::definition::prepare;
@@ -269,6 +271,7 @@ impl IntegrationsService {
         let is_declared = |name: &String| described.settings.iter().any(|s| s.name == *name);
         record.settings.retain(|name, _| is_declared(name) || request.settings.contains_key(name));
         let values = preset.values(&record.settings, &record.url).map_err(invalid_setting)?;
+        self.validate_meanings(&preset, &values).await?;
 
         // An edited part may need other credentials than the preset, and is checked when it is
         // saved.
@@ -348,6 +351,21 @@ impl IntegrationsService {
         }
         response.integration = Some(integration);
         Ok(response)
+    }
+
+    /// Checks `means` in a preset of the user's own. A built-in one is stored without it.
+    async fn validate_meanings(&self, preset: &Preset, values: &Values) -> Result<(), Status> {
+        // Earlier releases cannot read the key even if it is empty.
+        let mut lines = preset.files.signals.lines();
+        if lines.any(|line| line.trim_start().starts_with("means:"))
+            || preset.signals.iter().any(|signal| !signal.means.is_empty())
+        {
+            self.api.require_feature(Feature::Meanings)?;
+        }
+
+        let invalid = |why: String| errors::invalid_field("files", format!("signals.yaml: {why}"));
+        let given = preset.meanings(values).map_err(invalid)?;
+        run_blocking(move || meanings::validate(&given)).await?.map_err(invalid)
     }
 
     fn warn_of_unreadable_secrets(

@@ -48,6 +48,7 @@ fn sample_save(kind: AppliedKind) -> (Change, &'static str) {
                 stored::CatalogTitle { r#type: name, title: "One".into(), ..Default::default() };
             (Change::Titles(stored::TitlesChange { titles: vec![title] }), "titles/one")
         }
+        AppliedKind::Meanings => (Change::Meanings(text), "meanings/"),
         AppliedKind::Dashboard => (Change::Dashboard(text), "dashboard/one"),
         AppliedKind::View => {
             let save = Some(Default::default());

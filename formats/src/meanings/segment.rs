@@ -1,0 +1,101 @@
+//! The meanings of the events in Segment's e-commerce specification.
+//!
+//! Its `Trial Started` and `Trial Ended` have none. They name no subscription, and the second does
+//! not say whether the customer paid.
+
+use super::Source;
+use sojourn_proto::v1;
+
+/// The name of the source that Segment's standard events belong to.
+pub const SEGMENT_SOURCE: &str = "@segment";
+
+const ITEMS: &str = concat!(
+    r#"signal.data.products.map(i, {"name": i.name, "#,
+    r#""variant": has(i.variant) ? string(i.variant) : "", "#,
+    r#""quantity": has(i.quantity) ? int(i.quantity) : 1, "#,
+    r#""total": double(i.price) * (has(i.quantity) ? double(i.quantity) : 1.0)})"#,
+);
+const CURRENCY: &str = "signal.data.currency";
+/// `revenue` excludes shipping and tax, so it is the second choice.
+const ORDER_TOTAL: &str =
+    "double(has(signal.data.total) ? signal.data.total : signal.data.revenue)";
+const CHECKOUT_TOTAL: &str =
+    "double(has(signal.data.value) ? signal.data.value : signal.data.revenue)";
+
+const CHECKOUT_FIELDS: &[(&str, &str)] =
+    &[("items", ITEMS), ("total", CHECKOUT_TOTAL), ("currency", CURRENCY)];
+const ORDER_FIELDS: &[(&str, &str)] = &[
+    ("order", "signal.data.order_id"),
+    ("items", ITEMS),
+    ("total", ORDER_TOTAL),
+    ("currency", CURRENCY),
+];
+/// A full refund may have nothing but the order's ID.
+const REFUND_FIELDS: &[(&str, &str)] = &[("order", "signal.data.order_id")];
+
+struct StandardEvent {
+    meaning: &'static str,
+    /// The event's name as it appears in a signal type, followed by other spellings in use.
+    names: &'static [&'static str],
+    fields: &'static [(&'static str, &'static str)],
+}
+
+const STANDARD_EVENTS: [StandardEvent; 4] = [
+    StandardEvent {
+        meaning: "checkout.updated",
+        names: &["Checkout_Started", "Checkout_started", "checkout_started", "Started_Order"],
+        fields: CHECKOUT_FIELDS,
+    },
+    StandardEvent {
+        meaning: "order.placed",
+        names: &["Order_Completed", "Order_completed", "order_completed", "Completed_Order"],
+        fields: ORDER_FIELDS,
+    },
+    StandardEvent {
+        meaning: "order.cancelled",
+        names: &["Order_Cancelled", "Order_cancelled", "order_cancelled", "Order_Canceled"],
+        fields: ORDER_FIELDS,
+    },
+    StandardEvent {
+        meaning: "order.refunded",
+        names: &["Order_Refunded", "Order_refunded", "order_refunded", "Refunded_Order"],
+        fields: REFUND_FIELDS,
+    },
+];
+
+/// The standard events of the write keys with these [type prefixes](crate::hook::segment::type_prefix).
+/// `None` until one of the events has arrived, because many users of Segment sell nothing.
+pub fn segment_source(prefixes: &[String], is_received: &dyn Fn(&str) -> bool) -> Option<Source> {
+    let mut meanings = Vec::new();
+    for prefix in prefixes {
+        for event in &STANDARD_EVENTS {
+            let mut types =
+                Vec::from_iter(event.names.iter().map(|name| format!("{prefix}{name}")));
+            if types.iter().any(|name| is_received(name)) {
+                types.retain(|name| is_received(name));
+            } else {
+                types.truncate(1);
+            }
+
+            let fields = event.fields.iter();
+            let fields = fields.map(|(name, source)| ((*name).to_owned(), (*source).to_owned()));
+            meanings.extend(types.into_iter().map(|signal_type| v1::SignalMeaning {
+                r#type: signal_type,
+                meaning: event.meaning.to_owned(),
+                fields: fields.clone().collect(),
+                ..Default::default()
+            }));
+        }
+    }
+
+    if !meanings.iter().any(|one| is_received(&one.r#type)) {
+        return None;
+    }
+    Some(Source {
+        name: SEGMENT_SOURCE.to_owned(),
+        title: "Segment".to_owned(),
+        preset: String::new(),
+        types: meanings.iter().map(|one| one.r#type.clone()).collect(),
+        meanings,
+    })
+}

@@ -1,0 +1,179 @@
+//! The meanings that exist, and their fields. Their names are stored in users' files, so a released
+//! one must never change.
+
+use sojourn_proto::v1;
+
+/// The keys of each element of a field of the kind [`FieldKind::Items`]. `total` is the line's.
+pub const ITEM_FIELDS: [&str; 4] = ["name", "variant", "quantity", "total"];
+
+/// What a field's expression must return.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FieldKind {
+    /// A record's ID, as a number or text.
+    Id,
+    Text,
+    /// A number in the currency's main unit.
+    Amount,
+    /// A code such as `EUR`.
+    Currency,
+    Link,
+    /// A timestamp.
+    Time,
+    TimeZone,
+    Email,
+    Boolean,
+    /// A list of maps with the keys in [`ITEM_FIELDS`].
+    Items,
+}
+
+impl FieldKind {
+    /// The kind's name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            FieldKind::Id => "id",
+            FieldKind::Text => "text",
+            FieldKind::Amount => "amount",
+            FieldKind::Currency => "currency",
+            FieldKind::Link => "link",
+            FieldKind::Time => "time",
+            FieldKind::TimeZone => "time_zone",
+            FieldKind::Email => "email",
+            FieldKind::Boolean => "boolean",
+            FieldKind::Items => "items",
+        }
+    }
+}
+
+/// A value that signals with a meaning can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MeaningField {
+    pub name: &'static str,
+    pub title: &'static str,
+    pub kind: FieldKind,
+    /// Whether it identifies the order, invoice or other record. A key is required.
+    pub is_key: bool,
+}
+
+/// A meaning that a signal type can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MeaningKind {
+    /// Such as `order.placed`.
+    pub name: &'static str,
+    pub title: &'static str,
+    /// What the customer does, such as "Places an order".
+    pub sentence: &'static str,
+    pub fields: &'static [MeaningField],
+}
+
+impl MeaningKind {
+    /// The field that identifies the record. A checkout has none.
+    pub fn key(&self) -> Option<&'static MeaningField> {
+        self.fields.iter().find(|field| field.is_key)
+    }
+
+    pub fn field(&self, name: &str) -> Option<&'static MeaningField> {
+        self.fields.iter().find(|field| field.name == name)
+    }
+
+    pub fn to_proto(&self) -> v1::MeaningKind {
+        let fields = self.fields.iter().map(|field| v1::MeaningField {
+            name: field.name.to_owned(),
+            title: field.title.to_owned(),
+            kind: field.kind.name().to_owned(),
+            key: field.is_key,
+        });
+        v1::MeaningKind {
+            name: self.name.to_owned(),
+            title: self.title.to_owned(),
+            sentence: self.sentence.to_owned(),
+            fields: fields.collect(),
+        }
+    }
+}
+
+/// The meaning with this name.
+pub fn find_kind(name: &str) -> Option<&'static MeaningKind> {
+    KINDS.iter().find(|kind| kind.name == name)
+}
+
+const fn key(name: &'static str, title: &'static str) -> MeaningField {
+    MeaningField { name, title, kind: FieldKind::Id, is_key: true }
+}
+
+const fn optional(name: &'static str, title: &'static str, kind: FieldKind) -> MeaningField {
+    MeaningField { name, title, kind, is_key: false }
+}
+
+const fn kind(
+    name: &'static str,
+    title: &'static str,
+    sentence: &'static str,
+    fields: &'static [MeaningField],
+) -> MeaningKind {
+    MeaningKind { name, title, sentence, fields }
+}
+
+const ITEMS: MeaningField = optional("items", "Items", FieldKind::Items);
+const TOTAL: MeaningField = optional("total", "Total", FieldKind::Amount);
+const CURRENCY: MeaningField = optional("currency", "Currency", FieldKind::Currency);
+
+const CHECKOUT: &[MeaningField] =
+    &[ITEMS, TOTAL, CURRENCY, optional("link", "Link to the checkout", FieldKind::Link)];
+const ORDER: &[MeaningField] = &[
+    key("order", "Order ID"),
+    optional("number", "Order number", FieldKind::Text),
+    ITEMS,
+    TOTAL,
+    CURRENCY,
+    optional("link", "Link to the order", FieldKind::Link),
+];
+const SUBSCRIPTION: &[MeaningField] = &[
+    key("subscription", "Subscription ID"),
+    optional("trial_end", "End of the trial", FieldKind::Time),
+    optional("has_payment_method", "Has a payment method", FieldKind::Boolean),
+];
+const INVOICE: &[MeaningField] = &[
+    key("invoice", "Invoice ID"),
+    optional("subscription", "Subscription ID", FieldKind::Id),
+    TOTAL,
+    CURRENCY,
+    optional("link", "Link to the invoice", FieldKind::Link),
+    optional("pdf", "Link to the PDF", FieldKind::Link),
+];
+const BOOKING: &[MeaningField] = &[
+    key("booking", "Booking ID"),
+    optional("title", "Title", FieldKind::Text),
+    optional("start", "Start", FieldKind::Time),
+    optional("end", "End", FieldKind::Time),
+    optional("location", "Location", FieldKind::Text),
+    optional("time_zone", "Invitee's time zone", FieldKind::TimeZone),
+    optional("reschedule_link", "Link to reschedule", FieldKind::Link),
+];
+const DEAL: &[MeaningField] = &[
+    key("deal", "Deal ID"),
+    optional("amount", "Amount", FieldKind::Amount),
+    CURRENCY,
+    optional("owner_email", "Owner's email address", FieldKind::Email),
+];
+const TICKET: &[MeaningField] =
+    &[key("ticket", "Ticket ID"), optional("subject", "Subject", FieldKind::Text)];
+
+/// Every meaning, in the order in which lists show them.
+#[rustfmt::skip]
+pub const KINDS: &[MeaningKind] = &[
+    kind("checkout.updated", "Checkout started or updated", "Starts a checkout", CHECKOUT),
+    kind("order.placed", "Order placed", "Places an order", ORDER),
+    kind("order.fulfilled", "Order fulfilled", "Has an order fulfilled", ORDER),
+    kind("order.cancelled", "Order cancelled", "Has an order cancelled", ORDER),
+    kind("order.refunded", "Order refunded", "Gets a refund", ORDER),
+    kind("trial.updated", "Trial started or updated", "Starts a trial", SUBSCRIPTION),
+    kind("subscription.started", "Subscription started", "Starts a paid subscription", SUBSCRIPTION),
+    kind("subscription.cancelled", "Subscription cancelled", "Cancels a subscription", SUBSCRIPTION),
+    kind("payment.received", "Payment received", "Pays an invoice", INVOICE),
+    kind("payment.failed", "Payment failed", "Has a failed payment", INVOICE),
+    kind("invoice.closed", "Invoice closed", "Has an invoice closed", INVOICE),
+    kind("appointment.booked", "Appointment booked", "Books an appointment", BOOKING),
+    kind("appointment.cancelled", "Appointment cancelled", "Cancels an appointment", BOOKING),
+    kind("deal.won", "Deal won", "Signs a deal", DEAL),
+    kind("ticket.solved", "Ticket solved", "Has a ticket solved", TICKET),
+];
