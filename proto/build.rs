@@ -35,6 +35,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".sojourn.stored.v1.CustomerState.expired")
         .boxed(".sojourn.v1.Signal.json")
         .boxed(".sojourn.v1.Signal.consent")
+        .boxed(".sojourn.v1.Signal.backfill")
         .boxed(".sojourn.stored.v1.CustomerChange.consent")
         .boxed(".sojourn.stored.v1.CustomerState.consent")
         .boxed(".sojourn.v1.CustomerConsent.evidence")

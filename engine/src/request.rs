@@ -196,6 +196,7 @@ impl CustomerInput {
                 _ => turn::TurnInput::Signal(SignalDelivery {
                     conflicts: routing.as_ref().map(|routing| &routing.conflicts[..]),
                     consent: consent.as_deref(),
+                    is_backfill: sent.backfill.is_some(),
                     ..SignalDelivery::unrestricted(signal)
                 }),
             },

@@ -331,6 +331,8 @@ pub enum Feature {
     ListAnswers,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
+    /// A signal's `backfill`, with which a shop's past orders are imported.
+    Backfill,
     /// `require_consent`, the record of what consent rests on, and the limits that it sets on
     /// broadcasts.
     ConsentRules,
@@ -521,6 +523,7 @@ impl Feature {
             Feature::CatchUpAfterResults => (12, "catching up after an action's result"),
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
+            Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),
         }
     }

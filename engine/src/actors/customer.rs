@@ -8,6 +8,7 @@
 //! and [`draft`]. Merges, erasures and housekeeping branch off in [`record_requests`].
 
 mod audiences;
+mod backfill;
 mod batch;
 mod clock;
 mod corrected_time;
@@ -150,10 +151,7 @@ impl AwakeCustomer {
         };
         let sent = &request.input;
         if let Some(row) = repeated_rows::imported_row(sent)
-            && let Some(first) =
-                Box::pin(self.rows.find_original(&self.state, row, sent.content_hash()))
-                    .await
-                    .transpose()
+            && let Some(first) = Box::pin(self.find_original_row(sent, row)).await.transpose()
         {
             let response = first.map(|first| Response::Reply(Reply::Receipt(first)));
             return self.propose_or_reply(request, response);
@@ -172,6 +170,18 @@ impl AwakeCustomer {
             draft.changes.notes.push(Note::same_time());
         }
         self.propose_or_reply(request, response)
+    }
+
+    /// The receipt of an imported row that repeats an earlier signal's ID, or its event.
+    async fn find_original_row(
+        &mut self,
+        input: &CustomerInput,
+        row: &v1::Signal,
+    ) -> Result<Option<v1::Receipt>, Reply> {
+        match self.rows.find_original(&self.state, row, input.content_hash()).await? {
+            None => backfill::duplicate_receipt(&self.state, input).await,
+            found => Ok(found),
+        }
     }
 
     /// Proposes a decision or sends a reply. Returns whether the request was accepted.

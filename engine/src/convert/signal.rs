@@ -37,6 +37,9 @@ pub struct ValidatedSignal {
 /// The valid range of a signal's time: RFC 3339's years 1 to 9999.
 const TIME_RANGE: std::ops::RangeInclusive<i64> = -62_135_596_800_000_000..=253_402_300_799_999_999;
 
+/// The most types and fields in a signal's `backfill`, and the most values of a field.
+const MAX_BACKFILL_LIST_LENGTH: usize = 16;
+
 /// Validates an incoming signal.
 pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Violation>> {
     let mut wrong = Vec::new();
@@ -95,6 +98,9 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
     if v1::History::try_from(sent.history).is_err() {
         add("history", format!("{} is not a known value", sent.history));
     }
+    if let Some(why) = backfill_problem(&sent) {
+        add("backfill", why);
+    }
 
     let signal = Signal {
         id: sent.id.clone(),
@@ -132,6 +138,23 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
     let content = content_hash(&sent);
     let consent = sent.consent.as_deref().and_then(statement_from_proto).map(Box::new);
     Ok(ValidatedSignal { signal, sent, content, consent })
+}
+
+fn backfill_problem(sent: &v1::Signal) -> Option<String> {
+    let backfill = sent.backfill.as_deref()?;
+    if !matches!(sent.history(), v1::History::More | v1::History::Last) || sent.time.is_none() {
+        return Some("it needs `history` and `time`".to_owned());
+    }
+
+    let is_valid_length = |length: usize| (1..=MAX_BACKFILL_LIST_LENGTH).contains(&length);
+    let is_valid = backfill.types.len() <= MAX_BACKFILL_LIST_LENGTH
+        && is_valid_length(backfill.fields.len())
+        && backfill.fields.iter().all(|field| is_valid_length(field.values.len()));
+    (!is_valid).then(|| {
+        format!(
+            "expected at least one field with a value, and at most {MAX_BACKFILL_LIST_LENGTH} types, fields and values of a field"
+        )
+    })
 }
 
 /// Moves the text in `json` into the signal's `data` and `attributes`.
@@ -256,6 +279,7 @@ pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
         exact_time: false,
         unless_erased_since: None,
         unless_erased: false,
+        backfill: None,
         json: None,
         consent: None,
         history: if signal.history {

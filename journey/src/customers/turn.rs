@@ -188,6 +188,9 @@ fn prepare_signal(
     if delivery.only.is_some() {
         plan.parts.retain(|part| delivery.reaches(part));
     }
+    if delivery.is_backfill {
+        plan.parts.retain(|part| matches!(part, PlanPart::Existing { .. }));
+    }
 
     let mut changes = Changes::new(plan.customer, moment);
     changes.change = plan.change;
@@ -214,6 +217,7 @@ fn prepare_signal(
         && context.unerased_record().is_none()
         && !changes.change.should_create_record()
         && signal.kind != IMPORTED
+        && !delivery.is_backfill
         && !catalog.records(&signal.kind)
     {
         return Ok(PreparedTurn::Done(TurnOutcome::Unrecorded(linking_notes)));

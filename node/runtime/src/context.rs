@@ -141,6 +141,9 @@ impl ApiContext {
         call: &CallContext,
     ) -> Result<(), RejectedRequest> {
         let needs = match &*input {
+            CustomerInput::Signal { sent, .. } if sent.backfill.is_some() => {
+                Some(Feature::Backfill)
+            }
             CustomerInput::Signal { signal, .. } if signal.address_time.is_some() => {
                 Some(Feature::HookPeople)
             }

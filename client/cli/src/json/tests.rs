@@ -57,6 +57,7 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "IdentifierLink.backfill",
         "Problem.signal_type",
         "Signal.address_time",
+        "Signal.backfill",
         "Signal.consent",
         "Signal.exact_time",
         "Signal.history",

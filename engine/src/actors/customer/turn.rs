@@ -256,6 +256,7 @@ impl AwakeCustomer {
                 unless_erased_since: None,
                 consent: None,
                 unless_erased: false,
+                backfill: None,
                 ..v1::Signal::clone(sent)
             });
         }

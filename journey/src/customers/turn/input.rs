@@ -130,12 +130,15 @@ pub struct SignalDelivery<'a> {
     pub only: Option<&'a [Arc<Execution>]>,
     /// What the route that sent the signal knows about the customer's consent.
     pub consent: Option<&'a ConsentStatement>,
+    /// Whether the signal fills a gap in the customer's past. It is then always recorded, and
+    /// starts no execution.
+    pub is_backfill: bool,
 }
 
 impl<'a> SignalDelivery<'a> {
     /// A signal that links nothing and reaches all executions.
     pub fn unrestricted(signal: &'a Signal) -> SignalDelivery<'a> {
-        SignalDelivery { signal, conflicts: None, only: None, consent: None }
+        SignalDelivery { signal, conflicts: None, only: None, consent: None, is_backfill: false }
     }
 
     /// The signal without the identifiers that linking drops, and the notes about linking for its

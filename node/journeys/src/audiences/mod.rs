@@ -55,6 +55,7 @@ impl AudiencesService {
             keys: hints.keys,
             identifiers: hints.identifiers,
             attributes: hints.attributes.into_iter().collect(),
+            sources: Vec::new(),
         })
     }
 }
