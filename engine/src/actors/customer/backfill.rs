@@ -9,6 +9,7 @@ use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::Moment;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -68,8 +69,8 @@ impl HistoryCollector for SameEventSearch {
     fn add(&mut self, _kind: &str, _time: Time, signal: Option<&Signal>) {
         let Some(signal) = signal else { return };
         self.is_found |= self.backfill.fields.iter().all(|field| {
-            let value = signal.data.get(&field.name);
-            value.is_some_and(|value| field.values.contains(&value.to_text()))
+            let text = signal.data.get(&field.name).map(Value::to_text).unwrap_or_default();
+            field.values.contains(&text)
         });
     }
 }
