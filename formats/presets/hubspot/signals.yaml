@@ -30,6 +30,13 @@
   title: Contact's deal changed
   fields: [objectId, propertyName, propertyValue]
   customer: [hubspot_id]
+  means:
+    deal.won:
+      # The stages of a custom pipeline have numeric IDs, so only `hs_is_closed_won` shows that one of its deals was won.
+      where: >-
+        (signal.data.propertyName == "dealstage" && signal.data.propertyValue == "closedwon")
+        || (signal.data.propertyName == "hs_is_closed_won" && signal.data.propertyValue in [true, "true"])
+      deal: string(signal.data.objectId)
 - type: hubspot.contact.deal.creation
   title: Contact's deal created
   fields: [objectId]
@@ -38,6 +45,13 @@
   title: Contact's ticket changed
   fields: [objectId, propertyName, propertyValue]
   customer: [hubspot_id]
+  means:
+    ticket.solved:
+      # Stage 4 is Closed in the default pipeline. A ticket in any pipeline gets `closed_date` when it is closed.
+      where: >-
+        (signal.data.propertyName == "hs_pipeline_stage" && string(signal.data.propertyValue) == "4")
+        || (signal.data.propertyName == "closed_date" && has(signal.data.propertyValue) && string(signal.data.propertyValue) != "")
+      ticket: string(signal.data.objectId)
 - type: hubspot.deal.associationChange
   title: Deal's contact added or removed
   fields: [fromObjectId, toObjectId, associationRemoved]

@@ -1,7 +1,21 @@
+# An order's amounts are in the shop's currency, and a checkout's in the buyer's. The lines of a very large order have
+# lost `variant_title` to the hook's `trim_to`, but their `name` includes it.
 - type: shopify.orders.create
   title: Order created
   fields: [id, name, total_price, currency, financial_status]
   customer: [email, shopify_id]
+  means:
+    order.placed:
+      test: signal.data.test
+      order: string(signal.data.id)
+      number: signal.data.name
+      total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
+      currency: signal.data.currency
+      link: signal.data.order_status_url
+      items: >-
+        signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
+        "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
+        "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
 - type: shopify.orders.paid
   title: Order paid
   fields: [id, name, total_price, currency, financial_status]
@@ -10,18 +24,66 @@
   title: Order fulfilled
   fields: [id, name, total_price, currency, financial_status]
   customer: [email, shopify_id]
+  means:
+    order.fulfilled:
+      test: signal.data.test
+      order: string(signal.data.id)
+      number: signal.data.name
+      total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
+      currency: signal.data.currency
+      link: signal.data.order_status_url
+      items: >-
+        signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
+        "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
+        "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
 - type: shopify.orders.cancelled
   title: Order cancelled
   fields: [id, name, total_price, currency, financial_status]
   customer: [email, shopify_id]
+  means:
+    order.cancelled:
+      test: signal.data.test
+      order: string(signal.data.id)
+      number: signal.data.name
+      total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
+      currency: signal.data.currency
+      link: signal.data.order_status_url
+      items: >-
+        signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
+        "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
+        "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
 - type: shopify.checkouts.create
   title: Checkout started
   fields: [total_price, currency, abandoned_checkout_url]
   customer: [email, shopify_id]
+  means:
+    checkout.updated:
+      where: '!has(signal.data.completed_at) || signal.data.completed_at == null'
+      total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
+      currency: >-
+        has(signal.data.presentment_currency) && signal.data.presentment_currency != null
+        ? signal.data.presentment_currency : signal.data.currency
+      link: signal.data.abandoned_checkout_url
+      items: >-
+        signal.data.line_items.map(i, {"name": i.title,
+        "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
+        "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
 - type: shopify.checkouts.update
   title: Checkout updated
   fields: [total_price, currency, abandoned_checkout_url]
   customer: [email, shopify_id]
+  means:
+    checkout.updated:
+      where: '!has(signal.data.completed_at) || signal.data.completed_at == null'
+      total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
+      currency: >-
+        has(signal.data.presentment_currency) && signal.data.presentment_currency != null
+        ? signal.data.presentment_currency : signal.data.currency
+      link: signal.data.abandoned_checkout_url
+      items: >-
+        signal.data.line_items.map(i, {"name": i.title,
+        "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
+        "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
 - type: shopify.customers.create
   title: Customer created
   fields: [id, first_name, last_name]
@@ -42,6 +104,9 @@
   title: Order refunded
   fields: [id, order_id, note]
   customer: [email, shopify_id]
+  means:
+    order.refunded:
+      order: string(signal.data.order_id)
 - type: shopify.fulfillment_events.create
   title: Shipment status changed
   fields: [order_id, status, happened_at]

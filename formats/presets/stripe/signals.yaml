@@ -1,3 +1,5 @@
+# Amounts follow Stripe's own table of decimals, in which ISK and UGX have two. Since API version 2025-03-31, an invoice
+# names its subscription under `parent`.
 - type: stripe.customer.created
   title: Customer created
   fields: [id, name]
@@ -8,28 +10,148 @@
   customer: [email, stripe_id]
 - type: stripe.invoice.paid
   title: Invoice paid
-  fields: [id, amount_due, amount_paid, total, currency, status, hosted_invoice_url]
+  fields: [id, amount_due, amount_paid, total, currency, status, hosted_invoice_url, invoice_pdf]
   customer: [email, stripe_id]
+  means:
+    payment.received:
+      where: signal.data.amount_paid != null && signal.data.amount_paid > 0
+      test: signal.data.livemode == false
+      invoice: signal.data.id
+      subscription: >-
+        has(signal.data.parent.subscription_details.subscription)
+        ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+      total: >-
+        signal.data.amount_paid == null ? null : double(signal.data.amount_paid)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
+      currency: string(signal.data.currency).upperAscii()
+      link: signal.data.hosted_invoice_url
+      pdf: signal.data.invoice_pdf
+    invoice.closed:
+      test: signal.data.livemode == false
+      invoice: signal.data.id
+      subscription: >-
+        has(signal.data.parent.subscription_details.subscription)
+        ? signal.data.parent.subscription_details.subscription : signal.data.subscription
 - type: stripe.invoice.payment_failed
   title: Invoice payment failed
-  fields: [id, amount_due, amount_paid, currency, status, hosted_invoice_url]
+  fields: [id, amount_due, amount_paid, currency, status, hosted_invoice_url, invoice_pdf]
   customer: [email, stripe_id]
+  means:
+    payment.failed:
+      # If the first payment is declined, the subscription never starts and nothing is owed.
+      where: '!has(signal.data.billing_reason) || signal.data.billing_reason != "subscription_create"'
+      test: signal.data.livemode == false
+      invoice: signal.data.id
+      subscription: >-
+        has(signal.data.parent.subscription_details.subscription)
+        ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+      total: >-
+        signal.data.amount_due == null ? null : double(signal.data.amount_due)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
+      currency: string(signal.data.currency).upperAscii()
+      link: signal.data.hosted_invoice_url
+      pdf: signal.data.invoice_pdf
+- type: stripe.invoice.voided
+  title: Invoice voided
+  fields: [id, amount_due, currency, status]
+  customer: [email, stripe_id]
+  means:
+    invoice.closed:
+      test: signal.data.livemode == false
+      invoice: signal.data.id
+      subscription: >-
+        has(signal.data.parent.subscription_details.subscription)
+        ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+- type: stripe.invoice.marked_uncollectible
+  title: Invoice marked uncollectible
+  fields: [id, amount_due, currency, status]
+  customer: [email, stripe_id]
+  means:
+    invoice.closed:
+      test: signal.data.livemode == false
+      invoice: signal.data.id
+      subscription: >-
+        has(signal.data.parent.subscription_details.subscription)
+        ? signal.data.parent.subscription_details.subscription : signal.data.subscription
 - type: stripe.customer.subscription.created
   title: Subscription created
   fields: [id, status, trial_end, cancel_at_period_end]
   customer: [stripe_id]
+  means:
+    trial.updated:
+      where: >-
+        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+      trial_end: 'signal.data.trial_end == null ? null : timestamp(signal.data.trial_end)'
+      has_payment_method: >-
+        (has(signal.data.default_payment_method) && signal.data.default_payment_method != null)
+        || (has(signal.data.default_source) && signal.data.default_source != null)
+    subscription.started:
+      where: signal.data.status == "active"
+      test: signal.data.livemode == false
+      subscription: signal.data.id
 - type: stripe.customer.subscription.updated
   title: Subscription updated
   fields: [id, status, previous_attributes.status, trial_end, cancel_at_period_end]
   customer: [stripe_id]
+  means:
+    trial.updated:
+      where: >-
+        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+      trial_end: 'signal.data.trial_end == null ? null : timestamp(signal.data.trial_end)'
+      has_payment_method: >-
+        (has(signal.data.default_payment_method) && signal.data.default_payment_method != null)
+        || (has(signal.data.default_source) && signal.data.default_source != null)
+    subscription.started:
+      where: >-
+        signal.data.status == "active" && has(signal.data.previous_attributes.status)
+        && signal.data.previous_attributes.status in ["trialing", "incomplete", "paused"]
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+    subscription.cancelled:
+      where: >-
+        signal.data.status in ["canceled", "incomplete_expired"] || (has(signal.data.cancel_at) && signal.data.cancel_at != null)
+        || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
 - type: stripe.customer.subscription.trial_will_end
   title: Trial ending
   fields: [id, status, trial_end, cancel_at_period_end]
   customer: [stripe_id]
+  means:
+    trial.updated:
+      where: >-
+        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+      trial_end: 'signal.data.trial_end == null ? null : timestamp(signal.data.trial_end)'
+      has_payment_method: >-
+        (has(signal.data.default_payment_method) && signal.data.default_payment_method != null)
+        || (has(signal.data.default_source) && signal.data.default_source != null)
+    subscription.cancelled:
+      where: >-
+        signal.data.status in ["canceled", "incomplete_expired"] || (has(signal.data.cancel_at) && signal.data.cancel_at != null)
+        || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
 - type: stripe.customer.subscription.deleted
   title: Subscription ended
   fields: [id, status, trial_end, cancel_at_period_end]
   customer: [stripe_id]
+  means:
+    subscription.cancelled:
+      test: signal.data.livemode == false
+      subscription: signal.data.id
 - type: stripe.charge.refunded
   title: Charge refunded
   fields: [id, amount_refunded, currency]

@@ -10,6 +10,11 @@
   title: Ticket status changed
   fields: [detail.id, detail.status, event.current, event.previous]
   customer: [zendesk_id]
+  means:
+    ticket.solved:
+      where: signal.data.event.current in ["SOLVED", "solved"]
+      ticket: string(signal.data.detail.id)
+      subject: signal.data.detail.subject
 - type: zendesk.user.created
   title: User created
   fields: [detail.id, detail.email]

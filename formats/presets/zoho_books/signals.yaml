@@ -10,10 +10,26 @@
   title: Invoice paid
   fields: [invoice_id, invoice_number, status, total, balance, currency_code, due_date]
   customer: [email, zoho_books_id]
+  means:
+    payment.received:
+      where: signal.data.total != null && double(signal.data.total) > 0.0
+      invoice: string(signal.data.invoice_id)
+      total: 'signal.data.total == null ? null : double(signal.data.total)'
+      currency: signal.data.currency_code
+      link: signal.data.invoice_url
+    invoice.closed:
+      invoice: string(signal.data.invoice_id)
 - type: zoho_books.invoice.overdue
   title: Invoice overdue
   fields: [invoice_id, invoice_number, status, total, balance, currency_code, due_date]
   customer: [email, zoho_books_id]
+- type: zoho_books.invoice.void
+  title: Invoice voided
+  fields: [invoice_id, invoice_number, status, total, currency_code]
+  customer: [email, zoho_books_id]
+  means:
+    invoice.closed:
+      invoice: string(signal.data.invoice_id)
 - type: zoho_books.estimate.sent
   title: Quote sent
   fields: [estimate_id, estimate_number, status, total]

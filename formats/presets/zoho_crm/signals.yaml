@@ -1,7 +1,16 @@
 - type: zoho_crm.deal.won
   title: Deal won (workflow)
-  fields: [id, deal_name, amount, owner_email]
+  fields: [id, deal_name, amount, currency, owner_email]
   customer: [email, zoho_crm_id]
+  means:
+    deal.won:
+      deal: string(signal.data.id)
+      # A workflow sends the amount as text, which is empty if the deal has none.
+      amount: >-
+        string(signal.data.amount).matches("^([0-9]+([.][0-9]+)?|[0-9]{1,3}(,[0-9]{2,3})+[.][0-9]+)$")
+        ? double(string(signal.data.amount).replace(",", "")) : null
+      currency: signal.data.currency
+      owner_email: signal.data.owner_email
 - type: zoho_crm.leads.insert
   title: Lead created
   fields: [id, module, operation]
