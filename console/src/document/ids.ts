@@ -6,6 +6,12 @@ export const isId = (text: string) => /^[a-z][a-z0-9_]{0,31}$/.test(text);
 
 export const ID_FORMAT_HINT = "Use up to 32 lowercase letters, digits and underscores, starting with a letter.";
 
+/** `documents_submitted` as "Documents submitted". */
+export function humaniseId(name: string): string {
+  const words = name.replaceAll("_", " ");
+  return words.charAt(0).toUpperCase() + words.slice(1);
+}
+
 /** Derives an ID from a name: "Documents wanted" becomes `documents_wanted`, "3 days" becomes `stage_3_days`. */
 export function slugify(name: string, fallback: string): string {
   const plain = name

@@ -1,24 +1,18 @@
 /** A journey as the console shows it: stages with their actions and transitions. */
 import { type ActionKind, actionPaths, actionKindOf } from "./actions";
-import {
-  actionLabel,
-  audienceChangeLabel,
-  dueLabel,
-  periodLabel,
-  reminderLabel,
-  repeatLabel,
-  humaniseId,
-  triggerLabel,
-} from "./labels";
+import { actionLabel, dueLabel, periodLabel, reminderLabel, repeatLabel, humaniseId, triggerLabel } from "./labels";
 import { findItem, valueToNode, nodeToValue } from "./nodes";
 import type { Branch, BranchItem, Node, Path, Span, Value } from "./nodes";
 import { actionResultName } from "./results";
 import { listOf, stepSignalTypes, stepSignal, textOf, toStringList, valueAt } from "./values";
 import { parsePlace } from "./place";
+import { describeAudienceChange, describeTrigger } from "./wording/triggers";
+import { type Wording, technicalWording } from "./wording/vocabulary";
 
 export { humaniseId };
 
-export const IMMEDIATE_TRANSITION_LABEL = "Continue immediately";
+/** A stage's only transition, if it is taken at once. */
+export const IMMEDIATE_TRANSITION_LABEL = "Then";
 
 /** What fires a transition. `hand` means that it is manual, and `split` that it is a group of a split. */
 export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
@@ -108,6 +102,8 @@ export function listTriggerSignals({ entry, stages, exit }: Journey): string[] {
 }
 
 export interface Journey {
+  /** The whole file, as plain values. */
+  definition: Value;
   name: string;
   title: string;
   goal?: { stage: string; within?: string };
@@ -136,6 +132,7 @@ export function journeyFromTree(root: Node): Journey {
     ({ item, index }) => parseStage(item, ["stages", index]) ?? [],
   );
   return {
+    definition: nodeToValue(root),
     name,
     title: scalarText(childNode(root, "title")) ?? humaniseId(name),
     ...(goalStage === undefined ? {} : { goal: { stage: goalStage, ...(within === undefined ? {} : { within }) } }),
@@ -177,7 +174,10 @@ function parseStage(item: BranchItem, path: Path): Stage | undefined {
         ...(to === undefined ? { to: "", stays: true } : { to }),
         deadline: false,
         label: triggerLabel(nodeToValue(way.value), tasks),
-        bare: { text: parseTrigger(way.value, []).text, label: triggerLabel(nodeToValue(way.value), tasks, []) },
+        bare: {
+          text: parseTrigger(way.value, []).text,
+          label: describeTrigger(nodeToValue(way.value), technicalWording, { tasks, isBare: true }),
+        },
         ...parseTrigger(way.value),
       });
   }
@@ -236,20 +236,25 @@ function parseSplitGroup(item: BranchItem, path: Path, number: number): Transiti
   };
 }
 
+/** When the action at a path in a stage runs. Undefined if that is on entry. */
+export function describeTiming(stage: Value | undefined, path: Path, wording?: Wording): string | undefined {
+  const owner = valueAt(stage, path.slice(0, -2));
+  const timings: Record<string, () => string> = {
+    repeat: () => repeatLabel(owner, wording),
+    remind: () => reminderLabel(owner, wording),
+    deadline: () => dueLabel(valueAt(owner, ["after"]), wording),
+    transitions: () => `on transition ${Number(path[1]) + 1}`,
+    leave: () => "on exit",
+  };
+  return timings[String(path[0])]?.();
+}
+
 function parseActions(stage: Value, stagePath: Path): Action[] {
   return actionPaths(stage, []).flatMap((path) => {
     const action = valueAt(stage, path);
     const kind = actionKindOf(action);
     if (kind === undefined) return [];
-    const owner = valueAt(stage, path.slice(0, -2));
-    const timings: Record<string, () => string> = {
-      repeat: () => repeatLabel(owner),
-      remind: () => reminderLabel(owner),
-      deadline: () => dueLabel(valueAt(owner, ["after"])),
-      transitions: () => `on transition ${Number(path[1]) + 1}`,
-      leave: () => "on exit",
-    };
-    const timing = timings[String(path[0])]?.();
+    const timing = describeTiming(stage, path);
     const awaited = actionResultName(action);
     const text = (key: string) => textOf(valueAt(action, [kind, key]));
     return [
@@ -267,8 +272,8 @@ function parseActions(stage: Value, stagePath: Path): Action[] {
 }
 
 /** "the customer to join Dormant pro", which follows "Waiting for". */
-const describeAudienceChange = (rule: Value | undefined) =>
-  audienceChangeLabel(rule)?.replace(/^(\w+)s /, (_, verb: string) => `the customer to ${verb.toLowerCase()} `);
+const awaitedAudienceChange = (rule: Value | undefined) =>
+  describeAudienceChange(rule, technicalWording)?.clause.replace(/^they /, "the customer to ");
 
 function parseTrigger(
   way: Node,
@@ -289,10 +294,10 @@ function parseTrigger(
   const all = stepSignalTypes(nodeToValue(nodeAtKey("all")));
   const sequence = stepSignalTypes(nodeToValue(nodeAtKey("sequence")));
   const absent = scalarText(nodeAtKey("absent"));
-  const change = describeAudienceChange(nodeToValue(way));
+  const change = awaitedAudienceChange(nodeToValue(way));
   if (change !== undefined) return { trigger: "signal", signals: [], text: change + tests };
   const steps = (key: string) =>
-    listOf(nodeToValue(nodeAtKey(key))).map((step) => describeAudienceChange(step) ?? stepSignal(step));
+    listOf(nodeToValue(nodeAtKey(key))).map((step) => awaitedAudienceChange(step) ?? stepSignal(step));
   if (nodeAtKey("on")?.kind === "list" || on.length > 0)
     return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
   if (nodeAtKey("all")?.kind === "list")

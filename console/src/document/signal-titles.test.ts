@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { journeyFromJson } from "./model";
 import { titledJourney, withSignalTitles } from "./signal-titles";
+import { emptyVocabulary } from "./wording/vocabulary";
 
 const titles = new Map([
   ["shop.order.placed", "Order placed"],
@@ -21,7 +22,7 @@ test("applying signal titles changes a journey's labels but not its signal types
   const journey = journeyFromJson(
     JSON.stringify({ entry: [{ on: "paid" }], stages: [{ stage: "open", transitions }] }),
   );
-  expect(journey && titledJourney(journey, titles)).toMatchObject({
+  expect(journey && titledJourney(journey, { ...emptyVocabulary, titles })).toMatchObject({
     entry: [{ label: "Invoice paid", signals: ["paid"] }],
     stages: [{ ways: [{ label: "Order placed" }, { label: "If “Order placed” happened" }] }],
   });

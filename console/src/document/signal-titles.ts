@@ -1,5 +1,7 @@
 /** Puts the titles of signal types into sentences and into the labels of a journey. */
-import type { Journey } from "./model";
+import { type Action, type Journey, type JourneyRule, type Stage, type Transition, describeTiming } from "./model";
+import { valueAt } from "./values";
+import { type Vocabulary, triggerSentence } from "./wording/sentences";
 
 export type SignalTitles = ReadonlyMap<string, string>;
 
@@ -15,20 +17,35 @@ export const withSignalTitles = (text: string, titles: SignalTitles, triggers: r
     return type.includes(".") ? `“${title}”` : type;
   });
 
-export function titledJourney(journey: Journey, titles: SignalTitles): Journey {
-  if (titles.size === 0) return journey;
-  const titled = <T extends { label: string; signals?: string[] }>(part: T): T => ({
-    ...part,
-    label: withSignalTitles(part.label, titles, part.signals),
+/** The journey with sentences in place of types and expressions. */
+export function titledJourney(journey: Journey, vocabulary: Vocabulary): Journey {
+  const root = journey.definition;
+  const wording = { vocabulary, root };
+  const titleRule = <T extends JourneyRule>(rule: T): T => ({
+    ...rule,
+    label: triggerSentence(valueAt(root, rule.path), wording),
   });
+
+  const titleWay = (way: Transition, stage: Stage): Transition => {
+    if (way.trigger === "split" || way.otherwise) return way;
+    const rule = way.deadline ? { after: valueAt(root, [...way.path, "after"]) ?? "" } : valueAt(root, way.path);
+    const bare = way.bare && { ...way.bare, label: triggerSentence(rule, wording, stage.name, true) };
+    return { ...way, label: triggerSentence(rule, wording, stage.name), ...(bare && { bare }) };
+  };
+
+  const titleAction = (action: Action, stage: Stage): Action => {
+    const timing = describeTiming(valueAt(root, stage.path), action.path.slice(stage.path.length), wording);
+    return { ...action, label: withSignalTitles(action.label, vocabulary.titles), ...(timing && { timing }) };
+  };
+
   return {
     ...journey,
-    entry: journey.entry.map(titled),
-    exit: journey.exit.map(titled),
+    entry: journey.entry.map(titleRule),
+    exit: journey.exit.map(titleRule),
     stages: journey.stages.map((stage) => ({
       ...stage,
-      actions: stage.actions.map(titled),
-      ways: stage.ways.map(titled),
+      actions: stage.actions.map((action) => titleAction(action, stage)),
+      ways: stage.ways.map((way) => titleWay(way, stage)),
     })),
   };
 }

@@ -1,8 +1,6 @@
 // The display names that a workspace has given to its signal types.
 import { useMemo } from "react";
-import type { Journey } from "../../document/model";
-import { titledJourney, withSignalTitles } from "../../document/signal-titles";
-import { describeNoticeSignal, NUDGE_SIGNAL_PREFIX } from "../../format/notices";
+import { withSignalTitles } from "../../document/signal-titles";
 import { call } from "../core/client";
 import { useApiQuery } from "../core/read";
 
@@ -14,7 +12,7 @@ async function readTitles(workspace: string, signal: AbortSignal) {
   return JSON.stringify(titles.map(({ type, title }) => [type, title]));
 }
 
-function useTitlesByType(workspace: string) {
+export function useTitlesByType(workspace: string) {
   const { data = "[]" } = useApiQuery(["signal titles", workspace], (signal) => readTitles(workspace, signal), {
     every: 60_000,
   });
@@ -33,21 +31,5 @@ export function useSignalTitles(workspace: string) {
       within: (text: string) => withSignalTitles(text, byType),
     }),
     [byType],
-  );
-}
-
-/** Titles for the signals with which Path Finder adds customers to this journey. */
-const nudgeTitles = ({ entry }: Journey) =>
-  entry
-    .flatMap(({ signals = [] }) => signals)
-    .filter((type) => type.startsWith(NUDGE_SIGNAL_PREFIX))
-    .map((type) => [type, describeNoticeSignal(type) ?? type] as const);
-
-/** The journey with signal titles in its labels. */
-export function useTitledJourney(workspace: string, journey: Journey | undefined) {
-  const byType = useTitlesByType(workspace);
-  return useMemo(
-    () => journey && titledJourney(journey, new Map([...nudgeTitles(journey), ...byType])),
-    [journey, byType],
   );
 }

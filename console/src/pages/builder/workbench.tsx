@@ -4,7 +4,7 @@ import { navigate } from "../../routing";
 import { locateOffset, parseJourney } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
-import { useTitledJourney } from "../../api/signals/signal-titles";
+import { useTitledJourney } from "../../api/signals/wording";
 import { BuilderCanvas } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";

@@ -12,7 +12,7 @@ import { useMessagePeriod } from "../../api/analytics/daily";
 import { successRateOf, useGoalResults } from "../../api/analytics/goals";
 import { useJourneys } from "../../api/journeys/journey";
 import { useSession } from "../../api/access/session";
-import { useTitledJourney } from "../../api/signals/signal-titles";
+import { useTitledJourney } from "../../api/signals/wording";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";

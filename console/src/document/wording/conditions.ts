@@ -1,0 +1,259 @@
+/** Puts a condition into words, as a statement or a question. */
+import {
+  type Condition,
+  type ConditionGroup,
+  type FieldCondition,
+  type HistoryCondition,
+  type Operator,
+  filteredUrl,
+  isField,
+  operandKindOf,
+  operatorLabels,
+  operatorSymbols,
+  parseCondition,
+  parseMembership,
+} from "../condition";
+import { spellOutDuration } from "../duration";
+import { humaniseId } from "../ids";
+import { type CompletionCondition, toCompletionCondition } from "../results";
+import { parseSubscriberCondition } from "../subscriber-tests";
+import { readSelection } from "./events";
+import { BLANK_PLACEHOLDER, describeAmount, describeField, findMeantField, meantFieldName } from "./fields";
+import { splitComparison } from "./logic";
+import { describeEvent, describeType, quotedSignal } from "./signals";
+import { type RuleWording, type Wording, capitalise } from "./vocabulary";
+
+interface ConditionWords {
+  /** Follows "if". */
+  statement: string;
+  /** Follows "until", if that needs another tense. */
+  awaited?: string;
+  /** Without its capital and question mark. */
+  question: string;
+}
+
+export const CUSTOM_CONDITION = "a custom condition";
+
+const customWords: ConditionWords = { statement: `${CUSTOM_CONDITION} is met`, question: `is ${CUSTOM_CONDITION} met` };
+
+const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
+
+/** `2026-12-24T09:00` as "24 Dec 2026 at 09:00". Undefined for anything but a local date or time. */
+export function dateLabel(text: string): string | undefined {
+  const [, day = "", time] = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d))?$/.exec(text) ?? [];
+  const at = Date.parse(day);
+  if (Number.isNaN(at) || !new Date(at).toISOString().startsWith(day)) return undefined;
+  return dateFormat.format(at) + (time ? ` at ${time}` : "");
+}
+
+export const audienceName = (name: string, { vocabulary }: Wording) =>
+  vocabulary.audiences?.get(name) ?? humaniseId(name);
+
+export function completionLabel(subject: string, completion: CompletionCondition, clause = false): string {
+  if ("status" in completion && completion.status === "failed") return `${subject} ${clause ? "fails" : "failed"}`;
+  return `${subject} ${clause ? "is " : ""}completed${"outcome" in completion ? ` as ${completion.outcome}` : ""}`;
+}
+
+function describeCompletion(completion: CompletionCondition): ConditionWords {
+  const isTask = completion.name === "task";
+  const subject = isTask ? "the task" : humaniseId(completion.name);
+  const hasFailed = "status" in completion && completion.status === "failed";
+  return {
+    statement: completionLabel(isTask ? "task" : subject, completion),
+    awaited: completionLabel(subject, completion, true),
+    question: hasFailed ? `did ${subject} fail` : `was ${completionLabel(subject, completion)}`,
+  };
+}
+
+/** Turns "is over 100" into "is the total over 100", and "contains a" into "does the name contain a". */
+function askAbout(subject: string, predicate: string): string {
+  const [verb = "", ...rest] = predicate.split(" ");
+  if (verb === "is" || verb === "does") return [verb, subject, ...rest].join(" ");
+  return ["does", subject, verb === "has" ? "have" : verb.replace(/s$/, ""), ...rest].join(" ");
+}
+
+/** A statement about the customer, such as "are in Dormant". */
+function aboutCustomer(state: string, negated: boolean): ConditionWords {
+  const predicate = `${negated ? "not " : ""}${state}`;
+  return { statement: `customer is ${predicate}`, question: `are they ${predicate}` };
+}
+
+const amountOperators: Partial<Record<Operator, string>> = { greater: "is over", less: "is under" };
+const addressNames: Partial<Record<string, string>> = {
+  "customer.email": "an email address",
+  "customer.phone": "a phone number",
+};
+
+function describeOperand({ operator, value }: FieldCondition, kind: string | undefined, wording: RuleWording): string {
+  const operand = operandKindOf(operator);
+  if (operand === "none") return "";
+  if (operand === "day") return ` ${dateLabel(value) ?? BLANK_PLACEHOLDER}`;
+  if (operand === "duration") return ` ${spellOutDuration(value) || BLANK_PLACEHOLDER}`;
+  return ` ${(kind === "amount" ? describeAmount(value, wording) : value) || BLANK_PLACEHOLDER}`;
+}
+
+/** The rows that read better without the name of their field. */
+function describeUsualRow({ field, operator, value }: FieldCondition): ConditionWords | undefined {
+  const address = addressNames[field];
+  if (address && operator === "set") return { statement: `they have ${address}`, question: `do they have ${address}` };
+  if (address && operator === "not_set")
+    return { statement: `they lack ${address}`, question: `do they lack ${address}` };
+  if (field !== "signal.time" || operator !== "in_last" || value === "") return undefined;
+
+  const period = `in the last ${spellOutDuration(value)}`;
+  return { statement: `it happened ${period}`, question: `did it happen ${period}` };
+}
+
+function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords {
+  const usual = !wording.isTechnical && describeUsualRow(row);
+  if (usual) return usual;
+
+  const { name, subject, kind } = describeField(row.field, wording);
+  const label = (kind === "amount" && amountOperators[row.operator]) || operatorLabels[row.operator];
+  const [verb, ending = ""] = label.split(" …");
+  const predicate = `${verb}${describeOperand(row, kind, wording)}${ending}`;
+  return {
+    statement: `${name} ${predicate}${row.includesMissing ? " (or is not set)" : ""}`,
+    question: `${askAbout(subject, predicate)}${row.includesMissing ? " (or not set)" : ""}`,
+  };
+}
+
+function describeHistory(row: HistoryCondition, wording: RuleWording): ConditionWords {
+  const { signal, happened, within, email, link, onlyTracked } = row;
+  const period = within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
+  const [, scope, emailName] = /^signal\.data\.(\w+) == "(.+)"$/.exec(email ?? "") ?? [];
+  const url = link && filteredUrl(link);
+
+  const { events, filter } = readSelection([signal], "", wording.vocabulary.events);
+  const [event] = filter === "" ? events : [];
+  const emails = emailName
+    ? `${scope === "journey" ? "an email of" : "the email"} “${humaniseId(emailName)}”`
+    : "an email";
+  const { clause, past } = event
+    ? describeEvent(event, wording)
+    : describeType(signal, wording, url ? `${url} in ${emails}` : emails);
+
+  if (clause.startsWith("they ")) {
+    const [, verb = "", rest = ""] = /^they (\w+)(.*)$/.exec(clause) ?? [];
+    const ending = period + (onlyTracked ? ", although they were sent a tracked one" : "");
+    const not = happened ? "" : " not";
+    const [auxiliary, action] = verb === "are" ? ["were", rest + ending] : ["did", ` ${verb}${rest}${ending}`];
+    return {
+      statement: happened ? `they ${past}${ending}` : `they ${auxiliary} not${action}`,
+      question: `${auxiliary} they${not}${action}`,
+    };
+  }
+
+  const details = [emailName, url].filter(Boolean).join(", ");
+  const subject = `${quotedSignal(signal, wording) || BLANK_PLACEHOLDER}${details && ` (${details})`}`;
+  return {
+    statement: `${subject} ${happened ? "happened" : "did not happen"}${period}`,
+    question: `did ${subject}${happened ? "" : " not"} happen${period}`,
+  };
+}
+
+/** Two fields that are compared with each other: "product is the same as item". */
+function describeFieldPair(left: string, operator: Operator, right: string, wording: RuleWording): ConditionWords {
+  const [one, other] = [describeField(left, wording), describeField(right, wording)];
+  const verb = `${operatorLabels[operator]}${operandKindOf(operator) === "value" ? " the same as" : ""}`;
+  if (one.name !== other.name)
+    return {
+      statement: `${one.name} ${verb} ${other.name}`,
+      question: askAbout(one.subject, `${verb} ${other.subject}`),
+    };
+  if (!wording.isTechnical) return customWords;
+  return { statement: `${left} ${verb} ${right}`, question: askAbout(left, `${verb} ${right}`) };
+}
+
+/** A comparison whose left side is a field, or the expression behind a field of the rule's business event. */
+function describeComparison(source: string, wording: RuleWording): ConditionWords | undefined {
+  const { left = "", symbol, right = "" } = splitComparison(source) ?? {};
+  const operator = (Object.keys(operatorSymbols) as (keyof typeof operatorSymbols)[]).find(
+    (key) => operatorSymbols[key] === symbol,
+  );
+  if (!operator) return undefined;
+  if (isField(left) && isField(right)) return describeFieldPair(left, operator, right, wording);
+
+  const { vocabulary, signals = [], events = [] } = wording;
+  const meant = findMeantField(left, signals, vocabulary, events);
+  const [row] = parseCondition(`vars.value ${symbol} ${right}`).items;
+  if (!meant || row?.kind !== "row") return undefined;
+
+  const { kind } = meant.field;
+  const name = meantFieldName(meant, vocabulary);
+  const verb = (kind === "amount" && amountOperators[row.operator]) || operatorLabels[row.operator];
+  const predicate = verb + describeOperand(row, kind, wording);
+  return { statement: `${name} ${predicate}`, question: askAbout(name, predicate) };
+}
+
+function describeExpression(source: string, wording: RuleWording): ConditionWords {
+  const membership = parseMembership(source);
+  if (membership)
+    return aboutCustomer(`in ${audienceName(membership.audience, wording) || BLANK_PLACEHOLDER}`, !membership.member);
+
+  const test = parseSubscriberCondition(source);
+  if (test) {
+    const name = test.name || BLANK_PLACEHOLDER;
+    const state = test.call === "has_tag" ? `tagged “${name}”` : `subscribed to ${humaniseId(name)}`;
+    return aboutCustomer(state, test.negated);
+  }
+  const fallback = wording.isTechnical ? { statement: source, question: source } : customWords;
+  return describeComparison(source, wording) ?? fallback;
+}
+
+function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, nested: boolean): ConditionWords {
+  const described = items.map((item) => describe(item, wording));
+  // Several custom conditions side by side are one custom condition.
+  const parts = described.filter((words, index) => words !== customWords || described.indexOf(words) === index);
+  const [only] = parts;
+  if (only && parts.length === 1) return only;
+
+  const join = (form: (words: ConditionWords) => string) => {
+    const text = parts.map(form).join(match === "all" ? " and " : " or ");
+    return nested ? `(${text})` : text || BLANK_PLACEHOLDER;
+  };
+  return {
+    statement: join(({ statement }) => statement),
+    awaited: join(({ statement, awaited }) => awaited ?? statement),
+    question: join(({ question }) => question),
+  };
+}
+
+function describe(condition: Condition, wording: RuleWording): ConditionWords {
+  const completion = toCompletionCondition(condition);
+  if (completion) return describeCompletion(completion);
+
+  switch (condition.kind) {
+    case "row":
+      return describeRow(condition, wording);
+    case "history":
+      return describeHistory(condition, wording);
+    case "expression":
+      return describeExpression(condition.source, wording);
+    case "group":
+      return describeGroup(condition, wording, true);
+  }
+}
+
+const describeSource = (source: string, wording: RuleWording) => describeGroup(parseCondition(source), wording, false);
+
+/** "the checkout's total is over £100". With `isAwaited`, it is worded to follow "until". */
+export function conditionClause(source: string, wording: RuleWording, isAwaited = false): string {
+  const { statement, awaited = statement } = describeSource(source, wording);
+  return isAwaited ? awaited : statement;
+}
+
+/** "Is the checkout's total over £100?" */
+export const conditionQuestion = (source: string, wording: RuleWording) =>
+  `${capitalise(describeSource(source, wording).question)}?`;
+
+/** Several conditions that must all be true, as one clause. Empty ones are left out. */
+export function allConditionsClause(sources: readonly string[], wording: RuleWording, isAwaited = false): string {
+  const groups = sources.filter((source) => source.trim() !== "").map(parseCondition);
+  const items = groups.flatMap((group) => (group.match === "all" || groups.length === 1 ? group.items : [group]));
+  if (items.length === 0) return "";
+
+  const match = groups.length === 1 ? (groups[0]?.match ?? "all") : "all";
+  const { statement, awaited = statement } = describeGroup({ kind: "group", match, items }, wording, false);
+  return isAwaited ? awaited : statement;
+}

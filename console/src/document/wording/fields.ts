@@ -1,0 +1,105 @@
+/** Names the fields that conditions and waits read: "the checkout's total". */
+import { humaniseId } from "../ids";
+import { textOf, toStringList, valueAt } from "../values";
+import { termKey, valueForType } from "./logic";
+import {
+  type BusinessEvent,
+  type MeaningField,
+  type Meanings,
+  type RuleWording,
+  kindOf,
+  recordOf,
+  uncapitalise,
+} from "./vocabulary";
+
+/** Stands in for a value that has not been entered yet. */
+export const BLANK_PLACEHOLDER = "…";
+
+/** `customer.plan` as "plan", `action.review.result` as "Review outcome". */
+export function fieldLabel(field: string): string {
+  const [, action, part] = /^action\.(\w+)\.([\w.]+)$/.exec(field) ?? [];
+  if (action && part) return `${humaniseId(action)} ${part === "result" ? "outcome" : part.replace(/^result\./, "")}`;
+  if (field.startsWith("vars.trigger_")) return field.slice("vars.trigger_".length).replaceAll(/_+/g, " ").trim();
+  return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK_PLACEHOLDER;
+}
+
+export interface MeantField {
+  event: BusinessEvent;
+  field: MeaningField;
+}
+
+/** The field of one of `events` that an expression yields for every one of `types` that the event has. */
+export function findMeantField(
+  expression: string,
+  types: readonly string[],
+  meanings: Meanings,
+  events = meanings.events,
+): MeantField | undefined {
+  const valueKey = (source: string, type: string) => termKey(valueForType(source, type));
+  for (const event of events) {
+    const shared = types.filter((type) => event.on.includes(type));
+    const field = kindOf(meanings, event)?.fields.find(({ name }) => {
+      const own = event.fields[name];
+      return own !== undefined && shared.every((type) => valueKey(own, type) === valueKey(expression, type));
+    });
+    if (field && shared.length > 0) return { event, field };
+  }
+  return undefined;
+}
+
+function meaningOf(field: string, { vocabulary, root, signals = [], events }: RuleWording): MeantField | undefined {
+  const name = /^vars\.(\w+)$/.exec(field)?.[1];
+  if (name === undefined) return findMeantField(field, signals, vocabulary, events?.length ? events : undefined);
+
+  const variable = valueAt(root, ["variables", name]);
+  return findMeantField(textOf(valueAt(variable, ["from"])), toStringList(valueAt(variable, ["on"])), vocabulary);
+}
+
+export interface FieldWords {
+  /** The subject of a statement: "plan", "the checkout's total". */
+  name: string;
+  /** The subject of a question: "their plan". */
+  subject: string;
+  /** The kind of a meaning's field, such as `amount`. */
+  kind?: string;
+}
+
+/** "the order's total". The title of a field may already name its record, as "Order number" does. */
+export function meantFieldName({ event, field }: MeantField, meanings: Meanings): string {
+  const record = recordOf(meanings, event);
+  const title = uncapitalise(field.title);
+  if (field.kind === "boolean") return `“${field.title}”`;
+  const standsAlone = title.includes(record) || /['’]s | the | ID$/.test(title);
+  return standsAlone ? `the ${title}` : `the ${record}’s ${title}`;
+}
+
+export function describeField(field: string, wording: RuleWording): FieldWords {
+  const label = fieldLabel(field);
+  if (wording.isTechnical || field === "") return { name: label, subject: label };
+
+  const meant = meaningOf(field, wording);
+  if (meant) {
+    const name = meantFieldName(meant, wording.vocabulary);
+    return { name, subject: name, kind: meant.field.kind };
+  }
+
+  const [, scope, steps] = /^(customer|vars|signal\.data)(\W.*)$/.exec(field) ?? [];
+  if (steps === undefined) return { name: label, subject: label };
+  const name = (steps.startsWith(".") ? label : steps).replaceAll(/[_.[\]"]+/g, " ").trim();
+  return { name, subject: `${scope === "customer" ? "their" : "the"} ${name}` };
+}
+
+/** An amount in the journey's currency, or the bare number if it has none. */
+export function describeAmount(amount: string, { root }: RuleWording): string {
+  const currency = textOf(valueAt(root, ["currency"]));
+  if (!/^[A-Z]{3}$/.test(currency) || !/^-?\d+(?:\.\d{1,2})?$/.test(amount)) return amount;
+
+  const digits = amount.includes(".") ? 2 : 0;
+  const options = {
+    style: "currency",
+    currency,
+    minimumFractionDigits: digits,
+    maximumFractionDigits: digits,
+  } as const;
+  return new Intl.NumberFormat("en", options).format(Number(amount));
+}

@@ -1,0 +1,146 @@
+import { expect, test } from "vitest";
+import type { Value } from "../nodes";
+import { seededRandom } from "../seeded-random";
+import { printSelection, readSelection } from "./events";
+import { appointmentBooked, checkoutStarted, invoicePaid, orderPlaced, sampleVocabulary } from "./sample-vocabulary";
+import {
+  conditionQuestion,
+  exitSentence,
+  goalAchievement,
+  goalSentence,
+  hasCustomCondition,
+  triggerSentence,
+  waitSentence,
+} from "./sentences";
+
+const checkout = { on: [...checkoutStarted.on], where: checkoutStarted.condition };
+const root: Value = {
+  journey: "cart",
+  currency: "GBP",
+  variables: {
+    total: { from: `(${checkout.where}) ? (${checkoutStarted.fields["total"]}) : {}.unchanged`, on: checkout.on },
+    starts: { from: appointmentBooked.fields["start"] ?? "", on: "calendly.created" },
+    item_count: { from: "size(signal.data.line_items)", on: checkout.on },
+  },
+  stages: [
+    { stage: "first", enter: [{ email: { subject: "Still there?" } }] },
+    { stage: "second", title: "Last call", enter: [{ email: { template: "a" } }, { email: { template: "b" } }] },
+  ],
+};
+const wording = { vocabulary: sampleVocabulary, root };
+const fromStage = (stage: string) => `signal.data.journey == "cart" && signal.data.place.startsWith("stage/${stage}/")`;
+
+test.each<[Value, string]>([
+  [checkout, "Starts a checkout in Shopify"],
+  [
+    { on: ["shopify.orders.create", "shopify.refunds.create"] },
+    "Places an order in Shopify or gets a refund in Shopify",
+  ],
+  [
+    {
+      ...checkout,
+      where: `(${checkout.where}) && (${checkoutStarted.fields["total"]}) > 100`,
+      when: "has(customer.email)",
+    },
+    "Starts a checkout in Shopify, if the checkout’s total is over £100 and they have an email address",
+  ],
+  [
+    { on: "web.visit", when: '(timestamp(signal.time) + duration("2d") > now && timestamp(signal.time) <= now)' },
+    "web.visit, if it happened in the last 2 days",
+  ],
+  [{ on: "email.clicked", where: fromStage("first") }, "Clicked this email"],
+  [{ on: "email.opened", where: fromStage("second") }, "Opened an email of “Last call”"],
+  [{ on: "email.clicked", where: 'signal.data.journey == "cart"' }, "Clicked an email of this journey"],
+  [
+    { on: "email.clicked", where: `${fromStage("first")} && signal.data.url == "https://a.example/"` },
+    "Clicked https://a.example/ in this email",
+  ],
+  [{ idle: "shopify.orders.create", for: "90d" }, "Doesn’t place an order for 90 days"],
+  [{ date: "customer.birthday", every: "year", at: "09:00" }, "Every year on their birthday at 09:00"],
+])("%j reads as a sentence", (rule, sentence) => {
+  expect(triggerSentence(rule, wording, "first")).toBe(sentence);
+  expect(hasCustomCondition(rule, wording, "first")).toBe(false);
+});
+
+test.each<[string, Value, string]>([
+  ["lacks the event's condition", { on: checkout.on }, "Checkout started or Checkout updated"],
+  ["lacks one of the event's types", { on: "shopify.checkouts.create" }, "Checkout started"],
+  [
+    "accepts more than the event",
+    { on: "stripe.invoice.paid", where: `${invoicePaid.condition} || signal.data.free` },
+    "Invoice paid, if (a custom condition is met and amount paid is greater than 0) or free is true",
+  ],
+  [
+    "accepts less than the event",
+    { on: "shopify.orders.create", where: "size(signal.data.line_items) > 2" },
+    "Places an order in Shopify, if a custom condition is met",
+  ],
+  [
+    "names a stage of another journey",
+    { on: "email.clicked", where: fromStage("first").replace("cart", "sale") },
+    "Clicked an email of “Sale”, if place starts with stage/first/",
+  ],
+])("a rule that %s is not described as if it did not", (_, rule, sentence) =>
+  expect(triggerSentence(rule, wording, "first")).toBe(sentence),
+);
+
+test("an exit names the application only if another one reports the same event", () => {
+  const rule = { on: "shopify.orders.create", outcome: "converted" };
+  expect(exitSentence(rule, wording)).toBe("Leaves as soon as they place an order");
+
+  const events = [...sampleVocabulary.events, { ...orderPlaced, source: "woo", on: ["woo.order"] }];
+  expect(exitSentence(rule, { vocabulary: { ...sampleVocabulary, events } })).toBe(
+    "Leaves as soon as they place an order in Shopify",
+  );
+  expect(exitSentence({ leaves: "lapsed" }, wording)).toBe("Leaves as soon as they leave Lapsed");
+});
+
+test.each<[Value, string]>([
+  [{ after: "1h" }, "Wait 1 hour"],
+  [{ after: { field: "vars.starts", offset: "-1d" } }, "Wait until 1 day before the appointment’s start"],
+  [{ at: 'vars.starts - duration("2h")' }, "Wait until 2 hours before the appointment’s start"],
+  [{ at: "vars.a > vars.b ? vars.a : vars.b" }, "Wait until a custom time"],
+  [{ on: "email.clicked", where: fromStage("first") }, "Wait until they click the email “Still there?”"],
+  [
+    { all: ["shopify.orders.create", { on: "stripe.invoice.paid", where: invoicePaid.condition }] },
+    "Wait until they place an order and pay an invoice",
+  ],
+  [{ when: 'customer.plan == "pro"' }, "Wait until plan is pro"],
+])("%j reads as a wait", (transition, sentence) => expect(waitSentence(transition, wording, "second")).toBe(sentence));
+
+test.each([
+  ["vars.total > 100", "Is the checkout’s total over £100?"],
+  ["vars.item_count >= 2", "Is the item count at least 2?"],
+  ['customer.plan == "pro" || customer.city.contains("a")', "Is their plan pro or does their city contain a?"],
+  ["has(customer.email)", "Do they have an email address?"],
+  ['!happened("shopify.orders.create", "30d")', "Did they not place an order in the last 30 days?"],
+  ['happened("stripe.invoice.paid")', "Did “Invoice paid” happen?"],
+  ['has_tag("vip") && size(vars.a) > 1 && size(vars.b) > 1', "Are they tagged “vip” and is a custom condition met?"],
+])("%s reads as a question", (source, question) => expect(conditionQuestion(source, wording)).toBe(question));
+
+test("a goal that leaves out test orders is still the event", () => {
+  const goal = { on: "shopify.orders.create", where: orderPlaced.revenueCondition, within: "10d" };
+  expect(goalSentence(goal, wording)).toBe("Places an order in Shopify within 10 days");
+  expect(goalAchievement(goal, wording)).toBe("placed an order within 10 days");
+  expect(goalAchievement({ stage: "second" }, wording)).toBe("reached “Last call”");
+});
+
+test("any selection of events, types and a filter is read back as it was written", () => {
+  const random = seededRandom(7);
+  const filters = [
+    "",
+    "signal.data.a == 1",
+    "signal.data.a == 1 || signal.data.b",
+    "== && ==",
+    "signal.data.a ? 1 : 2",
+  ];
+  for (let round = 0; round < 200; round += 1) {
+    const selection = {
+      events: sampleVocabulary.events.filter(() => random(5) < 2),
+      types: ["web.visit", "app.login"].filter(() => random(5) < 2),
+      filter: filters[round % filters.length] ?? "",
+    };
+    const { on, where } = printSelection(selection);
+    expect(readSelection(on, where, sampleVocabulary.events), where).toEqual(selection);
+  }
+});
