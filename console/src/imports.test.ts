@@ -15,7 +15,8 @@ const allowedImports: Record<string, string[]> = {
   components: ["styles", "format", "routing", "document"],
   email: ["styles", "format", "routing", "api", "components", "document"],
   consent: ["styles", "format", "routing", "api", "components", "document"],
-  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent"],
+  enrolment: ["styles", "format", "routing", "api", "components", "document", "email"],
+  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent", "enrolment"],
   frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 

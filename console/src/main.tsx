@@ -3,11 +3,13 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./frame/app";
+import { installHistoryGuard } from "./routing";
 import { applyAppearance } from "./styles/theme";
 import { installTrustedTypes } from "./trusted";
 import { queryClient } from "./api";
 
 installTrustedTypes();
+installHistoryGuard();
 applyAppearance();
 const root = document.getElementById("root");
 if (root) {

@@ -13,6 +13,7 @@ export function Dialog({
   wide,
   fullWindow,
   fullHeight,
+  actions,
   children,
 }: {
   title: ReactNode;
@@ -22,6 +23,8 @@ export function Dialog({
   fullWindow?: boolean;
   /** Keeps the fields and buttons in place while more content loads. */
   fullHeight?: boolean;
+  /** Shown beside the title. */
+  actions?: ReactNode;
   children: ReactNode;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -48,9 +51,14 @@ export function Dialog({
         event.preventDefault();
         close();
       }}
+      onClose={({ target, currentTarget }) => {
+        // A browser may refuse to let Escape be cancelled twice in a row. Only `close` decides.
+        if (target === currentTarget && currentTarget.isConnected && !currentTarget.open) currentTarget.showModal();
+      }}
     >
       <div className={style.head}>
         <h2 id={id}>{title}</h2>
+        {actions}
         <IconButton icon="close" label="Close" small onClick={close} />
       </div>
       {children}

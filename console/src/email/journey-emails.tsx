@@ -30,7 +30,7 @@ interface ReviewContext {
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
 
 /** An email that is written in the journey. The server checks it as if it were a template. */
-async function reviewInlineEmail(workspace: string, { subject, text, html }: JourneyEmail, signal: AbortSignal) {
+async function reviewInlineEmail(workspace: string, { subject, text, html }: JourneyEmail, signal?: AbortSignal) {
   const own = emailWithSamples({ subject, preheader: "", text: text || undefined, html: html || undefined });
   const body = own.html ?? own.text?.replaceAll(UNSUBSCRIBE_LINK, `[link]${UNSUBSCRIBE_LINK}`) ?? "";
   const request = { workspace, text: `Subject: ${own.subject.replaceAll("\n", " ") || "None"}\n\n${body}` };
@@ -50,7 +50,7 @@ async function reviewInlineEmail(workspace: string, { subject, text, html }: Jou
 async function reviewAction(
   { workspace, unsaved, journeyText, useExamples }: ReviewContext,
   action: JourneyEmail,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<ReviewedEmail> {
   const { template: name, subject, vars } = action;
   if (name === "") return reviewInlineEmail(workspace, action, signal);
@@ -70,7 +70,7 @@ async function reviewAction(
 
 type ListedEmail = ReviewedEmail & { key: string; title: string };
 
-async function reviewJourneyEmails(context: ReviewContext, actions: readonly JourneyEmail[], signal: AbortSignal) {
+async function reviewJourneyEmails(context: ReviewContext, actions: readonly JourneyEmail[], signal?: AbortSignal) {
   const all: ListedEmail[] = [];
   for (const action of actions) {
     // One at a time, because the server renders only a few previews at once.
@@ -80,6 +80,12 @@ async function reviewJourneyEmails(context: ReviewContext, actions: readonly Jou
     all.push({ ...reviewed, key: JSON.stringify(action), title: title || "No subject" });
   }
   return all;
+}
+
+/** Reviews the emails of a journey whose templates are all saved, as `JourneyEmails` does. */
+export function reviewEmailsOf(workspace: string, journeyText: string) {
+  const actions = journeyEmails(parsePlainValue(journeyText) ?? null, {});
+  return reviewJourneyEmails({ workspace, unsaved: {}, journeyText, useExamples: true }, actions);
 }
 
 function EmailList({ emails }: { emails: readonly ListedEmail[] }) {

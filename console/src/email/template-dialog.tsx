@@ -1,10 +1,11 @@
-// Edits a template on top of another page, such as the builder.
-import { useState } from "react";
+// Edits a template in the whole window, on top of another page such as the builder.
+import { type KeyboardEvent, useState } from "react";
 import { createPortal } from "react-dom";
 import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
-import { Announcer, ConfirmDialog, Dialog, MutedText } from "../components";
+import { Announcer, Dialog, MutedText } from "../components";
 import type { FieldGroup } from "../components/field-picker";
+import { fillWithSamples } from "../document/samples";
 import { formatList } from "../format/numbers";
 import { journeyTitle } from "../format/states";
 import { loadDraft, storeDraft } from "./draft";
@@ -13,6 +14,7 @@ import { languageName, templateTitle, variantsOf } from "./language";
 import type { PlainMessage } from "./plain-message";
 import { SendingJourneyContext } from "./sending-journey";
 import { TemplateForm } from "./template-form";
+import { LeaveGuard, UnsavedChangesDialog } from "./unsaved-changes";
 import { JourneyFieldsContext } from "./use-fields";
 import { useSenders } from "./use-senders";
 
@@ -20,6 +22,8 @@ export interface TemplateDialogProps {
   workspace: string;
   /** A template that does not exist starts as a new email. */
   name: string;
+  /** Nothing refers to `name` yet, so saving names the template after its subject. */
+  isUnnamed?: boolean;
   plainMessage?: PlainMessage;
   /** The fields of the journey that sends it. */
   fields?: readonly FieldGroup[];
@@ -44,9 +48,18 @@ function SaveImpactNotice({ workspace, name }: { workspace: string; name: string
   );
 }
 
+/** In a journey, an email is known by its subject. Its template's name is generated. */
+function EmailTitle({ workspace, name }: { workspace: string; name: string }) {
+  const read = useRead(Templates.method.list, { workspace, name, usage: true });
+  const saved = read.data?.templates[0];
+  if (!saved) return read.data ? "New email" : "Email";
+  return fillWithSamples(saved.subject) || templateTitle(name);
+}
+
 export default function TemplateDialog({
   workspace,
   name,
+  isUnnamed,
   plainMessage,
   fields,
   journey,
@@ -55,33 +68,44 @@ export default function TemplateDialog({
 }: TemplateDialogProps) {
   const [bar, setBar] = useState<HTMLElement | null>(null);
   const [isDiscarding, setDiscarding] = useState(false);
-  const finish = (text: string) => {
-    onSaved(name, text);
+  const finish = (savedName: string, text: string) => {
+    onSaved(savedName, text);
     close();
   };
-  const discard = async () => {
-    storeDraft(workspace, name, undefined);
+  const isUnsaved = () => loadDraft(workspace, name) !== undefined;
+  const forget = () => storeDraft(workspace, name, undefined);
+  const askToClose = () => (isUnsaved() ? setDiscarding(true) : close());
+  const discard = () => {
+    forget();
     close();
   };
 
+  // React passes a portal's events on to the page that contains it.
+  const onKeyDown = (event: KeyboardEvent) => {
+    event.stopPropagation();
+    // Left to the browser, a repeated Escape would close the editor without asking.
+    const isInEditor = event.target instanceof Element && event.target.closest("dialog")?.contains(bar) === true;
+    if (event.key !== "Escape" || event.defaultPrevented || event.nativeEvent.isComposing || !isInEditor) return;
+    event.preventDefault();
+    askToClose();
+  };
+
+  const actions = (
+    <div className={style.dialogActions}>
+      <SaveImpactNotice workspace={workspace} name={name} />
+      <div ref={setBar} className={style.buttons} />
+    </div>
+  );
   return createPortal(
-    // React passes a portal's events on to the page that contains it.
-    <div
-      role="presentation"
-      onKeyDown={(event) => event.stopPropagation()}
-      onSubmit={(event) => event.stopPropagation()}
-    >
-      <Dialog
-        fullWindow
-        title={templateTitle(name)}
-        close={() => (loadDraft(workspace, name) ? setDiscarding(true) : close())}
-      >
+    <div role="presentation" onKeyDown={onKeyDown} onSubmit={(event) => event.stopPropagation()}>
+      <Dialog fullWindow title={<EmailTitle workspace={workspace} name={name} />} actions={actions} close={askToClose}>
         <div className={style.sheet}>
           <JourneyFieldsContext value={fields}>
             <SendingJourneyContext value={journey}>
               <TemplateForm
                 workspace={workspace}
                 name={name}
+                isUnnamed={isUnnamed}
                 bar={bar}
                 plainMessage={plainMessage}
                 saveLabel="Save email"
@@ -90,26 +114,13 @@ export default function TemplateDialog({
             </SendingJourneyContext>
           </JourneyFieldsContext>
         </div>
-        <div className={style.toasts}>
-          <Announcer />
-        </div>
-        <div className={style.foot}>
-          <SaveImpactNotice workspace={workspace} name={name} />
-          <div ref={setBar} className={style.buttons} />
-        </div>
+        {/* The dialog hides the page's toasts. */}
+        <Announcer />
       </Dialog>
       {isDiscarding && (
-        <ConfirmDialog
-          danger
-          title="Close without saving?"
-          verb="Discard changes"
-          done="Changes discarded"
-          act={discard}
-          close={() => setDiscarding(false)}
-        >
-          <p>Your changes to this email have not been saved.</p>
-        </ConfirmDialog>
+        <UnsavedChangesDialog title="Close without saving?" stay={() => setDiscarding(false)} discard={discard} />
       )}
+      <LeaveGuard isUnsaved={isUnsaved} forget={forget} />
     </div>,
     document.body,
   );

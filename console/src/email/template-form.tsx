@@ -15,15 +15,23 @@ import {
 } from "../components";
 import { toSentence, humaniseId } from "../format/states";
 import { OperationError, fieldErrors, clientSideError } from "../format/api-error";
-import { callWrite, queryKeyOf, queryClient, refreshAll, useApiQuery, useRead } from "../api";
+import { call, callWrite, toApiError, queryKeyOf, queryClient, refreshAll, useApiQuery, useRead } from "../api";
 import { Part, type Template, Templates } from "../api/messaging/templates";
 import { useCan } from "../api/access/can";
+import { starterEmails } from "./designs/starter-emails";
 import { isLayout, parseTemplate, printTemplate, useDraft, withBodyLineNumber } from "./draft";
 import EmailEditor from "./email-editor";
 import style from "./email.module.css";
 import { splitVariantName } from "./language";
 import { type PlainMessage, withPlainMessage } from "./plain-message";
 import { newTemplate, loadStarterContext, type StarterContext } from "./starter";
+import { nameFromSubject } from "./template-name";
+
+async function findFreeName(workspace: string, subject: string): Promise<string> {
+  const { templates } = await call(Templates.method.list, { workspace });
+  // A starter journey's email would otherwise be replaced by this one.
+  return nameFromSubject(subject, [...templates.map(({ name }) => name), ...starterEmails.keys()]);
+}
 
 /** Somebody else saved a new version while this one was being edited. */
 function NewerVersionNotice({ theirs, take, replace }: { theirs: Template; take: () => void; replace: () => void }) {
@@ -57,8 +65,10 @@ interface TemplateFormProps {
   bar: HTMLElement | null;
   /** What a new template starts from. */
   plainMessage?: PlainMessage;
+  /** `name` only identifies the unsaved changes, and the template is saved under a name from its subject. */
+  isUnnamed?: boolean;
   saveLabel?: string;
-  onSaved?: (text: string) => void;
+  onSaved?: (name: string, text: string) => void;
 }
 
 interface TemplateWorkbenchProps extends TemplateFormProps {
@@ -73,6 +83,7 @@ function TemplateWorkbench({
   starter,
   bar,
   plainMessage,
+  isUnnamed,
   saveLabel,
   onSaved,
 }: TemplateWorkbenchProps) {
@@ -90,20 +101,23 @@ function TemplateWorkbench({
   const save = useWrite(async () => {
     const request = {
       workspace,
-      name,
+      name: isUnnamed ? await findFreeName(workspace, shown.subject ?? "") : name,
       text: printTemplate(shown),
       expectedRevision: shown.revision,
       actor: who.actor(),
     };
     const response = await callWrite(Templates.method.put, request);
     const templates = response.template ? [{ ...response.template, usedBy: saved?.usedBy ?? [] }] : [];
-    queryClient.setQueryData(queryKeyOf(Templates.method.list, { workspace, name, usage: true }), { templates });
+    const key = queryKeyOf(Templates.method.list, { workspace, name: request.name, usage: true });
+    queryClient.setQueryData(key, { templates });
     if (response.saved) {
       keep(undefined);
       void refreshAll();
       const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
-      announce(`${humaniseId(kind)} ${name} saved${caveat}`);
-      onSaved?.(request.text);
+      announce(`${humaniseId(kind)} ${request.name} saved${caveat}`);
+      onSaved?.(request.name, request.text);
+    } else if (isUnnamed) {
+      throw new OperationError(clientSideError("Someone has just used this email’s name", "Save it again."));
     } else if (!response.template) {
       // The template was deleted. Revision 0 makes the next save recreate it.
       keep({ ...shown, revision: 0n });
@@ -111,7 +125,7 @@ function TemplateWorkbench({
         clientSideError(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."),
       );
     }
-  });
+  }, toApiError);
   const { busy, error } = save;
   const { errors, rest } = fieldErrors(error, { body: "text" });
   // A preview of the refused text says where the mistake is.

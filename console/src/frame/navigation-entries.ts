@@ -17,7 +17,7 @@ export const workspaceEntries: NavigationEntry[] = [
     to: { page: "journeys" },
     label: "Journeys",
     icon: "journeys",
-    also: ["journey", "builder"],
+    also: ["journey", "new-journey", "builder"],
     nested: [
       {
         to: { page: "executions", filter: {}, order: "started", newest: true },

@@ -20,6 +20,12 @@ const searchablePages: readonly SearchablePage[] = [
     "journeys",
     "drip campaigns, automations, workflows, flows, sequences, series, autoresponders, A/B tests, experiments",
   ],
+  [
+    "Ready journeys",
+    { page: "new-journey" },
+    "journeys",
+    "gallery, recipes, welcome, abandoned cart, checkout, review request, win-back, birthday, dunning",
+  ],
   ["Audiences", { page: "audiences" }, "audience", "segments, segmentation, mailing lists, cohorts, groups"],
   ["Customers", { page: "customers" }, "customers", "contacts, subscribers, people, profiles, leads, tags"],
   ["Import customers", { page: "customer-import" }, "customers", "upload contacts, subscribers, lists, CSV, Excel"],

@@ -1,6 +1,7 @@
 // The current route, and link components. They ensure that a link leads to a console page or an http(s) URL.
 import { type AnchorHTMLAttributes, type MouseEvent, type ReactNode, useMemo, useSyncExternalStore } from "react";
 import { requiredPermission, useCan } from "./access";
+import { isHeldBack } from "./leave-guard";
 import { defaultWorkspace, type Route, type WorkspaceRoute, parseRoute, formatRoute } from "./route";
 
 const ADDRESS_CHANGED_EVENT = "sojourn:address";
@@ -33,6 +34,32 @@ function resolveRoute(path: string, hash: string): WorkspaceRoute {
 
 const currentAddress = () => `${location.pathname}${location.hash}`;
 
+/** The address of the page on screen. After Back or Forward, the browser's address is ahead of it. */
+let shownAddress = "";
+/** The URL of a move through the history that was undone, and whose `hashchange` event is still to come. */
+let undoneUrl: string | undefined;
+let isMoveConfirmed = false;
+
+/** A move through the history cannot be cancelled, so it is undone. Its target is then one step back. */
+function guardHistoryMove() {
+  const confirm = () => {
+    isMoveConfirmed = true;
+    history.back();
+  };
+  const isUndone = !isMoveConfirmed && isHeldBack(parseRoute(location.pathname, location.hash), confirm);
+  undoneUrl = isUndone ? location.href : undefined;
+  isMoveConfirmed = false;
+  if (isUndone) history.pushState(null, "", shownAddress);
+  shownAddress = currentAddress();
+}
+
+/** Call it before the first render, so that its listeners run before those of the pages. */
+export function installHistoryGuard() {
+  shownAddress = currentAddress();
+  window.addEventListener("popstate", guardHistoryMove);
+  window.addEventListener("hashchange", (event) => event.newURL === undoneUrl && event.stopImmediatePropagation());
+}
+
 export function useRoute(): WorkspaceRoute {
   const here = useSyncExternalStore(subscribeToAddress, currentAddress, () => "/");
   return useMemo(() => {
@@ -41,13 +68,22 @@ export function useRoute(): WorkspaceRoute {
   }, [here]);
 }
 
-/** Navigates to a route. `replace` adds no history entry, which suits changes within a page. */
+/**
+ * Navigates to a route, unless an editor with unsaved work holds that back. `replace` adds no history entry and is never
+ * held back, which suits changes within a page.
+ */
 export function navigate(place: Route & { workspace?: string; rest?: WorkspaceRoute["rest"] }, replace = false) {
-  const target = formatRoute({ workspace: lastWorkspace, ...place });
+  const route = { workspace: lastWorkspace, ...place };
+  const target = formatRoute(route);
   if (target === currentAddress()) return;
-  if (replace) history.replaceState(null, "", target);
-  else history.pushState(null, "", target);
-  window.dispatchEvent(new Event(ADDRESS_CHANGED_EVENT));
+
+  const proceed = () => {
+    if (replace) history.replaceState(null, "", target);
+    else history.pushState(null, "", target);
+    shownAddress = target;
+    window.dispatchEvent(new Event(ADDRESS_CHANGED_EVENT));
+  };
+  if (replace || !isHeldBack(route, proceed)) proceed();
 }
 
 type LinkProps = Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "href"> & { to: Route; children: ReactNode };

@@ -144,7 +144,7 @@ test("Home guides an empty workspace to its first customer, and a template in us
   const workspace = "fresh";
   const user = await User.create(browser, server.page);
   await user.open(`/w/${workspace}/`);
-  await user.link("Create a journey").waitFor();
+  await user.link("Choose a journey").waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
   await server.api.templates.put({ workspace, name: "hello", text: "Subject: Hi {{ customer.name }}\n\nWelcome" });
   const text = `
@@ -155,7 +155,7 @@ stages:
   - { stage: done, end: converted }
 `;
   await server.api.journeys.publish({ workspace, text, actor: "Kim" });
-  await user.sees("2 of 5 done");
+  await user.sees("1 of 5 done");
   await user.link("Open the journey").waitFor();
 
   await user.click(user.link("Templates"));

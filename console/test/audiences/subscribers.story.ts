@@ -84,6 +84,7 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
   onTestFinished(server.stop);
   const author = { workspace: "default", actor: "Ada" };
   await api.templates.putContactPolicy({ ...author, text: newsletterPolicy });
+  await api.workspaces.update({ ...author, settings: { company: { name: "Fern", address: "12 Mill Lane" } } });
   await api.templates.put({
     ...author,
     name: "spring",
@@ -103,8 +104,10 @@ test("a visitor signs up, confirms, is welcomed by name and tagged, and gets the
   const [request = ""] = await emailsTo(api, "ann@example.com");
   await visitor.open(/http:[^\s)]+/.exec(request)?.[0] ?? "");
   await visitor.page.getByRole("button").click();
-  const welcome = expect.stringContaining("Hi Ann,");
+  const welcome = expect.stringMatching(/glad you’re here.*Hi Ann,.*12 Mill Lane/is);
   await expect.poll(() => emailsTo(api, "ann@example.com")).toEqual([request, welcome]);
+  const [latest] = (await api.templates.listInbox({ workspace: "default", to: "ann@example.com" })).messages;
+  expect(latest?.email?.from).toMatch(/^Fern </);
 
   await user.open("/w/default/forms");
   await user.link(/^Garden news/).click();

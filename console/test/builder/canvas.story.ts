@@ -407,6 +407,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
   // Leaving at once still saves the draft, and New journey starts another.
   await user.click(user.link("Journeys"));
   await user.click(user.link("New journey"));
+  await user.click(user.link("Start from scratch"));
   await fillField(panel, "Name", "Win-back");
   await user.click(user.link("Journeys"));
   await user.link("Win-back").waitFor();

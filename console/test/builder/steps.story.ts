@@ -39,6 +39,7 @@ test("building a welcome series takes at most 15 interactions, and its emails ar
   user.resetClickCount();
   await user.navigateTo("Journeys");
   await user.click(user.link("New journey"));
+  await user.click(user.link("Start from scratch"));
   await fill("Name", "Welcome");
   await fill("Signal", "web.signup");
   await addEmail("Welcome");

@@ -94,6 +94,7 @@ test("a template is previewed for a customer as the server renders it, and a tes
   await user.type("kim@example.com");
   await user.click(user.button("Send test email"));
   await user.click(user.link("Open it in the inbox"));
+  await user.click(user.button("Leave for now"));
   await user.page.getByRole("link", { name: /News from Oslo.*kim@example.com.*Test/ }).waitFor();
   await htmlPart(user).getByText("Hi Ann<b>,").waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);

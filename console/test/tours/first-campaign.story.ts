@@ -97,6 +97,7 @@ async function writeEmail(user: User) {
   await checkAccessibility(user, "template");
   await button(page, "Save template").click();
   await user.button("Duplicate…").waitFor();
+  await user.link("Templates").click();
 }
 
 test(

@@ -94,6 +94,7 @@ async function publishWelcomeSeries(user: User, onPicture: ScreenshotCallback) {
   const { page } = user;
   await user.navigateTo("Journeys");
   await user.link("New journey").click();
+  await user.link("Start from scratch").click();
   await fillField(page, "Name", "Welcome");
   await fillField(page, "Signal", "web.signup");
   await addEmailStep(user, "Welcome to Fern", "Thank you for joining us.");

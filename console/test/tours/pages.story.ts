@@ -23,6 +23,7 @@ const pages = {
   "Quick loan": `${basePath}/journeys/loan#at=applied`,
   "From sign-up to first order": `${basePath}/journeys/welcome/edit#at=confirmed&try=1`,
   "New journey": `${basePath}/draw`,
+  "Welcome series": `${basePath}/new-journey/welcome_series`,
   Records: `${basePath}/executions#journey=loan&visited=applied&colour=red`,
   "Export history": `${basePath}/records/export`,
   "Ada Lovelace": `${basePath}/customers#email=ada@example.com`,

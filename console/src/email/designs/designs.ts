@@ -50,29 +50,37 @@ export const blankDesign: Design = {
   sections: ({ greeting }) => [section([text([greeting])])],
 };
 
+const welcomeSections = (greeting: string, buttons: readonly string[]) => [
+  banner("banner_hills.gif", "The sun rising over hills"),
+  section(
+    [
+      heading(1, "We’re glad you’re here", CENTRED),
+      text([greeting, "Thank you for joining us. Here are three good ways to begin."], CENTRED),
+      ...buttons,
+    ],
+    LARGE_PADDING,
+  ),
+  columns(
+    [
+      column(headingWithText("Explore", "See what’s new, and find your favourites.", CENTRED)),
+      column(headingWithText("Follow", "Add us to your contacts for news.", CENTRED)),
+      column(headingWithText("Ask", "We’re always happy to help.", CENTRED)),
+    ],
+    LIGHT_SECTION_STYLE,
+  ),
+  section([text(["See you soon!"], { ...MUTED_TEXT_STYLE, ...CENTRED })], { padding: "20px 16px 0 16px" }),
+];
+
 export const welcomeDesign: Design = {
   title: "Welcome",
   subject: "Welcome! We’re glad you’re here",
-  sections: ({ greeting, website }) => [
-    banner("banner_hills.gif", "The sun rising over hills"),
-    section(
-      [
-        heading(1, "We’re glad you’re here", CENTRED),
-        text([greeting, "Thank you for joining us. Here are three good ways to begin."], CENTRED),
-        button("Get started", website),
-      ],
-      LARGE_PADDING,
-    ),
-    columns(
-      [
-        column(headingWithText("Explore", "See what’s new, and find your favourites.", CENTRED)),
-        column(headingWithText("Follow", "Add us to your contacts for news.", CENTRED)),
-        column(headingWithText("Ask", "We’re always happy to help.", CENTRED)),
-      ],
-      LIGHT_SECTION_STYLE,
-    ),
-    section([text(["See you soon!"], { ...MUTED_TEXT_STYLE, ...CENTRED })], { padding: "20px 16px 0 16px" }),
-  ],
+  sections: ({ greeting, website }) => welcomeSections(greeting, [button("Get started", website)]),
+};
+
+/** Can be sent without editing, because it has no button unless there is a website to lead to. */
+export const finishedWelcomeDesign: Design = {
+  ...welcomeDesign,
+  sections: (values) => (values.website === "" ? welcomeSections(values.greeting, []) : welcomeDesign.sections(values)),
 };
 
 const newsletterDesign: Design = {

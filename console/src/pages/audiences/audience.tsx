@@ -26,7 +26,7 @@ import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
 import style from "./audiences.module.css";
 import { MembersPanel } from "./members";
-import { StartJourneyDialog } from "./start-journey";
+import { StartJourneyDialog } from "../../enrolment/start-journey";
 import { ComputingTag, IncompleteNotice, isReady, AudienceUsage } from "./status";
 import { MembershipExplainer } from "./why";
 

@@ -2,11 +2,12 @@
 import { useState } from "react";
 import { callWrite, refreshAll } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
-import { announce, Button, ErrorBox, MutedText, Page, useActorFields, useWrite } from "../../components";
+import { announce, Button, ErrorBox, Icon, MutedText, useActorFields, useWrite } from "../../components";
 import { EmailEditor } from "../../email";
+import { EditorWindow } from "../../email/editor-window";
+import { LeaveGuard, UnsavedChangesDialog } from "../../email/unsaved-changes";
 import { broadcastTitle } from "../../format/states";
 import type { BroadcastChoices } from "./choices";
-import { useWarningBeforeClosing } from "./use-composition";
 
 interface EditEmailPageProps {
   workspace: string;
@@ -18,7 +19,8 @@ interface EditEmailPageProps {
 export function EditEmailPage({ workspace, name, content, close }: EditEmailPageProps) {
   const [expectedEmail] = useState(content.email);
   const [email, setEmail] = useState(content.email);
-  useWarningBeforeClosing(email !== expectedEmail);
+  const [isClosing, setClosing] = useState(false);
+  const isChanged = email !== expectedEmail;
   const who = useActorFields({ why: false });
   const save = useWrite(async () => {
     await callWrite(Audiences.method.editBroadcast, { workspace, name, email, expectedEmail, actor: who.actor() });
@@ -27,16 +29,18 @@ export function EditEmailPage({ workspace, name, content, close }: EditEmailPage
     close();
   });
   return (
-    <Page
+    <EditorWindow
       title={broadcastTitle(name)}
       named={broadcastTitle(name)}
+      back={
+        <Button look="quiet" onClick={() => (isChanged ? setClosing(true) : close())}>
+          <Icon name="back" /> Broadcast
+        </Button>
+      }
       actions={
-        <>
-          <Button onClick={close}>Cancel</Button>
-          <Button look="primary" disabled={save.busy || who.needs.length > 0} onClick={save.submit}>
-            Save email
-          </Button>
-        </>
+        <Button look="primary" disabled={save.busy || who.needs.length > 0} onClick={save.submit}>
+          Save email
+        </Button>
       }
     >
       <MutedText>
@@ -46,6 +50,10 @@ export function EditEmailPage({ workspace, name, content, close }: EditEmailPage
       {save.error && <ErrorBox error={save.error} />}
       {who.fields}
       <EmailEditor messageClass="broadcast" workspace={workspace} value={email} onChange={setEmail} />
-    </Page>
+      {isClosing && (
+        <UnsavedChangesDialog title="Close without saving?" stay={() => setClosing(false)} discard={close} />
+      )}
+      <LeaveGuard isUnsaved={() => isChanged} />
+    </EditorWindow>
   );
 }

@@ -11,7 +11,10 @@ import {
   Button,
   Checkbox,
   ConfirmDialog,
+  Dialog,
+  DialogForm,
   ErrorBox,
+  IconButton,
   MutedText,
   Panel,
   ReadResult,
@@ -19,7 +22,6 @@ import {
   TextField,
   useWrite,
 } from "../../components";
-import { EmailEditor } from "../../email";
 import { newEmailText } from "../../email/new-email";
 import { EmailReview } from "../../email/review";
 import { humaniseId } from "../../format/states";
@@ -73,34 +75,42 @@ function MessageOptions({ workspace, content, choose }: StepProps) {
   );
 }
 
-function InlineEmailFields(props: StepProps) {
+/** The buttons beside the editor of a broadcast's own email. */
+export function InlineEmailActions(props: StepProps) {
   const { workspace, content, choose } = props;
-  const [isDiscarding, setDiscarding] = useState(false);
+  const [dialog, setDialog] = useState<"options" | "discard">();
+  const close = () => setDialog(undefined);
   // Only the command line gives an email of its own a second subject.
   const [hasSecondSubject] = useState(content.subject !== "");
+  const hasTopics = useTopics(workspace).length > 0;
   return (
     <>
-      <Panel>
-        <div className={style.emailOptions}>
-          {hasSecondSubject && <SubjectField {...props} />}
-          <MessageOptions {...props} />
-          <Button small look="quiet" onClick={() => setDiscarding(true)}>
-            Discard this email…
-          </Button>
-        </div>
-      </Panel>
-      <EmailEditor
-        messageClass="broadcast"
-        workspace={workspace}
-        value={content.email}
-        onChange={(email) => choose({ email })}
-      />
-      {isDiscarding && (
+      <Button onClick={() => setDialog("options")}>{hasTopics ? "Topic and options…" : "Options…"}</Button>
+      <IconButton icon="trash" label="Discard this email…" onClick={() => setDialog("discard")} />
+      {dialog === "options" && (
+        <Dialog title="Options" close={close}>
+          <DialogForm
+            onSubmit={(event) => {
+              event.preventDefault();
+              close();
+            }}
+            buttons={
+              <Button type="submit" look="primary">
+                Done
+              </Button>
+            }
+          >
+            {hasSecondSubject && <SubjectField {...props} />}
+            <MessageOptions {...props} />
+          </DialogForm>
+        </Dialog>
+      )}
+      {dialog === "discard" && (
         <ConfirmDialog
           danger
           title="Discard this email"
           verb="Discard email"
-          close={() => setDiscarding(false)}
+          close={close}
           act={async () => choose({ email: "", subject: undefined })}
           done="Email discarded"
         >
@@ -111,7 +121,8 @@ function InlineEmailFields(props: StepProps) {
   );
 }
 
-function EmailChoice(props: StepProps) {
+/** The step until the broadcast has an email of its own, which opens in the editor. */
+export function MessageStep(props: StepProps) {
   const { workspace, content, choose } = props;
   const { template } = content;
   const read = useRead(Templates.method.list, { workspace });
@@ -175,9 +186,6 @@ function EmailChoice(props: StepProps) {
     </Panel>
   );
 }
-
-export const MessageStep = (props: StepProps) =>
-  props.content.email === "" ? <EmailChoice {...props} /> : <InlineEmailFields {...props} />;
 
 const PREVIEW_CANDIDATES = 20;
 

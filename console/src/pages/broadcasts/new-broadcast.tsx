@@ -3,12 +3,15 @@ import { useState } from "react";
 import { type BroadcastStep, broadcastSteps, Link, navigate } from "../../routing";
 import { useRead } from "../../api";
 import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
-import { Button, EmptyState, MutedText, Page, ReadResult, Tag } from "../../components";
+import { Button, buttonClass, EmptyState, Icon, MutedText, Page, ReadResult, Tag } from "../../components";
+import { EmailEditor } from "../../email";
+import { EditorWindow } from "../../email/editor-window";
+import { LeaveGuard } from "../../email/unsaved-changes";
 import { broadcastTitle, humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, inlineEmailSubject } from "./choices";
 import { DraftActions, SaveAsDraftButton, supportsInlineEmails } from "./drafts";
-import { MessagePreview, MessageStep } from "./message";
+import { InlineEmailActions, MessagePreview, MessageStep } from "./message";
 import { ReviewStep } from "./review";
 import { AudienceStep, isDateTime, TimeStep } from "./steps";
 import { loadEdits, type NewBroadcastRoute, storeEdits, useBroadcastComposer } from "./use-composition";
@@ -28,6 +31,30 @@ function pageTitle({ draft, resendOf }: NewBroadcastRoute): string {
   return resendOf ? `Resend “${broadcastTitle(resendOf)}”` : "New broadcast";
 }
 
+interface StepListProps {
+  current: number;
+  furthest: number;
+  show: (step: BroadcastStep) => void;
+}
+
+const StepList = ({ current, furthest, show }: StepListProps) => (
+  <ol className={style.steps} aria-label="Steps">
+    {broadcastSteps.map((step, position) => (
+      <li key={step}>
+        <button
+          type="button"
+          aria-current={position === current ? "step" : undefined}
+          data-reached={position <= current}
+          disabled={position > furthest}
+          onClick={() => show(step)}
+        >
+          {position + 1}. {humaniseId(step)}
+        </button>
+      </li>
+    ))}
+  </ol>
+);
+
 function Composer({ place, saved }: { place: NewBroadcastRoute; saved: BroadcastDraft | undefined }) {
   const { workspace, draft } = place;
   const composition = useBroadcastComposer(place, saved);
@@ -41,49 +68,80 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
   const choose = (choices: Partial<BroadcastChoices>) => composition.choose(choices, step);
 
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
+  const next = (
+    <Button look="primary" disabled={index >= furthest} onClick={() => show(broadcastSteps[index + 1])}>
+      Next
+    </Button>
+  );
+  const draftActions =
+    draft === undefined ? (
+      supportsInlineEmails() && <SaveAsDraftButton workspace={workspace} step={step} composition={composition} />
+    ) : (
+      <DraftActions workspace={workspace} name={draft} composition={composition} />
+    );
+  const steps = <StepList current={index} furthest={furthest} show={show} />;
+  const guard = (
+    <LeaveGuard
+      isUnsaved={() => composition.hasUnsavedEmail}
+      staysOpen={(to) =>
+        to.page === "new-broadcast" &&
+        to.workspace === workspace &&
+        to.draft === draft &&
+        to.resendOf === place.resendOf
+      }
+      forget={composition.discardEdits}
+    />
+  );
+
+  if (step === "message" && content.email !== "") {
+    const isLeftOver = content.email === leftoverEmail;
+    return (
+      <EditorWindow
+        title={pageTitle(place)}
+        named={pageTitle(place)}
+        back={
+          <Link to={{ page: "broadcasts" }} className={buttonClass({ look: "quiet" })}>
+            <Icon name="back" /> Broadcasts
+          </Link>
+        }
+        status={index >= furthest && "The email needs a subject."}
+        actions={
+          <>
+            {steps}
+            <InlineEmailActions workspace={workspace} content={content} choose={choose} />
+            {draftActions}
+            {next}
+          </>
+        }
+      >
+        {isLeftOver && <MutedText>You started this email earlier in this tab. To start again, discard it.</MutedText>}
+        <EmailEditor
+          messageClass="broadcast"
+          workspace={workspace}
+          value={content.email}
+          onChange={(email) => choose({ email })}
+        />
+        {guard}
+      </EditorWindow>
+    );
+  }
+
   const Form = step === "review" ? undefined : formsByStep[step];
-  const isWriting = step === "message" && content.email !== "";
   return (
     <Page
       title={pageTitle(place)}
       named={pageTitle(place)}
       beside={draft !== undefined && <Tag tone="quiet">Draft</Tag>}
-      actions={
-        draft === undefined ? (
-          supportsInlineEmails() && <SaveAsDraftButton workspace={workspace} step={step} composition={composition} />
-        ) : (
-          <DraftActions workspace={workspace} name={draft} composition={composition} />
-        )
-      }
+      actions={draftActions}
     >
-      <div className={isWriting || step === "review" ? style.stack : style.wizard}>
-        <ol className={style.steps} aria-label="Steps">
-          {broadcastSteps.map((one, position) => (
-            <li key={one}>
-              <button
-                type="button"
-                aria-current={one === step ? "step" : undefined}
-                data-reached={position <= index}
-                disabled={position > furthest}
-                onClick={() => show(one)}
-              >
-                {position + 1}. {humaniseId(one)}
-              </button>
-            </li>
-          ))}
-        </ol>
+      <div className={step === "review" ? style.stack : style.wizard}>
+        {steps}
         {Form ? (
           <>
-            {isWriting && content.email === leftoverEmail && (
-              <MutedText>You started this email earlier in this tab. To start again, discard it below.</MutedText>
-            )}
             <Form workspace={workspace} content={content} choose={choose} />
-            <div className={style.buttons} data-sticky={isWriting || undefined}>
+            <div className={style.buttons}>
               {back}
-              <Button look="primary" disabled={index >= furthest} onClick={() => show(broadcastSteps[index + 1])}>
-                Next
-              </Button>
-              {isWriting && index >= furthest && <MutedText>The email needs a subject.</MutedText>}
+              {next}
             </div>
             {step === "message" && content.template !== "" && (
               <MessagePreview workspace={workspace} content={content} />
@@ -102,6 +160,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
           />
         )}
       </div>
+      {guard}
     </Page>
   );
 }

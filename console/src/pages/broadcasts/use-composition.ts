@@ -1,6 +1,6 @@
 // The broadcast that is being written. Whatever is neither in the address nor in a saved draft is kept in the tab's
 // storage, so that reloading or leaving the page loses nothing.
-import { useEffect, useState } from "react";
+import { useState } from "react";
 import type { BroadcastDraft } from "../../api/audiences/audiences";
 import { navigate, type WorkspaceRoute } from "../../routing";
 import { type BroadcastChoices, completeChoices } from "./choices";
@@ -34,14 +34,6 @@ export function storeEdits(id: CompositionId, edits: UnsavedEdits | undefined) {
   }
 }
 
-export function useWarningBeforeClosing(isNeeded: boolean) {
-  useEffect(() => {
-    const mounted = new AbortController();
-    if (isNeeded) addEventListener("beforeunload", (event) => event.preventDefault(), { signal: mounted.signal });
-    return () => mounted.abort();
-  }, [isNeeded]);
-}
-
 export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastDraft | undefined) {
   const [edits, setEdits] = useState(() => loadEdits(place));
   const updateEdits = (next: UnsavedEdits | undefined) => {
@@ -53,7 +45,6 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
   const content = completeChoices({ ...(isDraft ? saved?.content : place), ...edits?.choices });
   const revision = BigInt(edits?.revision ?? saved?.revision ?? 0);
   const isSaved = !!saved && JSON.stringify(content) === JSON.stringify(completeChoices(saved.content));
-  useWarningBeforeClosing(!isSaved && content.email !== "");
 
   /** `step` is the one being shown, which stays open even if the address asked for a later one. */
   const choose = (choices: Partial<BroadcastChoices>, step: NewBroadcastRoute["step"]) => {
@@ -70,7 +61,9 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
     updateEdits(hasMore ? { choices: latest, revision: String(draft.revision) } : undefined);
   };
 
-  return { content, revision, isSaved, choose, rebase, discardEdits: () => updateEdits(undefined) };
+  const hasUnsavedEmail = !isSaved && content.email !== "";
+
+  return { content, revision, isSaved, hasUnsavedEmail, choose, rebase, discardEdits: () => updateEdits(undefined) };
 }
 
 export type BroadcastComposerState = ReturnType<typeof useBroadcastComposer>;

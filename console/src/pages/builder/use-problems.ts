@@ -44,19 +44,24 @@ interface ValidationResult {
   isKey: (path: Path) => boolean;
 }
 
+async function validateOnServer(workspace: string, text: string, signal?: AbortSignal): Promise<ValidationResult> {
+  // The schema is only needed to place the server's problems, so it is loaded with the first of them.
+  const [{ problems }, { schemasAt }] = await Promise.all([
+    call(Journeys.method.validate, { workspace, text }, signal),
+    import("../../document/schema"),
+  ]);
+  return { text, problems, isKey: (path) => schemasAt(path).length > 0 };
+}
+
 /** Validates 250 ms after the last change. Only the response for the newest text counts. */
 function useServerValidation(workspace: string, text: string): ValidationResult | undefined {
   const [validated, setValidated] = useState<ValidationResult>();
   useEffect(() => {
     const control = new AbortController();
     const timer = setTimeout(() => {
-      // The schema is only needed to place the server's problems, so it is loaded with the first of them.
-      Promise.all([
-        call(Journeys.method.validate, { workspace, text }, control.signal),
-        import("../../document/schema"),
-      ]).then(
-        ([{ problems }, { schemasAt }]) => {
-          if (!control.signal.aborted) setValidated({ text, problems, isKey: (path) => schemasAt(path).length > 0 });
+      validateOnServer(workspace, text, control.signal).then(
+        (result) => {
+          if (!control.signal.aborted) setValidated(result);
         },
         (error: unknown) => {
           if (!control.signal.aborted)
@@ -165,6 +170,31 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
   });
 }
 
+function ownFindings(text: string, properties: PropertiesBySignal, signalData: SignalDataContext) {
+  const reading = parseJourney(text);
+  const own = "value" in reading ? checkJourney(reading.value) : [];
+  if ("journey" in reading) own.push(...checkVariableSignals(reading.journey, reading.value, properties));
+  if ("journey" in reading)
+    own.push(...checkMissedConversions(reading.journey), ...checkMistimedConditions(reading.journey));
+  if ("journey" in reading) {
+    const { journey, value } = reading;
+    own.push(...checkSignalFields(journey, value, signalData), ...checkRecordKey(journey, value, signalData.received));
+    own.push(...checkEarlyUnsubscribes(journey, value));
+  }
+  return own;
+}
+
+/** Checks a text once, as `useProblems` does while it is edited. Rejects if the server cannot check it. */
+export async function findProblems(
+  workspace: string,
+  text: string,
+  properties: PropertiesBySignal,
+  signalData: SignalDataContext,
+): Promise<LocatedProblem[]> {
+  const own = ownFindings(text, properties, signalData).map((finding, index) => locateProblem(text, finding, index));
+  return [...own, ...serverProblems(await validateOnServer(workspace, text))];
+}
+
 export interface ProblemsState {
   /** Errors first, then in the order of the text. */
   list: readonly LocatedProblem[];
@@ -187,19 +217,7 @@ export function useProblems(
   const validated = useServerValidation(workspace, text);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
   return useMemo(() => {
-    const reading = parseJourney(text);
-    const own = "value" in reading ? checkJourney(reading.value) : [];
-    if ("journey" in reading) own.push(...checkVariableSignals(reading.journey, reading.value, properties));
-    if ("journey" in reading)
-      own.push(...checkMissedConversions(reading.journey), ...checkMistimedConditions(reading.journey));
-    if ("journey" in reading) {
-      const { journey, value } = reading;
-      own.push(
-        ...checkSignalFields(journey, value, signalData),
-        ...checkRecordKey(journey, value, signalData.received),
-      );
-      own.push(...checkEarlyUnsubscribes(journey, value));
-    }
+    const own = ownFindings(text, properties, signalData);
     if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN_MESSAGE, warning: false, blank: false });
     const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,

@@ -4,6 +4,7 @@ import { buttonClass, Icon, Panel, MutedText, ScreenReaderText } from "../../com
 import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
 import { EmailSetup, Source } from "../../api/messaging/email-setup";
 import { useSession } from "../../api/access/session";
+import { Integrations } from "../../api/integrations/integrations";
 import { supportsBrand } from "../../api/workspaces/brand";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./home.module.css";
@@ -37,6 +38,7 @@ export default function ChecklistPanel({
     { workspace, countOnly: true },
     { when: can("executions.read", workspace), every: false },
   ).data;
+  const connected = useRead(Integrations.method.list, { workspace }, { when: can("endpoints.write", workspace) }).data;
   const sending: ChecklistStep = {
     title: "Set up sending",
     text: "Connect your email provider, choose the sender and send yourself a test.",
@@ -53,9 +55,17 @@ export default function ChecklistPanel({
     to: { page: "settings", part: "brand" },
     ready: true,
   };
+  const connecting: ChecklistStep = {
+    title: "Connect your shop or application",
+    text: "Shopify, WooCommerce, Stripe, Calendly and others then report each order, payment or booking.",
+    done: connected?.integrations.some(({ incoming }) => incoming) ?? false,
+    action: "Connect an application",
+    to: { page: "integrations" },
+    ready: true,
+  };
   const importing: ChecklistStep = {
     title: "Import your contacts",
-    text: "Upload a list from a spreadsheet or another tool. You review it before anything changes.",
+    text: "Upload your application’s export, or a list from a spreadsheet. You review it before anything changes.",
     done: Boolean(listed?.count),
     action: "Import a list",
     to: { page: "customer-import" },
@@ -63,27 +73,22 @@ export default function ChecklistPanel({
   };
   const steps: ChecklistStep[] = [
     ...(setup && setup.source !== Source.INBOX ? [sending] : []),
-    ...(listed ? [importing] : []),
     ...(supportsBrand() && can("workspace.write", workspace) ? [branding] : []),
+    // An import that follows the connection is linked to that application's customers.
+    ...(connected ? [connecting] : []),
+    ...(listed ? [importing] : []),
     {
-      title: "Draft a journey",
-      text: "A journey is the stages that a customer goes through, and the emails they get on the way. Start from an example or a blank canvas.",
-      done: live !== undefined || draft !== undefined,
-      action: "Create a journey",
-      to: { page: "builder" },
+      title: "Switch on a journey",
+      text: "Choose a ready journey, such as a welcome series or an abandoned checkout, or build your own.",
+      done: live !== undefined,
+      ...(draft
+        ? { action: "Open your draft", to: { page: "builder", draft: draft.journey } }
+        : { action: "Choose a journey", to: { page: "new-journey" } }),
       ready: true,
     },
     {
-      title: "Test and publish it",
-      text: "Try it with a simulated customer in the builder, then publish it to make it live.",
-      done: live !== undefined,
-      action: "Open your draft",
-      to: { page: "builder", draft: draft?.journey },
-      ready: draft !== undefined,
-    },
-    {
-      title: "Start it for a customer",
-      text: "Add a test customer on the journey’s page, and watch them move through it.",
+      title: "See your first customer enter",
+      text: "Wait for a real one, or add a test customer on the journey’s page.",
       done: false,
       action: "Open the journey",
       to: live ? { page: "journey", name: live.name } : { page: "journeys" },
@@ -122,7 +127,7 @@ export default function ChecklistPanel({
         ))}
       </ol>
       <p className={style.later}>
-        You can also <Link to={{ page: "integrations" }}>connect an application</Link> or{" "}
+        You can also <Link to={{ page: "forms" }}>add a sign-up form</Link> or{" "}
         <Link to={{ page: "broadcasts" }}>send a one-off email</Link>.
       </p>
     </Panel>

@@ -152,7 +152,10 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
           <Link to={{ page: "templates" }} className={buttonClass()}>
             Email templates
           </Link>
-          <Link to={{ page: "builder" }} className={buttonClass({ look: journeys.length > 0 ? "primary" : undefined })}>
+          <Link
+            to={{ page: "new-journey" }}
+            className={buttonClass({ look: journeys.length > 0 ? "primary" : undefined })}
+          >
             New journey
           </Link>
         </>
@@ -165,7 +168,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
               <EmptyState
                 title={fresh.length > 0 ? "No published journeys yet" : "No journeys yet"}
                 action={
-                  <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
+                  <Link to={{ page: "new-journey" }} className={buttonClass({ look: "primary" })}>
                     Create a journey
                   </Link>
                 }

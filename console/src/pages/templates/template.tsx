@@ -1,13 +1,15 @@
 // The page of a template or layout.
 import { useState } from "react";
-import { navigate, type WorkspaceRoute } from "../../routing";
-import { Button, ConfirmDialog, Dialog, Menu, Page, Time, useActorFields } from "../../components";
+import { Link, navigate, type WorkspaceRoute } from "../../routing";
+import { Button, buttonClass, ConfirmDialog, Dialog, Icon, Menu, Time, useActorFields } from "../../components";
 import { humaniseId } from "../../format/states";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
-import { isLayout, loadDraft, storeDraft } from "../../email/draft";
+import { draftNames, isLayout, loadDraft, storeDraft } from "../../email/draft";
+import { EditorWindow } from "../../email/editor-window";
 import { splitVariantName, templateTitle } from "../../email/language";
 import { TemplateForm } from "../../email/template-form";
+import { LeaveGuard } from "../../email/unsaved-changes";
 import { useSenders } from "../../email/use-senders";
 import { TemplateUsage } from "./card";
 import { DuplicateDialog } from "./duplicate";
@@ -80,11 +82,24 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
   const [duplicating, setDuplicating] = useState(false);
   const [using, setUsing] = useState(false);
   const [deleting, setDeleting] = useState(false);
+
+  // The tabs of a template's languages keep one another's changes.
+  const isThisTemplate = (other: string) => splitVariantName(other)[0] === base;
+  const changedLanguages = () => draftNames(workspace).filter(isThisTemplate);
+  const forgetChanges = () => {
+    for (const changed of changedLanguages()) storeDraft(workspace, changed, undefined);
+  };
+
   return (
-    <Page
+    <EditorWindow
       title={humaniseId(base)}
       named={templateTitle(name)}
-      beside={
+      back={
+        <Link to={{ page: "templates" }} className={buttonClass({ look: "quiet" })}>
+          <Icon name="back" /> Templates
+        </Link>
+      }
+      status={
         saved ? (
           <>
             Saved <Time at={saved.savedAt} /> by {saved.actor}
@@ -97,6 +112,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
       }
       actions={
         <>
+          <LanguageTabs workspace={workspace} name={name} />
           {saved && (
             <Button needs="journeys.publish" onClick={() => setDuplicating(true)}>
               Duplicate…
@@ -116,13 +132,10 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
               ]}
             />
           )}
+          <div ref={setBar} className={style.buttons} />
         </>
       }
     >
-      <div className={style.bar}>
-        <LanguageTabs workspace={workspace} name={name} />
-        <div ref={setBar} className={style.buttons} />
-      </div>
       <TemplateForm key={`${workspace}/${name}/${restores}`} workspace={workspace} name={name} bar={bar} />
       {duplicating && <DuplicateDialog workspace={workspace} name={base} close={() => setDuplicating(false)} />}
       {browsing && saved && (
@@ -130,6 +143,11 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
       )}
       {using && <UseInJourneyDialog workspace={workspace} name={base} close={() => setUsing(false)} />}
       {deleting && saved && <DeleteDialog workspace={workspace} saved={saved} close={() => setDeleting(false)} />}
-    </Page>
+      <LeaveGuard
+        isUnsaved={() => changedLanguages().length > 0}
+        staysOpen={(to) => to.page === "template" && to.workspace === workspace && isThisTemplate(to.name)}
+        forget={forgetChanges}
+      />
+    </EditorWindow>
   );
 }

@@ -95,6 +95,7 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
         <TemplateDialog
           workspace={workspace}
           name={openName}
+          isUnnamed={template === ""}
           plainMessage={{ subject: textAtKey("subject"), text: withoutFooter(textAtKey("text")) }}
           journey={(text) => draftWithTemplate(openName, text)}
           fields={[...signalFields, { name: "Variables of this journey", fields: variables }]}

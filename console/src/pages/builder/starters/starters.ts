@@ -1,5 +1,10 @@
 // The starter journeys. They are read from examples/, which the demo and the examples' own tests use too.
-import { type Value, parsePlainValue, textOf, valueAt } from "../../../document";
+import { clusterFeatureLevel } from "../../../api/access/session";
+import { type Value, applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
+import { duplicateJourney } from "../../../document/duplicate";
+import { firstUnusedId, slugify } from "../../../document/ids";
+import { prepareNewJourney } from "../../../document/new-journey";
+import { BLANK_TITLE } from "../gestures";
 
 const starterFiles = import.meta.glob<string>("/examples/{webinar,cart,home-loan,property,onboarding}/*.yaml", {
   query: "?raw",
@@ -31,3 +36,13 @@ function loadStarter(folder: string): Starter {
 }
 
 export const starters = starterFolders.map(loadStarter);
+
+/** The text that replaces a blank journey. It keeps that journey's time zone, and a name that has already been typed. */
+export function starterText(starter: Starter, blank: string, takenIds: readonly string[]): string {
+  const typed = textOf(valueAt(parsePlainValue(blank), ["title"]));
+  const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
+  const source = prepareNewJourney(starter.text, clusterFeatureLevel());
+  const copy = duplicateJourney(source, firstUnusedId(slugify(title, "journey"), takenIds), title);
+  const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(blank), ["zone"]);
+  return zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));
+}

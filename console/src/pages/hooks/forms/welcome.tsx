@@ -5,6 +5,8 @@ import { call, callWrite, Journeys, refreshAll, toApiError, useApiQuery } from "
 import { clusterFeatureLevel } from "../../../api/access/session";
 import type { FormDetails, Hook } from "../../../api/integrations/hooks";
 import { createUnderFreeId } from "../../../api/journeys/journey-ids";
+import { Templates } from "../../../api/messaging/templates";
+import { supportsBrand } from "../../../api/workspaces/brand";
 import { SignalCatalogue } from "../../../api/signals/catalogue";
 import { zoneForNewJourney } from "../../../api/workspaces/workspaces";
 import { Button, ErrorBox, Panel, ReadResult, useWrite } from "../../../components";
@@ -13,7 +15,11 @@ import { slugify } from "../../../document/ids";
 import { prepareNewJourney } from "../../../document/new-journey";
 import { currentUserName } from "../../../format/me";
 import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
-import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../../../format/person";
+import { finishedWelcomeDesign } from "../../../email/designs/designs";
+import { printTemplate } from "../../../email/draft";
+import { designedTemplate, loadStarterContext, markdownTemplate } from "../../../email/starter";
+import { nameFromSubject } from "../../../email/template-name";
+import { clientSideError, OperationError } from "../../../format/api-error";
 import { journeyTitle } from "../../../format/states";
 import style from "./forms.module.css";
 import { formTitle } from "./settings";
@@ -26,29 +32,41 @@ interface WelcomeProps {
   details: FormDetails;
 }
 
-function welcomeEmail({ form }: Hook) {
-  const { fields = [], topics = [] } = form ?? {};
-  const nameField =
-    fields.find((name) => FIRST_NAME_PATTERN.test(name) || FULL_NAME_PATTERN.test(name)) ?? "first_name";
-  return {
-    to: "{{ customer.email }}",
-    topic: topics[0],
-    subject: "Welcome",
-    text: `Hi {{ customer.${nameField} | default: "there" }},\n\nThanks for signing up.\n\nUnsubscribe (unsubscribe:)`,
-  };
+/** Saves the Welcome design in the workspace's brand, and returns the template's name. */
+async function createWelcomeTemplate({ workspace, hook }: WelcomeProps, title: string): Promise<string> {
+  // A new subscriber has only the form's fields to be greeted by.
+  const context = { ...(await loadStarterContext(workspace)), attributes: hook.form?.fields ?? [] };
+  const text = printTemplate(
+    supportsBrand()
+      ? designedTemplate(context, finishedWelcomeDesign)
+      : markdownTemplate(context, "Welcome", "Thanks for signing up."),
+  );
+
+  const { templates } = await call(Templates.method.list, { workspace });
+  const name = nameFromSubject(
+    title,
+    templates.map((template) => template.name),
+  );
+  const request = { workspace, name, text, expectedRevision: 0n, actor: currentUserName() };
+  const { saved } = await callWrite(Templates.method.put, request);
+  if (!saved) throw new OperationError(clientSideError("Someone has just used the email’s name", "Try again."));
+  return name;
 }
 
 /** Returns the ID of the new draft. */
-async function createWelcomeDraft({ workspace, hook, details }: WelcomeProps): Promise<string> {
+async function createWelcomeDraft(form: WelcomeProps): Promise<string> {
+  const { workspace, hook, details } = form;
   const title = Array.from(`Welcome to ${formTitle(hook)}`)
     .slice(0, MAX_JOURNEY_TITLE_CHARACTERS)
     .join("");
+  const template = await createWelcomeTemplate(form, title);
+  const email = { to: "{{ customer.email }}", topic: hook.form?.topics[0], template };
   const definition = {
     title,
     zone: await zoneForNewJourney(workspace),
     reentry: { mode: "never" },
     entry: [{ on: details.confirmedType, where: details.confirmedWhere || undefined }],
-    stages: [{ stage: "welcomed", enter: [{ email: welcomeEmail(hook) }], end: NEUTRAL_OUTCOME }],
+    stages: [{ stage: "welcomed", enter: [{ email }], end: NEUTRAL_OUTCOME }],
   };
   return createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
     const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }), clusterFeatureLevel());
@@ -100,9 +118,12 @@ export function WelcomePanel(form: WelcomeProps) {
             </div>
           ) : (
             <div className={style.stack}>
-              <p>People who subscribe can get your broadcasts. To greet or tag them right away, publish a journey.</p>
+              <p>
+                People who subscribe can get your broadcasts. To greet or tag them right away, publish a journey, or
+                switch on the <Link to={{ page: "new-journey", name: "welcome_series" }}>welcome series</Link>.
+              </p>
               <div>
-                <Button needs="journeys.draft" look="primary" disabled={create.busy} onClick={create.submit}>
+                <Button needs="journeys.publish" look="primary" disabled={create.busy} onClick={create.submit}>
                   Create a welcome journey
                 </Button>
               </div>

@@ -1,25 +1,17 @@
 // Starts a journey for an audience's current members, after counting them.
 import { useState } from "react";
-import { navigate } from "../../routing";
-import { call, callWrite, Journeys, useDebounced, useRead } from "../../api";
-import { audienceTitle } from "../../api/audiences/audience-list";
-import { type Audience, Audiences, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
-import { useReachReview, useSampledReachReview } from "../../api/audiences/review";
-import {
-  Checkbox,
-  ConfirmDialog,
-  MoreOptions,
-  Notice,
-  SelectField,
-  ReadResult,
-  useActorFields,
-} from "../../components";
-import { EstimatedReach, ReachSummary, useRecipientLimit } from "../../components/reach";
-import { missingFieldsWarning, useSignalData } from "../../components/signal-data";
-import { LiveJourneyEmails } from "../../email/journey-emails";
-import { newIdempotencyId } from "../../format/ids";
-import { pluralise } from "../../format/numbers";
-import { journeyTitle } from "../../format/states";
+import { navigate } from "../routing";
+import { call, callWrite, Journeys, useDebounced, useRead } from "../api";
+import { audienceTitle } from "../api/audiences/audience-list";
+import { type Audience, Audiences, COUNT_TIMEOUT_MS } from "../api/audiences/audiences";
+import { useReachReview, useSampledReachReview } from "../api/audiences/review";
+import { Checkbox, ConfirmDialog, MoreOptions, Notice, SelectField, ReadResult, useActorFields } from "../components";
+import { EstimatedReach, ReachSummary, useRecipientLimit } from "../components/reach";
+import { missingFieldsWarning, useSignalData } from "../components/signal-data";
+import { LiveJourneyEmails } from "../email/journey-emails";
+import { newIdempotencyId } from "../format/ids";
+import { pluralise } from "../format/numbers";
+import { journeyTitle } from "../format/states";
 
 interface EnrolmentChoices {
   workspace: string;
@@ -41,18 +33,18 @@ function reviewQuery(dialogId: string, choices: EnrolmentChoices, json: string) 
   return [key, request, choices.journey !== ""] as const;
 }
 
-export function StartJourneyDialog({
-  workspace,
-  audience,
-  close,
-}: {
+interface StartJourneyDialogProps {
   workspace: string;
   audience: Audience;
+  /** The journey that is selected at first. */
+  journey?: string;
   close: () => void;
-}) {
+}
+
+export function StartJourneyDialog({ workspace, audience, journey: proposed = "", close }: StartJourneyDialogProps) {
   const who = useActorFields({ why: false });
   const [id] = useState(newIdempotencyId);
-  const [journey, setJourney] = useState("");
+  const [journey, setJourney] = useState(proposed);
   const [again, setAgain] = useState(false);
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const choices = { workspace, audience: audience.name, journey, again };

@@ -1,0 +1,85 @@
+// Checks a ready journey's draft as the builder does before publishing, and publishes it.
+import { Journeys, type PublishResponse, call, callWrite } from "../../../api";
+import { parsePlainValue } from "../../../document";
+import { reviewEmailsOf } from "../../../email/journey-emails";
+import { toSentence } from "../../../format/states";
+import { changeWording } from "../change-words";
+import { type OpenedDraft, deleteDraft, openDraft } from "../drafts";
+import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-data";
+import { countFailures } from "../tried";
+import type { WorkspaceVocabulary } from "../use-known";
+import { findProblems } from "../use-problems";
+
+export interface Finding {
+  text: string;
+  /** It prevents publishing. */
+  isError: boolean;
+}
+
+export interface CheckedDraft {
+  draft: OpenedDraft;
+  findings: Finding[];
+}
+
+export const asWarning = (text: string): Finding => ({ text: toSentence(text), isError: false });
+
+async function testFindings(workspace: string, { text, tests }: OpenedDraft): Promise<Finding[]> {
+  if (tests.trim() === "") return [];
+  const tried = await call(Journeys.method.try, { workspace, text, tests });
+  if (tried.passed) return [];
+
+  const failed = tried.tests.filter((test) => countFailures(test) > 0);
+  return failed.length > 0
+    ? failed.map(({ name }) => asWarning(`Its test “${name}” fails`))
+    : [asWarning("Its tests could not be run")];
+}
+
+async function emailFindings(workspace: string, { text }: OpenedDraft): Promise<Finding[]> {
+  const emails = await reviewEmailsOf(workspace, text);
+  const isShared = (warning: string) => emails.every(({ warnings }) => warnings.includes(warning));
+  return emails.flatMap(({ title, error, warnings }) => [
+    ...(error === "" ? [] : [asWarning(`The email “${title}” would fail to send: ${error}`)]),
+    ...warnings.map((warning) => asWarning(isShared(warning) ? warning : `In the email “${title}”, ${warning}`)),
+  ]);
+}
+
+async function problemFindings(workspace: string, { text }: OpenedDraft, known: WorkspaceVocabulary) {
+  const sent = listSentTemplates(parsePlainValue(text) ?? null);
+  const signalData = { received: known.received, templates: new Map(await loadTemplateTexts(workspace, sent)) };
+  const [problems, plan] = await Promise.all([
+    findProblems(workspace, text, known.properties, signalData),
+    call(Journeys.method.planPublish, { workspace, text }),
+  ]);
+
+  const words = changeWording("", text);
+  return [...problems, ...plan.problems].map(({ message, help, warning }): Finding => ({
+    text: toSentence(words.warning(help ? `${message}; ${help}` : message)),
+    isError: !warning,
+  }));
+}
+
+export async function checkDraft(workspace: string, name: string, known: WorkspaceVocabulary): Promise<CheckedDraft> {
+  const draft = await openDraft(workspace, name);
+  const findings = await Promise.all([
+    problemFindings(workspace, draft, known),
+    testFindings(workspace, draft),
+    emailFindings(workspace, draft),
+  ]);
+  return { draft, findings: findings.flat() };
+}
+
+/** Leaves out repetitions, and the warnings that the user has `seen`. */
+export function newFindings(findings: readonly Finding[], seen: readonly string[]): Finding[] {
+  const seenTexts = new Set(seen.map(toSentence));
+  const unseen = findings.filter(({ text, isError }) => isError || !seenTexts.has(text));
+  return unseen.filter(({ text }, index) => unseen.findIndex((other) => other.text === text) === index);
+}
+
+/** Publishes exactly what was checked, and never replaces a live version. */
+export async function publishDraft(workspace: string, draft: OpenedDraft, actor: string): Promise<PublishResponse> {
+  const { text, tests } = draft;
+  const response = await callWrite(Journeys.method.publish, { workspace, text, tests, actor, expectedLive: 0 });
+  // The journey is live even if this fails. Its page then shows the leftover draft.
+  await deleteDraft(workspace, draft).catch(() => undefined);
+  return response;
+}
