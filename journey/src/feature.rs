@@ -319,6 +319,8 @@ pub enum Feature {
     TrackingChoice,
     /// A workspace's own meanings, `means` in a stored preset, and purchases in dashboards.
     Meanings,
+    /// Entry rules that start when a customer becomes a subscriber.
+    NewSubscribers,
     /// Single opt-in, topic checkboxes and translations in forms, and the brand's privacy link.
     FormChoices,
     /// The notes with which an execution catches up after an awaited action's result, and sends the
@@ -516,6 +518,7 @@ impl Feature {
             }
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
             Feature::Meanings => (12, "meanings of signals"),
+            Feature::NewSubscribers => (12, "the trigger `email.subscription.started`"),
             Feature::FormChoices => {
                 (12, "single opt-in, optional topics, a form's language or a privacy link")
             }

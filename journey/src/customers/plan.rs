@@ -5,6 +5,7 @@
 use crate::customers::activity::OccurrenceRange;
 use crate::customers::audience::{ChangeCause, is_recent};
 use crate::customers::contact::list_answers::remember_list_answers;
+use crate::customers::contact::new_subscriber::{self, NEW_SUBSCRIBER_TRIGGER};
 use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
 use crate::customers::contact::{consent, tracking, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
@@ -197,6 +198,7 @@ pub fn plan_with_entry_caps(
 
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
     let changes = change.is_visible_to_expressions(&customer);
+    let may_subscribe = new_subscriber::may_subscribe(&customer, signal, &change);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
     }
@@ -221,10 +223,15 @@ pub fn plan_with_entry_caps(
         }
     }
 
-    let listening = catalog.journeys_starting_on(&signal.kind);
+    let subscribes = may_subscribe && new_subscriber::has_new_consent(&customer, at);
+    let mut listening = catalog.journeys_starting_on(&signal.kind);
+    if subscribes {
+        listening.extend(catalog.journeys_starting_on(NEW_SUBSCRIBER_TRIGGER));
+    }
     let mut planning = Planner {
         catalog,
         signal,
+        subscribes,
         at,
         is_full,
         changes_customer: changes,
@@ -236,7 +243,8 @@ pub fn plan_with_entry_caps(
 
     let journeys = runs::group_by_journey(&customer.runs, &listening);
     planning.parts.reserve(journeys.len());
-    let is_routine = !notice::is_internal(&signal.kind) && !catalog.may_start(&signal.kind);
+    let is_routine =
+        !subscribes && !notice::is_internal(&signal.kind) && !catalog.may_start(&signal.kind);
     for (journey, runs) in &journeys {
         match runs.as_slice() {
             [run] if is_routine && run.instance.is_none() && catalog.can_use_fast_path(journey) => {
@@ -312,6 +320,7 @@ pub(crate) fn plan_journey(
     let mut planning = Planner {
         catalog,
         signal,
+        subscribes: false,
         at,
         is_full,
         changes_customer: false,
@@ -328,6 +337,8 @@ pub(crate) fn plan_journey(
 struct Planner<'a> {
     catalog: &'a dyn Catalog,
     signal: &'a Signal,
+    /// Whether the signal has made the customer a subscriber.
+    subscribes: bool,
     at: Time,
     is_full: IsCapFull<'a>,
     /// Whether the signal changes a customer value that expressions can read.
@@ -341,7 +352,10 @@ struct Planner<'a> {
 impl Planner<'_> {
     fn plan_for_journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
         let live = self.catalog.version_for_entry(journey, &customer.key);
-        let starts = live.as_ref().is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
+        let starts = live.as_ref().is_some_and(|(_, live)| {
+            live.starts_on(&self.signal.kind)
+                || (self.subscribes && live.starts_on(NEW_SUBSCRIBER_TRIGGER))
+        });
 
         let mut concerned = false;
         if starts || runs.iter().any(|r| r.is_active()) {
@@ -362,7 +376,7 @@ impl Planner<'_> {
         let instance = instance_of(&compiled, customer, self.signal, self.at);
         let enters = !concerned || compiled.reentry == Reentry::Concurrent;
         if enters && starts {
-            match try_entry_rules(&compiled, customer, self.signal, self.at, self.is_full) {
+            match self.find_entry_rule(&compiled, customer) {
                 Ok(Admission::By(rule)) => {
                     self.plan_entry(&compiled, version, rule, customer, runs, instance);
                     return;
@@ -385,6 +399,21 @@ impl Planner<'_> {
 
         if !concerned {
             self.report_ended_run(runs, &instance);
+        }
+    }
+
+    /// Tries the rules for the signal's own type, and then those for a new subscriber.
+    fn find_entry_rule<'c>(
+        &self,
+        compiled: &'c CompiledJourney,
+        customer: &Customer,
+    ) -> Result<Admission<'c>, String> {
+        match try_entry_rules(compiled, customer, self.signal, self.at, self.is_full)? {
+            Admission::NoMatch if self.subscribes => {
+                let trigger = new_subscriber::as_trigger(self.signal);
+                try_entry_rules(compiled, customer, &trigger, self.at, self.is_full)
+            }
+            admission => Ok(admission),
         }
     }
 

@@ -21,6 +21,7 @@ mod texts;
 mod topic;
 mod wait;
 
+use crate::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
 use crate::feature::Feature;
 use crate::language::action_kind::ActionKind;
 use crate::language::compiled::{CompiledJourney, Facts};
@@ -388,6 +389,16 @@ impl<'k> JourneyCompiler<'k> {
                     &kind.place,
                     format!("`{}` cannot be a signal type: `{first}` means something else in expressions", kind.text),
                 );
+            }
+            if kind.text == NEW_SUBSCRIBER_TRIGGER {
+                self.features.insert(Feature::NewSubscribers);
+                if !kind.place.path.starts_with("entry") {
+                    self.problems.warning(
+                        &kind.place,
+                        format!("`{NEW_SUBSCRIBER_TRIGGER}` only starts journeys, so it never arrives here"),
+                        "use `email.subscription.confirmed` or `email.subscribed`",
+                    );
+                }
             }
             self.listens.insert(kind.text.clone());
             self.texts.uses.types.push((kind.text.clone(), kind.place.clone()));

@@ -12,7 +12,7 @@ pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
 pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 14] = [
+const BUILT_IN_TYPES: [&str; 15] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -23,6 +23,7 @@ const BUILT_IN_TYPES: [&str; 14] = [
     "email.sent",
     "email.subscribed",
     "email.subscription.confirmed",
+    "email.subscription.started",
     "email.tracking.agreed",
     "email.tracking.declined",
     "email.unsubscribed",

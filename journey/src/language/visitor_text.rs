@@ -4,6 +4,7 @@
 use crate::customers::contact::consent::{
     CONFIRMED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, SUBSCRIBED_SIGNAL,
 };
+use crate::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
 use crate::data::list::TAGS_ATTRIBUTE;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{
@@ -289,7 +290,8 @@ fn trigger_signal_types(transition: &Transition) -> &[String] {
 
 /// Whether signals of this type come from the owner of the address.
 fn is_confirmation(kind: &str) -> bool {
-    [CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL, PREFERENCES_CHANGED_SIGNAL].contains(&kind)
+    [CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL, PREFERENCES_CHANGED_SIGNAL, NEW_SUBSCRIBER_TRIGGER]
+        .contains(&kind)
 }
 
 fn needs_confirmation(transition: &Transition) -> bool {

@@ -37,6 +37,7 @@ mod messages;
 mod migrating;
 mod migration;
 mod migration_properties;
+mod new_subscribers;
 mod newest;
 mod notices;
 mod patterns;

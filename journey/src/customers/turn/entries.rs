@@ -6,9 +6,10 @@ use super::{
     TurnOutcome, TurnPurpose,
 };
 use crate::customers::audience::Audiences;
+use crate::customers::contact::new_subscriber::{self, NEW_SUBSCRIBER_TRIGGER};
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
-use crate::customers::plan::{Instance, PlanPart, instance_of, plan_journey};
+use crate::customers::plan::{Instance, PlanPart, instance_of, matches_entry_rule, plan_journey};
 use crate::customers::waiting::{
     EntryChange, PausedSignalQueue, QueuedEntryRefusal, QueuedSignal, ReleaseStep,
     due_time_without_pause, is_for_later_stage, run_hash,
@@ -193,9 +194,15 @@ fn queue_item_for(
     } else {
         at
     };
+    // On release, nothing else would show that this signal had made the customer a subscriber.
+    let enters_as_subscriber = enters
+        && live.starts_on(NEW_SUBSCRIBER_TRIGGER)
+        && !matches_entry_rule(&live, customer, signal, at);
+    let queued =
+        if enters_as_subscriber { new_subscriber::as_trigger(signal) } else { signal.clone() };
     let waiting = QueuedSignal {
         journey: journey.to_owned(),
-        signal: Signal { time: signal.time.and(Some(occurred)), ..signal.clone() },
+        signal: Signal { time: signal.time.and(Some(occurred)), ..queued },
         entry: (enters || may_enter).then(|| catalog.pause(journey).position),
         received: parts()
             .filter(|_| signal.history)
