@@ -38,8 +38,9 @@ pub use log::{
 pub use property::Property;
 pub use query::{
     After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Credit, Drift, EventFilter,
-    Funnel, FunnelMode, GroupBy, Histogram, Model, PathEnds, Pivot, Query, Rank, SplitAt, Unit,
-    Volume, Where, is_unknown_name_warning,
+    Funnel, FunnelMode, GroupBy, Histogram, Model, PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD,
+    PURCHASE_CURRENCY_FIELD, PathEnds, Pivot, PurchaseRule, Query, Rank, SplitAt, Unit, Volume,
+    Where, is_unknown_name_warning,
 };
 pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, decode_steps, encode_steps, insert_in_time_order, steps};

@@ -5,6 +5,7 @@ mod funnel;
 mod lower_bound;
 mod needs;
 mod pivot;
+mod purchase;
 
 pub use conditions::{EventFilter, Where};
 pub(crate) use conditions::{ValueMatcher, is_event_property};
@@ -12,6 +13,9 @@ pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
 pub use lower_bound::is_unknown_name_warning;
 pub(crate) use needs::CountingRules;
 pub use pivot::{After, Pivot, Rank};
+pub use purchase::{
+    PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, PurchaseRule,
+};
 
 use crate::definition::Repeats;
 use crate::filter::Filter;
@@ -54,6 +58,9 @@ pub struct Query {
     /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal
     /// changes it.
     pub variables: BTreeMap<String, String>,
+    /// The signals that become the activity [`PURCHASE_ACTIVITY`]. Whoever builds the log from
+    /// signals applies it.
+    pub purchase: Option<PurchaseRule>,
     /// For a journey's paths, whether events within a stage, such as `(action failed)`, also appear
     /// as activities.
     pub details: bool,

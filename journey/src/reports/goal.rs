@@ -62,7 +62,7 @@ pub struct GoalSignal {
     pub amount: Option<f64>,
     pub currency: String,
     /// The value of [`SignalGoal::once_per`], or an empty string.
-    record: String,
+    pub record: String,
     /// The [`slot_hash`] of the only instance that it can count for.
     instance: Option<u64>,
 }

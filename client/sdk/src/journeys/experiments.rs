@@ -25,6 +25,18 @@ impl Client {
         self.call(rpc::goals::Get, request).await
     }
 
+    /// Counts the signal goals of all journeys and their revenue, in each of these periods.
+    ///
+    /// # Errors
+    /// [`Code::Invalid`](crate::Code::Invalid) if there are more than 400 periods.
+    pub async fn goal_results(
+        &self,
+        periods: Vec<v1::GoalSpan>,
+    ) -> Result<v1::ListGoalResultsResponse, Error> {
+        let request = v1::ListGoalResultsRequest { workspace: self.workspace.to_string(), periods };
+        self.call(rpc::goals::ListResults, request).await
+    }
+
     /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's
     /// metrics cannot be computed in time, its periods say why in `metrics_error`, and still have
     /// everything else.

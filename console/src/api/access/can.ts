@@ -15,7 +15,7 @@ export const readsByPermission: Record<string, string> = {
   "journeys.read":
     "Audiences.List Audiences.ListBroadcastDrafts Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
   "reports.read":
-    "Alerts.List Dashboards.List Experiments.Get Goals.Get Journeys.GetDailyCounts Journeys.Report Views.List",
+    "Alerts.List Dashboards.List Experiments.Get Goals.Get Goals.ListResults Journeys.GetDailyCounts Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",
   "cluster.read": "Cluster.GetStatus Sending.GetCluster",

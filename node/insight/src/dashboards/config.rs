@@ -66,6 +66,7 @@ impl CardPlan {
         set_unless_empty(&mut config, "hide", json!(card.hide));
         set_unless_empty(&mut config, "goals", json!(card.goals));
         set_unless_empty(&mut config, "variables", json!(card.variables));
+        set_unless_empty(&mut config, "purchase", json!(card.purchase));
         set_unless_empty(&mut config, "measure", json!(card.variable));
         set_unless_empty(&mut config, "details", json!(card.details));
         if self.counts_events() {

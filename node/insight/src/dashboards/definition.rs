@@ -9,7 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_paths::{Credit, Property, Query};
+use sojourn_paths::{Credit, Property, PurchaseRule, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
@@ -80,6 +80,7 @@ pub(crate) struct Card {
     pub goals: Vec<String>,
     #[serde(default)]
     pub variables: BTreeMap<String, String>,
+    pub purchase: Option<PurchaseRule>,
     pub period: Option<String>,
     pub period_of: Option<PeriodOf>,
     pub compare: Option<Compare>,

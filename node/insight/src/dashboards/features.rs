@@ -29,6 +29,9 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
     };
     let cards = || dashboard.cards.iter();
     let mut needed = Vec::new();
+    if has_any(&["purchase"]) {
+        needed.push(Feature::Meanings);
+    }
     if has_any(&REPORT_OPTION_KEYS)
         || cards().any(uses_report_options)
         || dashboard.filters.iter().any(|filter| filter.by.parse() == Ok(Property::FirstTime))

@@ -12,7 +12,7 @@ use jiff::tz::TimeZone;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_paths::Property;
+use sojourn_paths::{PURCHASE_ACTIVITY, Property};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub(super) struct CardPlan {
     pub context: RunContext,
     /// The journey in the card's `stages_of`.
     pub journey: Option<Arc<JourneyView>>,
-    /// The titles of a journey's stages.
+    /// The titles of a journey's stages, and of the purchase.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
     /// The metric and variable that order the rows. A formula's terms share them, so that they list
@@ -118,7 +118,7 @@ impl CardPlan {
             card,
             context: setting.clone(),
             journey: None,
-            titles: BTreeMap::new(),
+            titles: BTreeMap::from([(PURCHASE_ACTIVITY.to_owned(), "Purchase".to_owned())]),
             credits_last_email: false,
             formula_counts_events: false,
         };

@@ -9,7 +9,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_paths::definition::matches_pattern;
-use sojourn_paths::{Definition, Filter};
+use sojourn_paths::{Definition, Filter, PURCHASE_ACTIVITY};
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::catalog_change::Change;
 use std::collections::BTreeSet;
@@ -32,6 +32,8 @@ fn named_activities(card: &Card) -> BTreeSet<String> {
         .chain(card.all_steps().flat_map(|step| step.activities()))
         .chain(card.terms.values().flat_map(|term| &term.activities))
         .chain(filters.iter().flat_map(Filter::activity_names))
+        .filter(|name| name.as_str() != PURCHASE_ACTIVITY)
+        .chain(card.purchase.iter().flat_map(|purchase| &purchase.on))
         // These cards read emails from their own records rather than from signals.
         .filter(|name| {
             !((card.messages || card.kind == Kind::Emails) && name.starts_with("email."))

@@ -116,6 +116,13 @@ impl Card {
             self.stages_of.is_some() || !needs_stages,
             "versions and `details` belong to a journey; name it in `stages_of`",
         )?;
+        if let Some(purchase) = &self.purchase {
+            require(
+                self.paths.is_none() && self.stages_of.is_none(),
+                "`purchase` applies to signals; remove it, or remove `paths` and `stages_of`",
+            )?;
+            purchase.validate()?;
+        }
         let filter = serde_json::json!({ "filter": self.filter });
         serde_json::from_value::<Query>(filter).map_err(|error| error.to_string())?;
         VariableSources::read(

@@ -1,6 +1,7 @@
 //! The Goals service, which computes the results of a journey's signal goal from history. The rules
 //! are in [`sojourn_journey::reports::goal`].
 
+mod periods;
 mod register;
 mod totals;
 
@@ -8,6 +9,7 @@ pub(crate) use register::register;
 
 use crate::dashboards::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
 use crate::paths::{GoalSource, PathsService, expiry_warning, fold_goal_log, run_resumable};
+use periods::GoalPeriods;
 use prost::Message as _;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::clock;
@@ -15,7 +17,7 @@ use sojourn_journey::reports::goal::{SignalGoal, is_customer_message};
 use sojourn_node_journeys::journeys::find_published;
 use sojourn_node_journeys::lists::topics::contact_policy;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -26,6 +28,8 @@ use totals::GoalTotals;
 
 /// How long before a journey's first publication history is read, since the nodes' clocks differ.
 const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
+/// The most periods in one request.
+const MAX_PERIODS: usize = 400;
 
 service!(GoalsService {
     /// Reads the history.
@@ -61,6 +65,50 @@ impl GoalsService {
                 response.goal = Some(goal_to_proto(&goal));
                 DEFAULT_PURCHASE_WINDOW.clone_into(&mut response.email_window);
                 response.warnings.extend(history_warnings(&paths, &workspace, &journey, &goal));
+                Ok(response)
+            })
+        });
+        counting.await
+    }
+
+    pub(super) async fn list_results(
+        &self,
+        call: CallContext,
+        request: v1::ListGoalResultsRequest,
+    ) -> Result<v1::ListGoalResultsResponse, Status> {
+        let space = validate_workspace(&request.workspace)?;
+        if request.periods.len() > MAX_PERIODS {
+            return Err(invalid_field("periods", format!("expected at most {MAX_PERIODS}")));
+        }
+
+        let view = self.api.catalog.newest_view();
+        let mut journeys = Vec::new();
+        let mut key = request.encode_to_vec();
+        for journey in view.workspace_or_empty(space).journeys.values() {
+            if let Some(goal) = signal_goal(journey, journey.live).filter(|_| !journey.deleted) {
+                key.extend(format!("{} {} ", journey.name, journey.live).into_bytes());
+                journeys.push((journey.clone(), goal.clone()));
+            }
+        }
+
+        let workspace = space.to_owned();
+        let mut totals = GoalPeriods::new(&request.periods);
+        let counting = run_resumable(&self.paths, &call, space, key, move |paths| {
+            Box::pin(async move {
+                let mut response = v1::ListGoalResultsResponse::default();
+                for (journey, goal) in journeys {
+                    totals.start_journey(&journey.name);
+                    let add = GoalPeriods::add_slice;
+                    totals = fold(&paths, &call, &workspace, &journey, &goal, totals, add).await?;
+
+                    response.journeys.push(journey.name.clone());
+                    response.has_amounts |= goal.amount.is_some();
+                    response.warnings.extend(history_warnings(&paths, &workspace, &journey, &goal));
+                }
+
+                response.warnings.sort();
+                response.warnings.dedup();
+                response.periods = totals.into_periods();
                 Ok(response)
             })
         });

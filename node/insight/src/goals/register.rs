@@ -1,4 +1,4 @@
-//! Registers the RPC for signal goals.
+//! Registers the RPCs for signal goals.
 
 use super::GoalsService;
 use crate::paths::PathsService;
@@ -9,5 +9,6 @@ pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     let api = registry.api.clone();
     rpcs!(registry, GoalsService { api, paths } => goals {
         Get => GoalsService::get, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListResults => GoalsService::list_results, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -17,14 +17,14 @@ const MILLIONTHS: f64 = 1e6;
 
 /// Purchases, and their amounts by currency.
 #[derive(Default)]
-struct Earnings {
+pub(super) struct Earnings {
     purchases: u64,
     /// The number of amounts and their sum in millionths.
     by_currency: BTreeMap<String, (u64, i128)>,
 }
 
 impl Earnings {
-    fn add(&mut self, purchases: &[Purchase<'_>]) {
+    pub fn add(&mut self, purchases: &[Purchase<'_>]) {
         for purchase in purchases {
             self.purchases += 1;
             if let Some(amount) = purchase.amount {
@@ -49,7 +49,7 @@ impl Earnings {
         self.purchases - self.by_currency.values().map(|(count, _)| count).sum::<u64>()
     }
 
-    fn into_revenue(self) -> Vec<v1::Revenue> {
+    pub fn into_revenue(self) -> Vec<v1::Revenue> {
         let each = self.by_currency.into_iter().map(|(currency, (signals, sum))| v1::Revenue {
             currency,
             amount: sum as f64 / MILLIONTHS,

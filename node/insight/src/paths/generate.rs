@@ -40,6 +40,10 @@ pub(crate) async fn draft(
     }
 
     let mut query = parse_query(&request.config)?;
+    if query.purchase.is_some() {
+        let text = "a journey cannot be drafted from a report with `purchase`; name the signal types instead";
+        return Err(errors::invalid_field("config", text));
+    }
     let definition =
         load_definition(api, space, &request.definition, &request.definition_text).await?;
     if let Some(definition) = &definition {

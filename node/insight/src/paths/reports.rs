@@ -20,6 +20,7 @@ use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, Ret
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
+use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::context::ApiContext;
@@ -275,6 +276,7 @@ async fn prepare(
         let text = "a report on a journey's stages cannot also have a path definition or emails";
         return Err(errors::invalid_field("journey", text));
     }
+    let purchase = purchase_goal(&query, is_stages || definition.is_some()).await?;
     let journey =
         is_stages.then(|| journeys::find_published(api, space, &request.journey)).transpose()?;
     let source = match &journey {
@@ -301,6 +303,7 @@ async fn prepare(
             includes_emails: request.messages,
             splits_clicks_by_link: request.messages
                 && required_columns(&query, None).iter().any(|(name, _)| name == "event.url"),
+            purchase,
         }),
     };
 
@@ -377,6 +380,22 @@ async fn prepare(
         columns,
     };
     Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
+}
+
+/// Validates a query's `purchase`, which applies only to plain signals.
+async fn purchase_goal(query: &Query, has_stages: bool) -> Result<Option<Arc<SignalGoal>>, Status> {
+    let Some(rule) = query.purchase.clone() else {
+        return Ok(None);
+    };
+    if has_stages {
+        let text = "`purchase` cannot be combined with a path definition or a journey's stages";
+        return Err(errors::invalid_field("config", text));
+    }
+    super::run_blocking_read(move || {
+        rule.validate().map_err(|why| errors::invalid_field("config", why))?;
+        Ok(Some(Arc::new(rule.to_goal())))
+    })
+    .await
 }
 
 fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {

@@ -11,6 +11,7 @@ mod fallback;
 mod goal;
 mod logs;
 mod messages;
+mod purchases;
 mod records;
 mod signals;
 mod slices;

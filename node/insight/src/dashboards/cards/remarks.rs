@@ -6,8 +6,8 @@ use crate::dashboards::definition::{Kind, PeriodOf};
 use crate::dashboards::emails;
 use crate::dashboards::filters::FilterSelection;
 use crate::dashboards::plan::CardPlan;
-use sojourn_paths::Property;
 use sojourn_paths::report::types::WarningRow;
+use sojourn_paths::{PURCHASE_ACTIVITY, Property};
 
 const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
@@ -37,9 +37,34 @@ fn explain_missing_tracking(table: &mut Table, plan: &CardPlan, reported: &mut V
     }
 }
 
+/// Says how purchases count. If there are none yet, that replaces the warnings about their activity
+/// and fields, which suggest a typo.
+fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<WarningRow>) {
+    let Some(purchase) = &plan.card.purchase else { return };
+    let notes = &mut table.card.notes;
+    if purchase.once_per.is_some() {
+        notes.push("each order counts once, however many signals mention it".to_owned());
+    }
+    if plan.card.variable.is_some() {
+        notes.push("revenue is before refunds".to_owned());
+    }
+
+    let is_unknown = |one: &WarningRow| {
+        one.kind == "unknown_activity" && one.name.as_deref() == Some(PURCHASE_ACTIVITY)
+    };
+    if reported.iter().any(is_unknown) {
+        reported.retain(|one| {
+            let name = one.name.as_deref().unwrap_or_default();
+            name != PURCHASE_ACTIVITY && !name.starts_with("event.purchase.")
+        });
+        notes.push("there have been no purchases yet".to_owned());
+    }
+}
+
 /// `reported` are the warnings of the card's report.
 pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec<WarningRow>) {
     explain_missing_tracking(table, plan, &mut reported);
+    explain_purchases(table, plan, &mut reported);
     let is_empty =
         table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;

@@ -33,6 +33,8 @@ const SIGNAL_ACTIVITY: &str = "(signal)";
 const FIRST_COLUMN: Column = Column::GoalValue(0);
 /// A split's group or a signal's currency.
 const SECOND_COLUMN: Column = Column::GoalValue(1);
+/// A signal's time, a space and the record that it is about. Its event has the time of its case.
+const THIRD_COLUMN: Column = Column::GoalValue(2);
 
 /// Which goal a log is about.
 #[derive(Clone, PartialEq)]
@@ -48,7 +50,7 @@ pub(crate) struct GoalSource {
 impl GoalSource {
     /// The columns of its log.
     pub(in crate::paths) fn log_columns() -> BTreeSet<Column> {
-        BTreeSet::from([FIRST_COLUMN, SECOND_COLUMN])
+        BTreeSet::from([FIRST_COLUMN, SECOND_COLUMN, THIRD_COLUMN])
     }
 }
 
@@ -68,6 +70,12 @@ pub(crate) enum GoalSubject<'a> {
 pub(crate) struct Purchase<'a> {
     pub amount: Option<f64>,
     pub currency: &'a str,
+    /// The hash of its customer.
+    pub customer: u64,
+    /// The event time, in microseconds.
+    pub time: i64,
+    /// The order or other record that it is about; empty if the goal has no `once_per`.
+    pub record: &'a str,
 }
 
 /// Calls `visit` with the version, subject and purchases of each case.
@@ -76,7 +84,8 @@ pub(crate) fn for_each_goal_case(
     mut visit: impl FnMut(u32, GoalSubject<'_>, &[Purchase<'_>]),
 ) {
     let values: Vec<&str> = log.values().collect();
-    let columns = [FIRST_COLUMN, SECOND_COLUMN].map(|column| log.property_column(&column.key()));
+    let columns = [FIRST_COLUMN, SECOND_COLUMN, THIRD_COLUMN]
+        .map(|column| log.property_column(&column.key()));
     let mut purchases = Vec::new();
     log.for_each_case(|case| {
         let texts = |event: usize| {
@@ -86,11 +95,18 @@ pub(crate) fn for_each_goal_case(
         };
         purchases.clear();
         for event in 1..case.times.len() {
-            let [amount, currency] = texts(event);
-            purchases.push(Purchase { amount: parse_amount(amount), currency });
+            let [amount, currency, details] = texts(event);
+            let (time, record) = details.split_once(' ').unwrap_or_default();
+            purchases.push(Purchase {
+                amount: parse_amount(amount),
+                currency,
+                customer: case.id.key,
+                time: time.parse().unwrap_or_default(),
+                record,
+            });
         }
 
-        let [name, group] = texts(0);
+        let [name, group, _] = texts(0);
         let execution = |result| GoalSubject::Execution(result, Time(case.times[0]));
         let activity: &str = &log.names()[case.activities[0] as usize];
         let subject = match activity {
@@ -143,20 +159,20 @@ pub(super) fn write_goal_cases(
                 GoalResult::Late | GoalResult::NotReached => UNREACHED_ACTIVITY,
             };
             let version = facts.versions[found.run];
-            cases.add(version, (activity, ["", ""]), found.last_entry, found.earned);
+            cases.add(version, (activity, ["", "", ""]), found.last_entry, found.earned);
         }
 
         for signal in &facts.signals {
             let email = last_email_before(signal, &facts.emails, source.email_window);
             if let Some(email) = email.filter(|email| email.journey == source.journey) {
-                let subject = (EMAIL_ACTIVITY, [email.place.as_str(), ""]);
+                let subject = (EMAIL_ACTIVITY, [email.place.as_str(), "", ""]);
                 cases.add(email.version, subject, signal.at.time, [signal]);
             }
         }
 
         for (&split, &(at, version, group)) in &facts.assignments {
             let signals = source.goal.signals_after_split(at, &facts.signals);
-            cases.add(version, (ASSIGNMENT_ACTIVITY, [split, group]), at.time, signals);
+            cases.add(version, (ASSIGNMENT_ACTIVITY, [split, group, ""]), at.time, signals);
         }
     }
 }
@@ -265,8 +281,8 @@ impl<'a> FactReader<'a> {
     }
 }
 
-/// An event's activity, and the values of its two columns.
-type Event<'a> = (&'a str, [&'a str; 2]);
+/// An event's activity, and the values of its three columns.
+type Event<'a> = (&'a str, [&'a str; 3]);
 
 /// Writes the cases of one customer.
 struct CaseWriter<'w, 'l, 'a, 'b> {
@@ -287,7 +303,9 @@ impl CaseWriter<'_, '_, '_, '_> {
         self.add_event(subject, time);
         for signal in signals {
             let amount = signal.amount.map(|amount| amount.to_string()).unwrap_or_default();
-            self.add_event((SIGNAL_ACTIVITY, [amount.as_str(), signal.currency.as_str()]), time);
+            let details = format!("{} {}", signal.at.time.0, signal.record);
+            let texts = [amount.as_str(), signal.currency.as_str(), details.as_str()];
+            self.add_event((SIGNAL_ACTIVITY, texts), time);
         }
         self.count += 1;
         self.writer.finish_case(self.customer, self.count, version);

@@ -2,6 +2,7 @@
 
 use super::customers::{Customer, Customers};
 use super::messages;
+use super::purchases::{PurchaseFinder, add_purchase};
 use super::source::{Column, SignalSource, TableRequirements};
 use super::writer::LogWriter;
 use prost::Message;
@@ -16,7 +17,7 @@ use std::borrow::Cow;
 const ASSIGNMENT_ACTIVITY: &str = "(assigned)";
 
 /// A signal's time, its index among the table's names unless it is omitted, and its values.
-type Signal<'a> = (i64, Option<usize>, Values<'a>);
+pub(super) type Signal<'a> = (i64, Option<usize>, Values<'a>);
 
 /// Collects the signals of all of a customer's records, in time order.
 fn collect_signals<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
@@ -51,6 +52,7 @@ pub(super) fn write_customer_cases(
     let is_replaced =
         |name: &String| source.includes_emails && messages::replaces_signal_type(name);
     let replaced: Vec<bool> = writer.names.iter().map(is_replaced).collect();
+    let finder = source.purchase.as_deref().map(|goal| PurchaseFinder::new(goal, writer));
 
     let mut signals = Vec::new();
     for customer in customers.iter() {
@@ -61,17 +63,23 @@ pub(super) fn write_customer_cases(
             Vec::new()
         };
         let mut emails = email_rows.iter().peekable();
+        let purchases = finder.as_ref().map(|finder| finder.find(&signals)).unwrap_or_default();
+        let mut purchases = purchases.iter().peekable();
 
         writer.start_case();
-        for &(time, name, values) in &signals {
+        for (position, &(time, name, values)) in (0_i64..).zip(&signals) {
             while let Some(email) = emails.next_if(|email| email.time < time) {
                 add_email(writer, email);
             }
+            let purchase = purchases.next_if(|purchase| purchase.at.arrival == position);
             if name.is_some_and(|name| replaced[name]) {
                 continue;
             }
             writer.set_signal_values(values);
-            if let Some(step) = name.and_then(|name| naming.step(writer, name, time, values)) {
+            if let Some(purchase) = purchase {
+                add_purchase(writer, purchase);
+            } else if let Some(step) = name.and_then(|name| naming.step(writer, name, time, values))
+            {
                 writer.rows.add(step);
             }
             writer.rows.end_signal();
@@ -96,10 +104,7 @@ fn collect_email_rows(
 
 fn add_email(writer: &mut LogWriter<'_>, email: &messages::EmailRow) {
     for (name, text) in &email.fields {
-        let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
-        if let Some(column) = writer.event_columns.iter().position(is_match) {
-            writer.rows.set(column, writer.log.intern_value(text));
-        }
+        writer.set_field(name, text);
     }
     if let Ok(activity) = writer.log.intern_activity(email.activity) {
         writer.rows.add(step(activity, email.time));

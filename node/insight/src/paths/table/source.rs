@@ -3,6 +3,7 @@
 
 use super::goal::GoalSource;
 use sojourn_engine::catalog::JourneyView;
+use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_journey::reports::marks::field_of;
 use sojourn_paths::{Definition, Property, Query};
 use sojourn_proto::v1::{self, table_column::Kind};
@@ -128,6 +129,8 @@ pub(in crate::paths) struct SignalSource {
     pub includes_emails: bool,
     /// Whether an email has a click event for each of its clicked links, rather than one in all.
     pub splits_clicks_by_link: bool,
+    /// The signals that become purchases.
+    pub purchase: Option<Arc<SignalGoal>>,
 }
 
 /// Which executions become cases.
@@ -223,6 +226,9 @@ impl LogRequest {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);
                 let keys = signals.start_column().into_iter().chain(signals.transition_column());
                 needs.columns.extend(conditions.chain(keys));
+                for text in signals.purchase.iter().flat_map(|goal| goal.expressions()) {
+                    needs.columns.insert(Column::for_expression(text));
+                }
                 needs.messages = signals.includes_emails;
             }
             LogSource::Stages(_) => {

@@ -28,6 +28,7 @@ pub(in crate::paths) fn traces_from_rows(
         conditional_definition: marks.map(Arc::new),
         includes_emails: false,
         splits_clicks_by_link: false,
+        purchase: None,
     };
     let variables = request.keys.iter().flat_map(|keys| &keys.variables);
     let variables = Vec::from_iter(variables.map(|text| Column::for_expression(text)));

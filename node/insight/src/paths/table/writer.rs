@@ -89,6 +89,14 @@ impl<'a> LogWriter<'a> {
         }
     }
 
+    /// Sets a field of the current signal, if the log has a column for it.
+    pub fn set_field(&mut self, name: &str, text: &str) {
+        let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
+        if let Some(column) = self.event_columns.iter().position(is_match) {
+            self.rows.set(column, self.log.intern_value(text));
+        }
+    }
+
     /// Starts a signal that may be older than those before it, whose values then stay the latest.
     pub fn start_signal(&mut self, time: i64, mut values: Values<'_>) {
         self.rows.end_signal();
