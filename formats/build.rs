@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     directories.retain(|directory| directory.join("preset.yaml").is_file());
     directories.sort();
     let mut code = String::from("&[\n");
+    let mut guides = String::from("&[\n");
     for directory in directories {
         let mut files = Vec::new();
         for name in ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"] {
@@ -20,8 +21,15 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
         let name = directory.file_name().unwrap_or_default().to_string_lossy();
         writeln!(code, "({name:?}, {files:?}),")?;
+
+        let guide = directory.join("connect.yaml");
+        if guide.exists() {
+            writeln!(guides, "({name:?}, {:?}),", std::fs::read_to_string(guide)?)?;
+        }
     }
     code.push(']');
+    guides.push(']');
+    std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("guides.rs"), guides)?;
     std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("presets.rs"), code)?;
     Ok(())
 }

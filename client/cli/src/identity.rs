@@ -89,9 +89,14 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(), CliError> {
-    let settings = args.flags.settings(&args.names);
-    let saved = client.put_identity(settings, args.actor.name()).await?;
+/// Saves the settings, and fails unless every shard uses them.
+pub(super) async fn save(
+    client: &Client,
+    settings: v1::IdentitySettings,
+    actor: &str,
+    output: &mut Output,
+) -> Result<v1::PutIdentitySettingsResponse, CliError> {
+    let saved = client.put_identity(settings, actor).await?;
     for warning in &saved.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -102,7 +107,11 @@ async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(),
         );
         return Err(CliError::new(Exit::Unknown, text));
     }
+    Ok(saved)
+}
 
+async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(), CliError> {
+    let saved = save(client, args.flags.settings(&args.names), args.actor.name(), output).await?;
     let settings = saved.settings.unwrap_or_default();
     if output.json() {
         let mut value = settings_json(&settings);

@@ -1,5 +1,7 @@
 //! `integration`: connects applications from presets.
 
+mod checklist;
+
 use super::credentials::{self, CredentialArgs, parse_assignment};
 use super::endpoint::{operations_json, operations_table};
 use super::exit::{CliError, Exit};
@@ -17,6 +19,10 @@ pub enum IntegrationCommand {
     /// List the connected applications and the available presets
     List,
     /// Show the settings, credentials, signals and operations of an integration or preset
+    ///
+    /// For an integration that receives webhooks, or a Segment write key, also shows the URL, the
+    /// events to subscribe to and which of them have arrived. That needs the permission
+    /// signals.define.
     Show(ShowArgs),
     /// Connect an application, or update an integration
     ///
@@ -25,6 +31,16 @@ pub enum IntegrationCommand {
     /// `endpoint put`, and applies the current version of a built-in preset to the rest.
     #[command(name = "put", visible_alias = "add")]
     Add(AddArgs),
+    /// Link an application's identifiers, so that each person is one customer
+    ///
+    /// Appends the missing names to the workspace's identity settings, in a safe order. Without
+    /// --yes, only shows the order.
+    Link(checklist::LinkArgs),
+    /// Create Calendly's webhook subscription through its API
+    ///
+    /// Generates the signing key if it is a stored secret that has not been set. Replaces a
+    /// subscription that has the same URL, so it is safe to repeat.
+    Subscribe(checklist::SubscribeArgs),
     /// Remove an integration, with its hook and endpoint
     #[command(name = "delete", visible_alias = "remove")]
     Remove(RemoveArgs),
@@ -99,6 +115,8 @@ pub(super) async fn run(
         IntegrationCommand::List => list(&client, output).await?,
         IntegrationCommand::Show(args) => show(&client, &args.name, output).await?,
         IntegrationCommand::Add(args) => add(&client, args, output).await?,
+        IntegrationCommand::Link(args) => checklist::link(&client, &args, output).await?,
+        IntegrationCommand::Subscribe(args) => checklist::subscribe(&client, &args, output).await?,
         IntegrationCommand::Remove(RemoveArgs { name, by }) => {
             if !client.delete_integration(&name, by.name()).await? {
                 return Err(CliError::failure(format!("there is no integration {name}")));
@@ -174,26 +192,52 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
 
 async fn show(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
     let integrations = client.integrations().await.map_err(CliError::from_query)?;
-    if let Some(integration) = integrations.into_iter().find(|one| one.name == name) {
+    if let Some(mut integration) = integrations.into_iter().find(|one| one.name == name) {
         warn_if_outdated(&integration, output);
+        let steps = checklist::read(client, name).await?;
         if output.json() {
-            output.value(&integration_json(&integration))
-        } else {
-            print_integration(&integration, output)
+            let mut value = integration_json(&integration);
+            value["checklist"] = steps.map(|steps| checklist::to_json(name, &steps)).into();
+            output.value(&value);
+            return Ok(());
+        }
+
+        // The checklist replaces the preset's own instructions.
+        if let Some(preset) = integration.preset.as_mut().filter(|_| steps.is_some()) {
+            preset.setup.clear();
+        }
+        print_integration(&integration, output);
+        if let Some(steps) = steps {
+            checklist::print(name, &steps, output);
         }
         return Ok(());
     }
+
     let presets = client.presets().await.map_err(CliError::from_query)?;
-    let preset = presets.into_iter().find(|one| one.name == name).ok_or_else(|| {
-        CliError::failure(format!(
-            "there is no integration or preset {name}; `sojourn integration list` shows them"
-        ))
-    })?;
+    let Some(preset) = presets.into_iter().find(|one| one.name == name) else {
+        return show_write_key(client, name, output).await;
+    };
     let unconnected = v1::Integration { preset: Some(preset), ..Default::default() };
     if output.json() {
         output.value(&serde_json::json!({ "preset": unconnected.preset.as_ref().map(preset_json) }))
     } else {
         print_integration(&unconnected, output)
+    }
+    Ok(())
+}
+
+async fn show_write_key(client: &Client, name: &str, output: &mut Output) -> Result<(), CliError> {
+    let steps = checklist::read(client, name).await?.ok_or_else(|| {
+        CliError::failure(format!(
+            "there is no integration or preset {name}; `sojourn integration list` shows them"
+        ))
+    })?;
+    if output.json() {
+        let steps = checklist::to_json(name, &steps);
+        output.value(&serde_json::json!({ "name": name, "checklist": steps }));
+    } else {
+        output.data(format_args!("{}: a write key for its libraries", steps.title));
+        checklist::print(name, &steps, output);
     }
     Ok(())
 }
@@ -312,7 +356,7 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
     let preset = integration.preset.unwrap_or_default();
     let direction = directions_label(integration.incoming, integration.outgoing);
     output.talk(format_args!(
-        "integration {name} saved ({direction}); `sojourn integration show {name}` lists its signals and operations"
+        "integration {name} saved ({direction}); `sojourn integration show {name}` has the remaining steps"
     ));
     if integration.incoming {
         output.talk(format_args!(

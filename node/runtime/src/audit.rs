@@ -56,6 +56,7 @@ impl RecordingMode {
                 | "EmailSetup.SendTest"
                 | "EmailSetup.TestRelay"
                 | "Endpoints.Try"
+                | "Integrations.Subscribe"
                 | "Linking.Backfill"
                 | "Secrets.CreateKey"
                 | "Suppressions.SetConsent"

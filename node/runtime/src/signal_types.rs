@@ -70,7 +70,8 @@ impl ReceiptObserver for SignalTypes {
             && receipt.decision.is_empty()
             && !has_note(receipt, &NoteCode::NotRecorded);
 
-        let shape = describe::shape_hash(space, signal) ^ u64::from(is_discarded);
+        let origin = u64::from(is_discarded) | u64::from(describe::is_imported(sent)) << 32;
+        let shape = describe::shape_hash(space, signal) ^ origin;
         let slot = &self.recorded[shape as usize % SHAPE_CACHE_SLOTS];
         let stamp = shape.wrapping_add((now / 1_000_000).unsigned_abs());
         if slot.load(Ordering::Acquire) != stamp {
@@ -131,6 +132,16 @@ impl SignalTypes {
     /// When a signal of this type last arrived.
     pub fn last_seen(&self, space: &str, kind: &str) -> Option<i64> {
         self.store.lock().last_seen(space, kind)
+    }
+
+    /// Whether a signal of this type has arrived, other than as imported history.
+    pub fn has_arrived_live(&self, space: &str, kind: &str) -> bool {
+        self.store.lock().has_arrived_live(space, kind)
+    }
+
+    /// Whether any signal has had an identifier of this name.
+    pub fn has_seen_identifier(&self, space: &str, name: &str) -> bool {
+        self.store.lock().has_seen_identifier(space, name)
     }
 
     /// A warning and advice, if signals that a card or audience would count have been discarded.

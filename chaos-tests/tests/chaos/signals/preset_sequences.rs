@@ -266,7 +266,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
     };
 
     let unlinked = shop.run(&add("hubspot")).await?;
-    ensure_contains(&unlinked, "sojourn identity put hubspot_id email")?;
+    ensure_contains(&unlinked, "sojourn integration link hubspot")?;
     let link = ["identity", "put", "hubspot_id", "zoho_crm_id", "email"];
     shop.run(&link).await?;
     let linked = shop.run(&add("hubspot")).await?;

@@ -36,6 +36,40 @@ impl Client {
         self.call_patiently(rpc::integrations::Put, request).await
     }
 
+    /// Returns the steps that connect an integration or Segment write key, and how far they have
+    /// got. `person_keys` are existing customer keys to include in its identity proposal.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if there is no such write key, or integration with a hook.
+    pub async fn integration_checklist(
+        &self,
+        name: &str,
+        person_keys: &[String],
+    ) -> Result<v1::Checklist, Error> {
+        let request = v1::GetChecklistRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            preset: false,
+            person_keys: person_keys.to_vec(),
+        };
+        self.call(rpc::integrations::GetChecklist, request).await
+    }
+
+    /// Creates a Calendly integration's webhook subscription, replacing any that has the same URL.
+    ///
+    /// # Errors
+    /// Fails if the token or signing key is missing, or Calendly refuses.
+    pub async fn subscribe_integration(
+        &self,
+        name: &str,
+    ) -> Result<v1::SubscribeIntegrationResponse, Error> {
+        let request = v1::SubscribeIntegrationRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+        };
+        self.call_patiently(rpc::integrations::Subscribe, request).await
+    }
+
     /// Deletes an integration, with its hook and endpoint. Returns whether it existed.
     ///
     /// # Errors

@@ -3,10 +3,14 @@
 //! Those two do all the work and can be tuned like any other. The integration's own record only
 //! remembers where they came from, so that it can describe and regenerate them.
 
+mod calendly;
+mod checklist;
 mod describe;
+mod identity;
 pub(crate) mod outdated;
 mod overrides;
 mod put;
+mod reachability;
 mod register;
 
 pub(crate) use register::register;
@@ -16,6 +20,7 @@ use crate::limits::MAX_INTEGRATIONS_PER_WORKSPACE;
 use serde::{Deserialize, Serialize};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
+use sojourn_formats::presets::guide::Guide;
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_runtime::errors::with_reason;
@@ -56,6 +61,10 @@ struct IntegrationRecord {
 impl IntegrationRecord {
     fn from_saved(saved: &SavedText) -> IntegrationRecord {
         serde_json::from_str(&saved.text).unwrap_or_default()
+    }
+
+    fn guide(&self) -> Option<&'static Guide> {
+        Guide::built_in(&self.preset).filter(|_| !self.custom)
     }
 }
 

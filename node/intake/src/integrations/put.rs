@@ -134,19 +134,19 @@ fn check_credentials(
 }
 
 /// Warns if the workspace keeps the application's IDs apart from email addresses.
-fn identity_warning(preset: &Preset, identity: Option<&Settings>) -> Option<String> {
+fn identity_warning(
+    integration: &str,
+    preset: &Preset,
+    identity: Option<&Settings>,
+) -> Option<String> {
     let is_linked = |name: &str| identity.is_some_and(|identity| identity.rank(name).is_some());
     let name = preset
         .person_identifiers()
         .into_iter()
         .find(|name| !is_linked(name) || !is_linked("email"))?;
-    let remedy = match identity {
-        None => format!("run `sojourn identity put {name} email`"),
-        Some(_) => "list both with `sojourn identity put`".to_owned(),
-    };
     Some(format!(
         "the workspace does not link `{name}` and `email`, so events that have only `{name}` belong to a separate \
-         customer, who may have no address; {remedy}"
+         customer, who may have no address; run `sojourn integration link {integration}`"
     ))
 }
 
@@ -332,7 +332,8 @@ impl IntegrationsService {
             response.hook_url = saved.address;
             response.warnings.extend(saved.warnings);
             let view = self.api.catalog.newest_view();
-            let unlinked = identity_warning(&preset, view.identity(space));
+            let unlinked = identity_warning(name, &preset, view.identity(space));
+            response.identity_warning = unlinked.clone().unwrap_or_default();
             response.warnings.extend(unlinked);
         }
         if !is_new {

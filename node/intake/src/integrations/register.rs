@@ -10,6 +10,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, hooks: HooksService) {
     rpcs!(registry, IntegrationsService { api, hooks } => integrations {
         ListPresets => IntegrationsService::list_presets, Receiver, EndpointsRead;
         List => IntegrationsService::list, Receiver, EndpointsRead;
+        GetChecklist => IntegrationsService::get_checklist, Receiver, SignalsDefine;
+        Subscribe => IntegrationsService::subscribe, CatalogOwner, EndpointsWrite, needs Operations;
         Put => IntegrationsService::put, CatalogOwner, EndpointsWrite, needs Operations;
         Delete => IntegrationsService::delete, CatalogOwner, EndpointsWrite, needs Operations;
     });

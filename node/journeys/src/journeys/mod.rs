@@ -25,6 +25,7 @@ mod rollout;
 mod sender_warnings;
 mod stale_entries;
 mod state;
+pub mod stop_warnings;
 mod stranded;
 pub mod template_values;
 pub mod templates;

@@ -1,10 +1,9 @@
 //! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions.
 //! It changes nothing.
 
-use super::figures;
+use super::{figures, stop_warnings};
 use sha2::Digest;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::language::changes::{Change, ChangeKind, Changes, diff_versions};
 use sojourn_journey::language::compile::CheckedJourney;
@@ -89,7 +88,7 @@ pub(crate) async fn plan(
 
     Ok(v1::PlanPublishResponse {
         journey: name.clone(),
-        problems: checked.warnings.iter().map(problem_to_proto).collect(),
+        problems: stop_warnings::publishing_problems(api, space, checked),
         valid: true,
         unchanged: number.unchanged,
         version: number.version,

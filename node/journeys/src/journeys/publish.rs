@@ -3,11 +3,10 @@
 use super::JourneysService;
 use super::drafts;
 use super::plan_publish::assign_version;
-use super::rollout;
+use super::{rollout, stop_warnings};
 use crate::audiences::usage;
 use crate::limits;
 use sha2::Digest;
-use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_engine::convert::signal::Violation;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_journey::language::compiled::CompiledJourney;
@@ -170,7 +169,7 @@ impl JourneysService {
             ended_rollout: earlier_rollout.filter(|_| rollout.is_none()),
             live: lagging.is_empty(),
             lagging,
-            problems: checked.warnings.iter().map(problem_to_proto).collect(),
+            problems: stop_warnings::publishing_problems(&self.api, space, &checked),
         })
     }
 }

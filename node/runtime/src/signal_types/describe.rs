@@ -90,10 +90,15 @@ pub(super) fn to_seen_type(signal: &Signal, sent: &v1::Signal, now: i64) -> stor
             item_fields,
             example_shortened: is_too_large && !example.is_empty(),
             example,
+            only_imported: is_imported(sent),
             ..v1::SignalType::default()
         }),
         overflowed_at: if all_data && all_items && all_attributes { 0 } else { now },
     }
+}
+
+pub(super) fn is_imported(sent: &v1::Signal) -> bool {
+    sent.history() != v1::History::Unspecified
 }
 
 /// A signal's attributes as conditions will see them, where a list edit has become a list.

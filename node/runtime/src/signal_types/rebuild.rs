@@ -53,7 +53,8 @@ impl Rebuild {
             && let Ok(signal) = signal_from_stored(sent.clone())
             && (!is_internal(&signal.kind) || !signal.attributes.is_empty())
         {
-            let shape = describe::shape_hash(&decision.workspace, &signal);
+            let origin = u64::from(describe::is_imported(&sent));
+            let shape = describe::shape_hash(&decision.workspace, &signal) ^ origin;
             let newest = &mut self.newest[shape as usize % SHAPE_CACHE_SLOTS];
             if newest.0 != shape || newest.1 < decision.at {
                 *newest = (shape, decision.at);

@@ -69,6 +69,16 @@ impl Store {
         self.workspaces.get(space)?.types.get(kind)?.seen.last_seen
     }
 
+    pub fn has_arrived_live(&self, space: &str, kind: &str) -> bool {
+        let entry = self.workspaces.get(space).and_then(|workspace| workspace.types.get(kind));
+        entry.is_some_and(|entry| !entry.seen.only_imported)
+    }
+
+    pub fn has_seen_identifier(&self, space: &str, name: &str) -> bool {
+        let entries = self.workspaces.get(space).into_iter().flat_map(|w| w.types.values());
+        entries.flat_map(|entry| &entry.seen.identifiers).any(|field| field.path == name)
+    }
+
     /// The types of which a signal has been discarded, and when that last happened.
     pub fn discarded_types(&self, space: &str) -> Vec<(String, i64)> {
         self.workspaces
@@ -304,6 +314,11 @@ impl Entry {
             overflowed_at > self.overflowed_at || new.last_discarded > self.seen.last_discarded;
         self.seen.last_discarded = self.seen.last_discarded.max(new.last_discarded);
         self.overflowed_at = self.overflowed_at.max(overflowed_at);
+
+        let had_no_live_signal = self.seen.last_seen.is_none() || self.seen.only_imported;
+        let only_imported = had_no_live_signal && new.only_imported;
+        changed |= only_imported != self.seen.only_imported;
+        self.seen.only_imported = only_imported;
 
         for (ours, theirs) in field_lists(&mut self.seen).into_iter().zip(field_lists(&mut new)) {
             for field in theirs.drain(..) {

@@ -87,8 +87,13 @@ impl PersonLinker<'_> {
     /// Warns if only an address, which may be a colleague's, says whose account the event is about.
     fn warn_if_id_is_unlinked(&mut self, ours: &Customer) {
         let id = &self.person.id;
+        let intake = self.intake;
+        // A name may be listed only to reserve its place in the order.
+        let catalogue = &intake.api.shards.signal_types;
+        let is_in_use = |name: &str| catalogue.has_seen_identifier(&intake.hook.workspace, name);
         if ours.owned_identifiers().all(|one| one == id)
-            && let Some(account) = self.settings.account_identifier_names(&id.name).next()
+            && let Some(account) =
+                self.settings.account_identifier_names(&id.name).find(|name| is_in_use(name))
         {
             self.event.notes.push(format!(
                 "{id} has no `{account}` yet, so its address decides whose it is; if that can be \

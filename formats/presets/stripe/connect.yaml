@@ -1,0 +1,33 @@
+steps:
+  - In Stripe’s dashboard, open Developers → Webhooks, and add a destination with snapshot payloads.
+  - Select the events below, and enter this URL as the endpoint.
+needs_https: true
+several_ids: true
+secret:
+  label: Signing secret
+  help: Stripe shows it on the destination’s page. It starts with whsec_.
+events:
+  - { name: customer.created, type: stripe.customer.created, purpose: Connects Stripe’s customer to an email address }
+  - { name: customer.updated, type: stripe.customer.updated, purpose: Keeps names and addresses current }
+  - { name: customer.subscription.created, type: stripe.customer.subscription.created, purpose: Starts trial reminders, rare: true }
+  - name: customer.subscription.updated
+    type: stripe.customer.subscription.updated
+    purpose: Follows a trial that is extended, paid for or cancelled
+  - { name: customer.subscription.deleted, type: stripe.customer.subscription.deleted, purpose: Stops messages about the subscription }
+  - { name: invoice.paid, type: stripe.invoice.paid, purpose: Counts revenue and stops payment reminders }
+  - { name: invoice.payment_failed, type: stripe.invoice.payment_failed, purpose: Starts payment reminders }
+  - { name: invoice.voided, type: stripe.invoice.voided, purpose: Stops payment reminders, rare: true }
+  - { name: invoice.marked_uncollectible, type: stripe.invoice.marked_uncollectible, purpose: Stops payment reminders, rare: true }
+  - name: checkout.session.completed
+    type: stripe.checkout.session.completed
+    purpose: Records who declined promotional email in Checkout
+    rare: true
+exports: >-
+  A subscription’s events have no email address. Import Stripe’s export of customers, so that they reach the people who signed
+  up before today.
+own_reminders:
+  trial.updated: >-
+    Stripe can send its own reminder before a trial ends. Check its billing settings, under Subscriptions and emails, or customers
+    may get both.
+  payment.failed: >-
+    Stripe can send its own emails when a card payment fails. Turn them off in its billing settings, or customers will get both.

@@ -1,0 +1,15 @@
+steps:
+  - In WordPress, open WooCommerce → Settings → Advanced → Webhooks.
+  - Add an active webhook for each topic below, with this delivery URL, the secret and API version v3.
+secret:
+  label: Secret
+  help: Enter it in the field Secret of every webhook.
+  chosen: true
+events:
+  - { name: Order created, type: woocommerce.order.created, purpose: Counts orders that are paid at once }
+  - { name: Order updated, type: woocommerce.order.updated, purpose: "Reports payments, completed orders and refunds" }
+  - { name: Customer created, type: woocommerce.customer.created, purpose: Adds the customer }
+  - { name: Customer updated, type: woocommerce.customer.updated, purpose: Keeps names and addresses current }
+exports: >-
+  Webhooks report only what happens from now on. Import your customers with their opt-outs, and an export of orders for
+  win-back and revenue.

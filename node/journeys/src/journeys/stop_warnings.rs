@@ -1,0 +1,211 @@
+//! Finds the events that would stop a journey, but have never arrived.
+//!
+//! The usual cause is a webhook that nobody subscribed to. The journey then looks healthy while it
+//! reminds customers who have already paid.
+
+use prost::Message;
+use sojourn_engine::catalog::TextKind;
+use sojourn_engine::convert::api::problem_to_proto;
+use sojourn_formats::hook::segment;
+use sojourn_formats::meanings::InstalledPreset;
+use sojourn_formats::presets::guide::Guide;
+use sojourn_journey::language::compile::CheckedJourney;
+use sojourn_journey::language::compiled::{CompiledJourney, Trigger};
+use sojourn_journey::language::seen::is_built_in;
+use sojourn_journey::problem::{Problem, Severity};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The events of one sender that would stop a journey, but have never arrived.
+#[derive(Clone, Debug)]
+pub struct UnseenStop {
+    /// The integrations or write keys that could send them; none for the workspace's own signals.
+    pub connections: Vec<String>,
+    /// The warning, in sentences that name no signal type.
+    pub message: String,
+}
+
+/// An integration or write key, whose signal types share a prefix.
+struct Connection {
+    name: String,
+    prefix: String,
+    title: String,
+    guide: Option<&'static Guide>,
+}
+
+/// The warnings for a journey, with one for each sender. Imported history does not count, because
+/// it says nothing about a webhook.
+pub fn unseen_stops(api: &ApiContext, space: &str, journey: &CompiledJourney) -> Vec<UnseenStop> {
+    let has_arrived = |kind: &str| api.shards.signal_types.has_arrived_live(space, kind);
+    let unseen = unseen_types(journey, has_arrived);
+    if unseen.is_empty() {
+        return Vec::new();
+    }
+
+    let connections = connections(api, space);
+    let mut by_sender: BTreeMap<Option<usize>, Vec<&str>> = BTreeMap::new();
+    for kind in unseen {
+        let sender = connections.iter().position(|one| kind.starts_with(&one.prefix));
+        by_sender.entry(sender).or_default().push(kind);
+    }
+
+    let titles = api.catalog.titles();
+    let mut warnings = Vec::new();
+    for (sender, kinds) in by_sender {
+        let sender = sender.map(|index| &connections[index]);
+        let name_of = |kind: &&str| event_name(kind, titles.get(space, kind), sender);
+        let names = Vec::from_iter(kinds.iter().map(name_of));
+        let alike = connections.iter().filter(|one| sender.is_some_and(|s| s.prefix == one.prefix));
+        warnings.push(UnseenStop {
+            connections: alike.map(|one| one.name.clone()).collect(),
+            message: describe(&names, sender.map(|sender| sender.title.as_str())),
+        });
+    }
+    warnings
+}
+
+/// A journey's warnings, followed by those about connected applications' stopping events. These
+/// are no fault of the definition, so validation leaves them out.
+pub(super) fn publishing_problems(
+    api: &ApiContext,
+    space: &str,
+    checked: &CheckedJourney,
+) -> Vec<v1::Problem> {
+    let mut problems = Vec::from_iter(checked.warnings.iter().map(problem_to_proto));
+    for stop in unseen_stops(api, space, &checked.compiled) {
+        if stop.connections.is_empty() {
+            continue;
+        }
+        problems.push(problem_to_proto(&Problem {
+            path: String::new(),
+            line: 1,
+            column: 1,
+            message: stop.message,
+            help: None,
+            severity: Severity::Warning,
+            code: None,
+        }));
+    }
+    problems
+}
+
+/// The ways in which signals end a journey. Each lists types of which any one is enough.
+fn stops(journey: &CompiledJourney) -> Vec<&[String]> {
+    let mut stops = Vec::from_iter(journey.exit.iter().map(|exit| exit.on.as_slice()));
+
+    let is_end = |stage: usize| journey.stages[stage].end.is_some();
+    let transitions = journey.stages.iter().flat_map(|stage| &stage.transitions);
+    for transition in transitions.filter(|transition| transition.to.is_some_and(is_end)) {
+        match &transition.trigger {
+            Trigger::Any(kinds) => stops.push(kinds),
+            Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => {
+                stops.extend(kinds.chunks(1));
+            }
+            _ => {}
+        }
+    }
+    stops
+}
+
+/// The stopping types to warn about. Once one of a rule's types has arrived, the others matter
+/// only if their application's guide expects them regularly.
+fn unseen_types(journey: &CompiledJourney, has_arrived: impl Fn(&str) -> bool) -> BTreeSet<&str> {
+    let mut unseen = BTreeSet::new();
+    for stop in stops(journey) {
+        let kinds = stop.iter().map(String::as_str).filter(|kind| !is_built_in(kind));
+        let (arrived, missing): (Vec<_>, Vec<_>) = kinds.partition(|kind| has_arrived(kind));
+        unseen.extend(missing.into_iter().filter(|kind| arrived.is_empty() || is_regular(kind)));
+    }
+    unseen
+}
+
+fn is_regular(kind: &str) -> bool {
+    let guide = kind.split_once('.').and_then(|(preset, _)| Guide::built_in(preset));
+    guide.and_then(|guide| guide.event(kind)).is_some_and(|event| !event.rare)
+}
+
+fn connections(api: &ApiContext, space: &str) -> Vec<Connection> {
+    let integrations = api.catalog.texts(TextKind::Integration);
+    let mut found = Vec::new();
+    for saved in api.catalog.hooks().in_workspace(space) {
+        let Ok(hook) = v1::Hook::decode(saved.hook.clone()) else { continue };
+        if hook.write_key.is_some() {
+            let prefix = segment::type_prefix(&hook);
+            let title = "Segment".to_owned();
+            found.push(Connection { name: hook.name, prefix, title, guide: None });
+            continue;
+        }
+
+        let record = integrations.get(space, &hook.name);
+        let installed = record.and_then(|record| InstalledPreset::from_record(&record.text));
+        if let Some(InstalledPreset { preset, custom, incoming: true, .. }) = installed {
+            let guide = Guide::built_in(&preset).filter(|_| !custom);
+            let title = guide.map_or_else(|| hook.name.clone(), |guide| guide.title.clone());
+            found.push(Connection { name: hook.name, prefix: format!("{preset}."), title, guide });
+        }
+    }
+    found
+}
+
+/// The event's name in its application, or else its title, or else the words of its type.
+fn event_name(kind: &str, title: Option<&str>, sender: Option<&Connection>) -> String {
+    let event = sender.and_then(|sender| sender.guide?.event(kind));
+    if let Some(name) = event.map(|event| event.name.as_str()).or(title) {
+        return name.to_owned();
+    }
+    let own_part = sender.and_then(|sender| kind.strip_prefix(sender.prefix.as_str()));
+    own_part.unwrap_or(kind).replace(['.', '_'], " ")
+}
+
+fn describe(names: &[String], sender: Option<&str>) -> String {
+    let quoted = Vec::from_iter(names.iter().map(|name| format!("“{name}”")));
+    let (events, have, them) = match quoted.as_slice() {
+        [others @ .., last] if !others.is_empty() => {
+            (format!("{} and {last}", others.join(", ")), "have", "them")
+        }
+        _ => (quoted.concat(), "has", "it"),
+    };
+    let sender = sender.unwrap_or("your application");
+    format!(
+        "This journey stops on {events}, which {have} not arrived yet. Check that {sender} sends {them}, or customers will \
+         get messages that no longer apply."
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_journey::language::compile::{CompileContext, Journey};
+
+    const JOURNEY: &str = "
+journey: review
+entry: [{ on: shopify.orders.fulfilled }]
+exit:
+  - on: [shopify.refunds.create, shopify.orders.cancelled]
+  - on: email.unsubscribed
+stages:
+  - stage: waiting
+    transitions:
+      - { on: app.review.written, to: done }
+      - { on: app.review.started, to: writing }
+  - stage: writing
+    transitions: [{ after: 1d, to: done }]
+  - { stage: done, end: done }
+";
+
+    #[test]
+    fn a_stop_is_reported_until_its_regular_events_have_arrived() {
+        let journey = Journey::compile(JOURNEY, &CompileContext::default()).unwrap().compiled;
+        let unseen = |arrived: &[&str]| {
+            Vec::from_iter(unseen_types(&journey, |kind| arrived.contains(&kind)))
+        };
+        let refund = "shopify.refunds.create";
+        let cancellation = "shopify.orders.cancelled";
+        let review = "app.review.written";
+
+        assert_eq!(unseen(&[]), [review, cancellation, refund]);
+        assert_eq!(unseen(&[review, cancellation]), [refund]);
+        assert!(unseen(&[review, refund]).is_empty());
+    }
+}
