@@ -1,5 +1,5 @@
 // Edits the text of a template: as blocks if they can represent it, and otherwise as code beside its preview.
-import { Activity, Suspense, lazy, use, useState } from "react";
+import { Activity, type ReactNode, Suspense, lazy, use, useState } from "react";
 import { useDebounced, useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Button, ChoiceGroup, Dialog, Icon, LoadingSkeleton, MutedText, Notice, Panel } from "../components";
@@ -86,9 +86,12 @@ export interface EmailEditorProps {
   error?: FieldsProps["error"];
   /** The message class whose relay carries a test email. */
   messageClass?: string;
+  /** Shown beside the choice of views. */
+  tabs?: ReactNode;
 }
 
-export default function EmailEditor({ workspace, name = "", value, onChange, error, messageClass }: EmailEditorProps) {
+export default function EmailEditor(props: EmailEditorProps) {
+  const { workspace, name = "", value, onChange, error, messageClass, tabs } = props;
   const email = useEditedEmail(value, onChange);
   const { parts, design, unsupported } = email;
   const [chosenView, chooseView] = useState<View>("design");
@@ -106,15 +109,19 @@ export default function EmailEditor({ workspace, name = "", value, onChange, err
   const Fields = isLayout(parts) ? LayoutFields : TemplateFields;
   const previewText = printTemplate(parts.subject?.trim() === "" ? { ...parts, subject: "(no subject)" } : parts);
 
+  const hasViews = isMjml(parts.body) && !isLayout(parts);
+
   return (
     <div className={style.form}>
-      {isMjml(parts.body) && !isLayout(parts) && (
+      {(hasViews || tabs) && (
         <div className={style.views}>
-          {design ? (
-            <ChoiceGroup<View> label="View" value={view} options={views} choose={chooseView} />
-          ) : (
-            <MutedText>This email is edited as code, because blocks cannot represent {unsupported}.</MutedText>
-          )}
+          <div className={style.views}>
+            {design && <ChoiceGroup<View> label="View" value={view} options={views} choose={chooseView} />}
+            {tabs}
+            {hasViews && !design && (
+              <MutedText>This email is edited as code, because blocks cannot represent {unsupported}.</MutedText>
+            )}
+          </div>
           {view === "design" && (
             <WarningCount workspace={workspace} name={name} text={previewText} show={() => chooseView("preview")} />
           )}

@@ -1,4 +1,5 @@
 // Edits and saves a template or layout, on its own page or in a dialog.
+import type { ReactNode } from "react";
 import { createPortal } from "react-dom";
 import { navigate, Link } from "../routing";
 import {
@@ -63,6 +64,8 @@ interface TemplateFormProps {
   name: string;
   /** The place for the form's buttons, which stays in view. */
   bar: HTMLElement | null;
+  /** Shown above the editor. */
+  tabs?: ReactNode;
   /** What a new template starts from. */
   plainMessage?: PlainMessage;
   /** `name` only identifies the unsaved changes, and the template is saved under a name from its subject. */
@@ -82,6 +85,7 @@ function TemplateWorkbench({
   saved,
   starter,
   bar,
+  tabs,
   plainMessage,
   isUnnamed,
   saveLabel,
@@ -169,7 +173,7 @@ function TemplateWorkbench({
           <Link to={{ page: "settings", part: "brand" }}>Brand</Link> for future templates.
         </Notice>
       )}
-      <EmailEditor workspace={workspace} name={name} value={text} onChange={edit} error={objection} />
+      <EmailEditor workspace={workspace} name={name} value={text} onChange={edit} error={objection} tabs={tabs} />
       {bar &&
         createPortal(
           <>

@@ -112,7 +112,6 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
       }
       actions={
         <>
-          <LanguageTabs workspace={workspace} name={name} />
           {saved && (
             <Button needs="journeys.publish" onClick={() => setDuplicating(true)}>
               Duplicate…
@@ -136,7 +135,13 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
         </>
       }
     >
-      <TemplateForm key={`${workspace}/${name}/${restores}`} workspace={workspace} name={name} bar={bar} />
+      <TemplateForm
+        key={`${workspace}/${name}/${restores}`}
+        workspace={workspace}
+        name={name}
+        bar={bar}
+        tabs={<LanguageTabs workspace={workspace} name={name} />}
+      />
       {duplicating && <DuplicateDialog workspace={workspace} name={base} close={() => setDuplicating(false)} />}
       {browsing && saved && (
         <HistoryDialog workspace={workspace} saved={saved} restored={handleRestored} close={() => setBrowsing(false)} />
