@@ -9,6 +9,7 @@ import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { InlineCode } from "../../components/inline-code";
 import { addEmail } from "./blocks";
+import { ExistingMembersLinks } from "./ready/members-link";
 import type { LocatedProblem, ProblemsState } from "./use-problems";
 
 export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {
@@ -29,6 +30,7 @@ export function PublishedNotice({ response, close }: { response: PublishResponse
         </span>
       ))}
       <Link to={{ page: "journey", name: journey }}>View journey</Link>
+      {version === 1 && !map && <ExistingMembersLinks journey={journey} />}
       {map && <Link to={map}>Add those who have already stopped</Link>}
       <IconButton small icon="close" label="Dismiss" onClick={close} />
     </div>

@@ -25,6 +25,7 @@ import style from "./forms.module.css";
 import { formTitle } from "./settings";
 
 const MAX_JOURNEY_TITLE_CHARACTERS = 100;
+const NEW_SUBSCRIBER_TRIGGER = "email.subscription.started";
 
 interface WelcomeProps {
   workspace: string;
@@ -75,20 +76,24 @@ async function createWelcomeDraft(form: WelcomeProps): Promise<string> {
   });
 }
 
-/** Whether a journey starts with a confirmation, and its filter names this form or none. */
+/** Whether a journey starts with a confirmation or a new subscription, and its filter lets this form's pass. */
 function startsOnConfirmation(text: string, { hook, details }: WelcomeProps): boolean {
   const root = parsePlainValue(text) ?? null;
+  const triggers = [details.confirmedType, NEW_SUBSCRIBER_TRIGGER];
   return itemPaths(root, ["entry"]).some((entry) => {
     const filter = textOf(valueAt(root, [...entry, "where"]));
-    const isForThisForm = !filter.includes("signal.data.form") || filter.split(/["']/).includes(hook.name);
-    return isForThisForm && toStringList(valueAt(root, [...entry, "on"])).includes(details.confirmedType);
+    const namesThisForm = filter.split(/["']/).includes(hook.name);
+    // The welcome series leaves out the forms that have their own welcome, as `!(… signal.data.form in […])`.
+    const isForThisForm = !filter.includes("signal.data.form") || namesThisForm !== filter.startsWith("!(");
+    return isForThisForm && toStringList(valueAt(root, [...entry, "on"])).some((type) => triggers.includes(type));
   });
 }
 
 async function findWelcomeJourneys(form: WelcomeProps, signal: AbortSignal) {
   const { workspace, details } = form;
   const { types } = await call(SignalCatalogue.method.listTypes, { workspace }, signal);
-  const users = types.find(({ type }) => type === details.confirmedType)?.journeys ?? [];
+  const triggers = types.filter(({ type }) => type === details.confirmedType || type === NEW_SUBSCRIBER_TRIGGER);
+  const users = [...new Set(triggers.flatMap(({ journeys }) => journeys))];
   const versions = await Promise.all(users.map((journey) => call(Journeys.method.get, { workspace, journey }, signal)));
   return versions.flatMap(({ text, journey }) => (journey && startsOnConfirmation(text, form) ? journey : []));
 }
