@@ -16,6 +16,7 @@ mod hostile_requests;
 mod hostile_signals;
 mod json_api;
 mod loan;
+mod meanings;
 mod order;
 mod oversized;
 mod preset_people;

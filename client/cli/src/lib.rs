@@ -54,6 +54,7 @@ pub mod manual;
 mod mapping;
 #[doc(hidden)]
 pub mod mcp;
+mod meaning;
 mod messages;
 mod migration;
 mod options;

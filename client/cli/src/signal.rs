@@ -3,7 +3,7 @@
 pub(super) mod types;
 
 use super::exit::{CliError, Exit};
-use super::{GlobalOpts, Output, args, import, title, unmatched};
+use super::{GlobalOpts, Output, args, import, meaning, title, unmatched};
 use crate::period::TimeArg;
 use jiff::tz::TimeZone;
 use sojourn_journey::feature::Feature;
@@ -29,6 +29,9 @@ pub enum SignalCommand {
     /// Manage the display names of signal types in path reports
     #[command(subcommand)]
     Title(title::TitleCommand),
+    /// Say what signal types mean, such as an order that was placed
+    #[command(subcommand)]
+    Meaning(meaning::MeaningCommand),
 }
 
 /// `sojourn signal send TYPE --customer NAME=VALUE`.
@@ -73,6 +76,7 @@ pub(super) async fn run(
         SignalCommand::Types(args) => types::list_signal_types(args, global, output).await,
         SignalCommand::Tail(args) => types::tail_signals(args, global, output).await,
         SignalCommand::Unmatched(args) => unmatched::run(args, global, output).await,
+        SignalCommand::Meaning(command) => meaning::run(command, global, output).await,
         SignalCommand::Title(command) => title::run(command, global, output).await,
     }
 }

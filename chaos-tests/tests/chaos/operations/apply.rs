@@ -27,6 +27,7 @@ const MISTAKES: &[(&str, &str, &str, &str)] = &[
     ("contact.yaml", "at_most", "at_mots", "at_mots"),
     ("alerts.yaml", "subject: welcome", "subject: farewell", "there is no journey"),
     ("titles.yaml", "web.signup", "web signup", "not a valid signal type"),
+    ("meanings.yaml", "order: signal", "order: customer", "can read only `signal`"),
     ("views.yaml", "/paths", "paths", "the address of a page"),
     ("endpoints/crm.yaml", "timeout:", "time_out:", "crm.yaml:4:1: error: unknown key `time_out`"),
     ("endpoints/crm.yaml", "{ file: token }", "sk_live_1", "the secret's location"),
