@@ -1,0 +1,70 @@
+verify:
+  by: hmac-sha256
+  given: headers["x-wc-webhook-signature"]
+# Saving a webhook sends this unsigned ping, which must get 200.
+handshake:
+  when: raw.matches("^webhook_id=[0-9]+$")
+# These topics concern no customer, and a draft is not an order yet.
+where: >-
+  !(headers["x-wc-webhook-topic"].split(".")[0] in ["product", "coupon", "action"])
+    && !(has(body.status) && body.status in ["checkout-draft", "auto-draft", "draft"])
+type: '"woocommerce." + headers["x-wc-webhook-topic"]'
+# All of a webhook's deliveries in one second have the same delivery ID, so it cannot identify an event. The size tells
+# apart two edits in one second.
+id: [body.id, body.date_modified_gmt, 'has(body.status) ? body.status : "none"', size(raw)]
+customer:
+  email: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.email : body.billing.email'
+  # Every guest has the ID 0.
+  woocommerce_id:
+    - 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.id : null'
+    - 'body.customer_id in [0, "0"] ? null : body.customer_id'
+# The other dates are in the shop's time zone, and do not say which that is.
+time: [body.date_modified_gmt, body.date_created_gmt]
+zone: '"UTC"'
+# This block needs feature level 11.
+# Within a second, an order's status only advances.
+rank:
+  - '{"pending": 0, "failed": 1, "on-hold": 2, "processing": 3, "completed": 4, "cancelled": 5, "refunded": 6}[string(body.status)]'
+  - 'headers["x-wc-webhook-topic"].endsWith(".created") ? 0 : 1'
+
+omit: [_links]
+# The rest needs feature level 9.
+add:
+  # Every edit repeats the status, even years later. This tells it from a new sale or delivery.
+  is_old_order: >-
+    has(body.line_items) && body.date_modified_gmt != null
+      ? [body.date_created_gmt, body.date_paid_gmt, body.date_completed_gmt].all(date,
+          date == null || timestamp(date) + duration("30d") < timestamp(body.date_modified_gmt))
+      : null
+# A deletion has only the order's ID.
+link:
+  - { record: order, id: 'headers["x-wc-webhook-topic"].startsWith("order.") ? body.id : null' }
+about:
+  - { record: order, id: 'headers["x-wc-webhook-topic"] == "order.deleted" ? body.id : null' }
+# The rest needs feature level 10.
+# An order keeps its billing address, which need not be the account's.
+person:
+  identifier: woocommerce_id
+# This block needs feature level 11.
+  protect_addresses:
+    # If protect_addresses is set: - ${protect_addresses}
+    - true # The default for new integrations.
+
+  copied: '!headers["x-wc-webhook-topic"].startsWith("customer.")'
+  as_of: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? null : 0'
+# An order with hundreds of lines is too large for a signal.
+trim_to: [id, product_id, variation_id, sku, name, quantity, price, subtotal, total, total_tax, code, reason]
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.first_name : null'
+    last_name: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.last_name : null'
+  # The billing name may be the bookkeeper's. A shipping address may be a gift's, and is never used.
+  fill:
+    first_name: body.billing.first_name
+    last_name: body.billing.last_name
+# WordPress stores these as HTML, with entities such as &amp;.
+unescape: [name, parent_name, first_name, last_name, company, method_title, payment_method_title, display_key, display_value]

@@ -1,0 +1,15 @@
+title: WooCommerce
+description: React to orders and customers, add notes to orders, and create coupons.
+url: https://${site}/wp-json/wc/v3
+settings:
+  - { name: site, description: "Your shop's address without https://, such as shop.example.org" }
+  - { name: consumer_key, description: "The consumer key of a REST API key with write access, which starts with ck_" }
+  - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
+credentials:
+  password: The REST API key's consumer secret, which starts with cs_
+  webhook_secret: A secret of your choice, which you also enter in each webhook
+setup: >-
+  Under WooCommerce → Settings → Advanced → Webhooks, add one active webhook for each of the topics Order created, Order
+  updated, Customer created and Customer updated. Give them the same secret, and the API version WP REST API Integration v3.
+  WooCommerce reports neither abandoned checkouts nor consent to marketing.
