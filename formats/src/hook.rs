@@ -10,10 +10,12 @@ mod delivery;
 mod each;
 mod evaluate;
 mod form;
+mod html;
 mod opt_out;
 mod person;
 mod pointers;
 pub mod preview;
+mod profile;
 pub mod public_form;
 mod reader;
 mod records;
@@ -27,6 +29,7 @@ pub use evaluate::Scope;
 pub use opt_out::{Consent, OptOut, Reason};
 pub use person::Person;
 pub use pointers::{hook_signal, map_request_by_pointers};
+pub use profile::Profile;
 pub use records::{Link, Record, ReferencedRecords};
 pub use request::{Request, decompress};
 pub use verify::{Algorithm, Proof, Topic, VerificationRule};
@@ -74,6 +77,8 @@ pub struct Event {
     pub about: Option<ReferencedRecords>,
     /// The person's ID in the sending application, and how it or their address has changed.
     pub person: Option<Person>,
+    /// The customer's attributes and consent, which are not part of `signal` yet.
+    pub profile: Option<Profile>,
 }
 
 impl Event {

@@ -28,6 +28,8 @@ const LEVEL_9_SECTION_MARKER: &str = "# The rest needs feature level 9.";
 const LEVEL_10_SECTION_MARKER: &str = "# The rest needs feature level 10.";
 /// The comment that starts a block of rules that need feature level 11. A blank line ends it.
 const LEVEL_11_BLOCK_MARKER: &str = "# This block needs feature level 11.";
+/// Like [`LEVEL_9_SECTION_MARKER`], for feature level 12.
+const LEVEL_12_SECTION_MARKER: &str = "# The rest needs feature level 12.";
 /// The comment at the end of a single line that needs feature level 9.
 const LEVEL_9_LINE_MARKER: &str = "# This line needs feature level 9.";
 /// Like [`LEVEL_9_LINE_MARKER`], for feature level 10.
@@ -42,6 +44,12 @@ const BARE_PHONE_RULE: &str = r#"phone: >-
     (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
 /// The last alternative of `person.protect_addresses`, which integrations up to 0.4.0 lack.
 const PROTECTION_BY_DEFAULT: &str = "- true # The default for new integrations.";
+/// The setting with which a built-in preset fills in its customers' attributes and consent.
+pub const PROFILES_SETTING: &str = "profiles";
+/// The default of [`PROFILES_SETTING`] in new integrations.
+const PROFILES_ON_BY_DEFAULT: &str = r#"name: profiles, default: "true""#;
+/// Its default in those that were created below feature level 12.
+const PROFILES_OFF_BY_DEFAULT: &str = r#"name: profiles, default: "false""#;
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
 /// Each preset's name and files, in the order of [`FILE_NAMES`].
@@ -153,6 +161,7 @@ impl Files {
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
     /// updated, because existing executions are keyed by those identifiers. An integration that
     /// can replace an account's address also keeps doing so, unless its settings say otherwise.
+    /// Likewise, one that does not fill in profiles does not start to.
     pub fn keep_installed_behaviour(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE_RULE) {
             self.hook = self.hook.replace(BARE_PHONE_RULE, PREFIXED_PHONE_RULE);
@@ -160,10 +169,31 @@ impl Files {
         if !installed.hook.contains(PROTECTION_BY_DEFAULT) {
             self.hook = self.hook.replace(PROTECTION_BY_DEFAULT, "- false");
         }
+        if !installed.preset.contains(PROFILES_ON_BY_DEFAULT) {
+            self.turn_profiles_off_by_default();
+        }
+    }
+
+    fn turn_profiles_off_by_default(&mut self) {
+        self.preset = self.preset.replace(PROFILES_ON_BY_DEFAULT, PROFILES_OFF_BY_DEFAULT);
+    }
+
+    /// Whether a built-in preset has rules that need feature level 12.
+    pub fn needs_level_12(&self) -> bool {
+        self.hook.contains(LEVEL_12_SECTION_MARKER)
+    }
+
+    /// Removes the rules of a built-in preset that a node at feature level 11 cannot read.
+    pub fn restrict_to_level_11(&mut self) {
+        self.turn_profiles_off_by_default();
+        if let Some(start) = self.hook.find(LEVEL_12_SECTION_MARKER) {
+            self.hook.truncate(start);
+        }
     }
 
     /// Removes the rules of a built-in preset that a node at feature level 10 cannot read.
     pub fn restrict_to_level_10(&mut self) {
+        self.restrict_to_level_11();
         while let Some((before, block)) = self.hook.split_once(LEVEL_11_BLOCK_MARKER) {
             let after = block.split_once("\n\n").map_or("", |(_, after)| after);
             self.hook = format!("{before}{after}");

@@ -331,6 +331,8 @@ pub enum Feature {
     ReasonCodes,
     /// What imported lists last said about a customer's consent, which their record keeps.
     ListAnswers,
+    /// `profile` and `unescape` in a hook document, and the alert about a hook's opt-outs.
+    HookProfiles,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
     /// A signal's `backfill`, with which a shop's past orders are imported.
@@ -525,6 +527,7 @@ impl Feature {
             Feature::ConsentRules => (12, "`require_consent`, or counting and recording consent"),
             Feature::CatchUpAfterResults => (12, "catching up after an action's result"),
             Feature::ReasonCodes => (12, "reason codes"),
+            Feature::HookProfiles => (12, "`profile` or `unescape` in a hook document"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),

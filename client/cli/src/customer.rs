@@ -322,11 +322,12 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
     let internal = [RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE];
     let is_explained = |name: &str| customer.consent.is_some() && internal.contains(&name);
     for (name, attribute) in customer.attributes.iter().filter(|(name, _)| !is_explained(name)) {
-        lines.push(format!(
-            "  {name}: {}, since {}",
-            show::value(attribute.value.as_ref()),
-            show::time(Some(attribute.occurred))
-        ));
+        let value = show::value(attribute.value.as_ref());
+        // A value that only fills a gap has no time.
+        lines.push(match attribute.occurred {
+            0 => format!("  {name}: {value}"),
+            at => format!("  {name}: {value}, since {}", show::time(Some(at))),
+        });
     }
     for membership in customer.audiences.iter().filter(|m| m.member) {
         let since = show::time(Some(membership.since));

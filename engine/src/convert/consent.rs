@@ -4,6 +4,7 @@ use super::Unreadable;
 use super::value::{value_from_proto, value_to_proto};
 use sojourn_journey::customers::contact::basis::ConsentBasis;
 use sojourn_journey::customers::contact::list_answers::{ListAnswer, RememberedAnswer};
+use sojourn_journey::customers::contact::profile::{AnswerKind, ApplicationAnswer, Profile};
 use sojourn_journey::customers::contact::request::{ConfirmationRequest, SentConfirmationRequest};
 use sojourn_journey::customers::contact::sign_up::SignUp;
 use sojourn_journey::customers::contact::state::{
@@ -14,6 +15,7 @@ use sojourn_journey::customers::contact::statement::{
 };
 use sojourn_journey::customers::contact::tracking::TrackingRecord;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_proto::stored;
 use sojourn_proto::v1::{self, consent_statement::Kind, consent_statement::TopicAnswer};
 use std::collections::BTreeMap;
@@ -53,7 +55,42 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
             listed: answers.listed.iter().filter_map(listed_answer_from_proto).collect(),
             actor: answers.actor,
         }),
+        Kind::Profile(profile) => ConsentStatement::Profile(profile_from_proto(profile)),
     })
+}
+
+/// The statement of a hook's profile.
+pub fn profile_to_proto(
+    fallbacks: &BTreeMap<String, String>,
+    answer: Option<ApplicationAnswer>,
+) -> Kind {
+    let state = match answer {
+        Some(answer) if answer.is_consent() => v1::ConsentState::Subscribed,
+        Some(_) => v1::ConsentState::Pending,
+        None => v1::ConsentState::Unspecified,
+    };
+    let fallbacks = fallbacks.iter().map(|(name, value)| v1::consent_statement::Fallback {
+        name: name.clone(),
+        value: value.clone(),
+    });
+    Kind::Profile(v1::consent_statement::Profile {
+        fallbacks: fallbacks.collect(),
+        state: state.into(),
+        at: answer.map_or(0, |answer| answer.at.0),
+        single_opt_in: answer.is_some_and(|answer| answer.kind == AnswerKind::Accepted),
+    })
+}
+
+fn profile_from_proto(profile: v1::consent_statement::Profile) -> Profile {
+    let kind = match profile.state() {
+        v1::ConsentState::Subscribed if profile.single_opt_in => Some(AnswerKind::Accepted),
+        v1::ConsentState::Subscribed => Some(AnswerKind::Subscribed),
+        v1::ConsentState::Pending => Some(AnswerKind::Pending),
+        _ => None,
+    };
+    let answer = kind.map(|kind| ApplicationAnswer { kind, at: Time(profile.at) });
+    let fallbacks = profile.fallbacks.into_iter().map(|one| (one.name, Value::String(one.value)));
+    Profile { fallbacks: fallbacks.collect(), answer }
 }
 
 fn topics_from_proto(answers: &[TopicAnswer]) -> BTreeMap<String, ConsentState> {

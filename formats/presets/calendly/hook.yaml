@@ -14,3 +14,19 @@ time: body.created_at
 rank: ['body.event == "invitee.created" ? 1 : null', 'body.payload.rescheduled == true ? 0 : null', 2]
 
 data: body.payload
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    name: 'body.event == "invitee.created" ? body.payload.name : null'
+    first_name: 'body.event == "invitee.created" ? body.payload.first_name : null'
+    last_name: 'body.event == "invitee.created" ? body.payload.last_name : null'
+    time_zone: 'body.event == "invitee.created" ? body.payload.timezone : null'
+  # Later events only repeat what the booking said.
+  fill:
+    name: body.payload.name
+    first_name: body.payload.first_name
+    last_name: body.payload.last_name
+    time_zone: body.payload.timezone

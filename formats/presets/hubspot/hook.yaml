@@ -121,3 +121,21 @@ person:
 
   same: [item.primaryObjectId, item.newObjectId]
   duplicates: item.mergedObjectIds
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name:
+      - >-
+        item.propertyName == "firstname" && (item.subscriptionType.startsWith("contact.") || item.objectTypeId == "0-1")
+          ? item.propertyValue : null
+      - 'has(item.vid) || item.objectTypeId == "0-1" ? item.properties.firstname.value : null'
+      - item.firstname
+    last_name:
+      - >-
+        item.propertyName == "lastname" && (item.subscriptionType.startsWith("contact.") || item.objectTypeId == "0-1")
+          ? item.propertyValue : null
+      - 'has(item.vid) || item.objectTypeId == "0-1" ? item.properties.lastname.value : null'
+      - item.lastname

@@ -4,6 +4,7 @@ url: https://api.hubapi.com
 rate: 10
 settings:
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:
   token: The app's access token, with read and write scopes for the objects that you use
   webhook_secret: The app's client secret

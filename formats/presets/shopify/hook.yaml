@@ -88,3 +88,43 @@ person:
   as_of: body.customer.updated_at
 # An order with hundreds of lines is too large for a signal.
 trim_to: [id, product_id, variant_id, line_item_id, sku, title, name, value, quantity, price, amount, code, status, tracking_number, tracking_url]
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name: 'headers["x-shopify-topic"] in ["customers/create", "customers/update"] ? body.first_name : null'
+    last_name: 'headers["x-shopify-topic"] in ["customers/create", "customers/update"] ? body.last_name : null'
+    phone: 'body.sms_marketing_consent.state in ["subscribed", "SUBSCRIBED"] ? body.phone : null'
+  # The name on an order or checkout may be the bookkeeper's. A shipping address may be a gift's, and is never used.
+  fill:
+    first_name:
+      - body.customer.first_name
+      - 'has(body.customer.last_name) && string(body.customer.last_name) != "" ? null : body.billing_address.first_name'
+    last_name:
+      - body.customer.last_name
+      - 'has(body.customer.first_name) && string(body.customer.first_name) != "" ? null : body.billing_address.last_name'
+    phone:
+      - 'body.customer.sms_marketing_consent.state in ["subscribed", "SUBSCRIBED"] ? body.customer.phone : null'
+      - 'body.buyer_accepts_sms_marketing == true ? body.sms_marketing_phone : null'
+  # `not_subscribed`, and an order without a tick, change nothing. `suppress` has the opt-outs.
+  consent:
+    - >-
+      {"subscribed": "subscribed", "SUBSCRIBED": "subscribed", "pending": "pending", "PENDING": "pending"}[
+        string((has(body.customer.id) ? body.customer : body).email_marketing_consent.state)]
+    - '(has(body.customer.id) ? body.customer : body).accepts_marketing == true ? "subscribed" : null'
+    # The tick is for the order's own address.
+    - >-
+      headers["x-shopify-topic"].startsWith("orders/") && body.buyer_accepts_marketing == true
+        && !(has(body.customer.email_marketing_consent.state)
+          && string(body.customer.email_marketing_consent.state).lowerAscii() in ["unsubscribed", "redacted", "invalid"])
+        && !(has(body.customer.email) && has(body.email) && body.customer.email != null
+          && string(body.customer.email).lowerAscii() != string(body.email).lowerAscii())
+        ? "accepted" : null
+  # Undated consent counts from the creation of its record, so that an edit does not make it look new.
+  consent_time:
+    - body.email_marketing_consent.consent_updated_at
+    - 'body.customer.email_marketing_consent.state in ["not_subscribed", "NOT_SUBSCRIBED"] ? null : body.customer.email_marketing_consent.consent_updated_at'
+    - '(has(body.customer.id) ? body.customer : body).accepts_marketing == true ? (has(body.customer.id) ? body.customer : body).accepts_marketing_updated_at : null'
+    - 'headers["x-shopify-topic"] == "orders/create" ? null : body.created_at'

@@ -6,6 +6,7 @@ settings:
   - { name: client_id, description: The client ID of an app from the Dev Dashboard that is installed on the store }
   - { name: api_version, default: 2026-07, description: The version of the Admin API }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name and consent to marketing" }
 credentials:
   client_secret: The app's client secret
   webhook_secret: The app's client secret, or the signing key of webhooks that you create in the store's admin

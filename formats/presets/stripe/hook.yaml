@@ -79,3 +79,19 @@ person:
     - body.data.object.status_transitions.finalized_at
     - 'body.data.object.object == "invoice" ? body.data.object.created : null'
     - 0
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  # Stripe has one name, which may be a company's, so it is not split.
+  set:
+    name: >-
+      body.type == "customer.created" || (body.type == "customer.updated" && has(body.data.previous_attributes.name))
+        ? body.data.object.name : null
+  fill:
+    name:
+      - 'body.type == "customer.updated" ? body.data.object.name : null'
+      - body.data.object.customer_name
+      - body.data.object.customer_details.name
+  consent: 'body.data.object.consent.promotions == "opt_in" ? "accepted" : null'

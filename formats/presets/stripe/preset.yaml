@@ -4,6 +4,7 @@ url: https://api.stripe.com
 rate: 25
 settings:
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name and consent to promotions" }
 credentials:
   token: A secret or restricted API key
   webhook_secret: The webhook endpoint's signing secret, which starts with whsec_

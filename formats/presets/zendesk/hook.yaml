@@ -24,3 +24,10 @@ person:
 
   same: 'body.type.endsWith("user.merged") ? [body.detail.id, body.event.user.id] : null'
   copied: '!body.type.matches("user[.](created|identity_)")'
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    name: 'body.type == "zen:event-type:user.name_changed" ? body.event.current : null'

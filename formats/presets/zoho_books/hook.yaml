@@ -43,3 +43,24 @@ person:
 
   copied: '!has(body.contact)'
   as_of: [body.contact.last_modified_time, 'has(body.contact) ? null : has(item.created_time) ? item.created_time : 0']
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name: >-
+      body.contact.contact_persons == null ? null
+        : body.contact.contact_persons.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].first_name
+    last_name: >-
+      body.contact.contact_persons == null ? null
+        : body.contact.contact_persons.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].last_name
+  # The name on an invoice may be the bookkeeper's or the company's.
+  fill:
+    first_name: >-
+      item.contact_persons_details == null ? null
+        : item.contact_persons_details.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].first_name
+    last_name: >-
+      item.contact_persons_details == null ? null
+        : item.contact_persons_details.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].last_name
+    name: 'has(item.contact_persons_details[0]) ? null : item.customer_name'

@@ -11,6 +11,7 @@ settings:
   - { name: client_id, description: The ID of a Self Client from the Zoho API Console }
   - { name: org_id, description: Your Zoho Books organisation ID }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:
   client_secret: The Self Client's secret
   refresh_token: A refresh token with the scope ZohoBooks.contacts.ALL,ZohoBooks.invoices.ALL

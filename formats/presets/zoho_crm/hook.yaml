@@ -77,3 +77,27 @@ person:
   email: 'item.module in ["Contacts", "Leads"] && body.affected_values != null ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
   copied: item.event.startsWith("deal.")
   as_of: ['item.event.startsWith("deal.") ? 0 : null', item.modified_time, item.Modified_Time]
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name:
+      - >-
+        item.module in ["Contacts", "Leads"] || item.event.matches("^(contact|lead)[.]")
+          ? (has(item.first_name) ? item.first_name : item.First_Name) : null
+      - >-
+        item.module in ["Contacts", "Leads"] && body.affected_values != null
+          ? body.affected_values.filter(v, v.record_id == item.id)[0].values.First_Name : null
+    last_name:
+      - >-
+        item.module in ["Contacts", "Leads"] || item.event.matches("^(contact|lead)[.]")
+          ? (has(item.last_name) ? item.last_name : item.Last_Name) : null
+      - >-
+        item.module in ["Contacts", "Leads"] && body.affected_values != null
+          ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Last_Name : null
+  # A deal has only a copy of its contact's name.
+  fill:
+    first_name: item.first_name
+    last_name: item.last_name

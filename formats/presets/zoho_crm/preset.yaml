@@ -8,6 +8,7 @@ settings:
   - { name: token_url, default: "https://accounts.${domain}/oauth/v2/token", description: The URL that issues access tokens }
   - { name: client_id, description: The ID of a Self Client from the Zoho API Console }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:
   client_secret: The Self Client's secret
   refresh_token: A refresh token with the scope ZohoCRM.modules.ALL

@@ -38,3 +38,15 @@ person:
     - true # The default for new integrations.
 
   copied: item.eventType.startsWith("Ticket_")
+# The rest needs feature level 12.
+profile:
+  enabled:
+    # If profiles is set: - ${profiles}
+    - false
+  set:
+    first_name: 'item.eventType == "Contact_Update" ? item.payload.firstName : null'
+    last_name: 'item.eventType == "Contact_Update" ? item.payload.lastName : null'
+  # Zoho Desk makes up a new contact's name from their first email.
+  fill:
+    first_name: [item.payload.contact.firstName, 'item.eventType == "Contact_Add" ? item.payload.firstName : null']
+    last_name: [item.payload.contact.lastName, 'item.eventType == "Contact_Add" ? item.payload.lastName : null']

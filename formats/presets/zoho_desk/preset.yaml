@@ -10,6 +10,7 @@ settings:
   - { name: org_id, description: Your Zoho Desk organisation ID }
   - { name: webhook_id, default: "", description: "The webhook's ID, once you have created it in Zoho Desk" }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
+  - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:
   client_secret: The Self Client's secret
   refresh_token: A refresh token with the scope Desk.tickets.ALL,Desk.contacts.UPDATE

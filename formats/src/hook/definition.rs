@@ -4,6 +4,7 @@ use super::decode::DECODERS;
 use super::delivery::{DeliveryReportRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
 use super::person;
+use super::profile::ProfileRule;
 use super::records::RecordRules;
 use super::verify::{self, VerificationRule};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
@@ -25,7 +26,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 24] = [
+const DOCUMENT_KEYS: [&str; 26] = [
     "verify",
     "methods",
     "handshake",
@@ -44,7 +45,9 @@ const DOCUMENT_KEYS: [&str; 24] = [
     "omit",
     "add",
     "trim_to",
+    "unescape",
     "attributes",
+    "profile",
     "suppress",
     "delivery",
     "suppress_after",
@@ -123,7 +126,9 @@ pub struct Definition {
     pub(super) common_signals: bool,
     pub(super) records: RecordRules,
     pub(super) person: Option<person::PersonRule>,
+    pub(super) profile: Option<ProfileRule>,
     pub(super) trim_to: Vec<String>,
+    pub(super) unescape: Vec<String>,
 }
 
 impl Definition {
@@ -170,10 +175,6 @@ impl Definition {
         let methods = root.optional("methods", |methods| {
             methods.list().into_iter().map(|method| method.one_of(&HTTP_METHODS)).collect()
         })?;
-        let omit =
-            root.optional("omit", |omit| omit.list().iter().map(DocumentValue::text).collect())?;
-        let trim_to = root
-            .optional("trim_to", |names| names.list().iter().map(DocumentValue::text).collect())?;
         let add = root.optional("add", |entry| entry.named_expressions(MAX_EXPRESSIONS))?;
         let attributes = root
             .optional("attributes", |entry| entry.named_expressions(MAX_ATTRIBUTES_PER_CUSTOMER))?;
@@ -208,13 +209,15 @@ impl Definition {
             id: root.parse_alternatives("id", item)?,
             person: root
                 .optional("person", |entry| person::PersonRule::parse(entry, &identifiers))?,
-            trim_to: trim_to.unwrap_or_default(),
+            profile: root.optional("profile", ProfileRule::parse)?,
+            trim_to: root.field_names("trim_to")?,
+            unescape: root.field_names("unescape")?,
             customer: identifiers,
             time: root.parse_alternatives("time", item)?,
             zone: root.parse_alternatives("zone", item)?,
             rank: root.parse_alternatives("rank", item)?,
             data,
-            omit: omit.unwrap_or_default(),
+            omit: root.field_names("omit")?,
             add: add.unwrap_or_default(),
             attributes: attributes.unwrap_or_default(),
             suppress: rules.unwrap_or_default(),
@@ -238,6 +241,7 @@ impl Definition {
         let tracks_people =
             self.person.is_some() || self.records.has_routed_links() || !self.trim_to.is_empty();
         let protection = root.get("person").and_then(|person| person.get("protect_addresses"));
+        let has_profile = root.get("profile").or(root.get("unescape")).is_some();
 
         let features = [
             self.has_rule_list.then_some(Feature::OptOutRules),
@@ -249,6 +253,7 @@ impl Definition {
             protection.map(|_| Feature::ProtectedAddresses),
             self.delivery.is_some().then_some(Feature::DeliveryFailures),
             self.verify.as_ref().and_then(VerificationRule::feature),
+            has_profile.then_some(Feature::HookProfiles),
         ];
         features.into_iter().flatten().collect()
     }
@@ -420,6 +425,12 @@ impl<'a> DocumentValue<'a> {
             _ => std::slice::from_ref(self.node),
         };
         nodes.iter().map(|node| self.child("", node)).collect()
+    }
+
+    /// The names that are listed under `key`, if any.
+    fn field_names(&self, key: &str) -> Result<Vec<String>, String> {
+        let names = self.get(key).map(|names| names.list()).unwrap_or_default();
+        names.iter().map(DocumentValue::text).collect()
     }
 
     pub(super) fn text(&self) -> Result<String, String> {

@@ -5,7 +5,7 @@ use super::opt_out::{Consent, OptOut, Reason, opts_out};
 use super::reader::{EvaluationBudget, Evaluator};
 use super::request::Request;
 use super::{
-    Event, Items, SkipReason, UnreadableRequest, composite_id, each, form, invalid_json_error,
+    Event, Items, SkipReason, UnreadableRequest, composite_id, each, form, html, invalid_json_error,
 };
 use crate::names;
 use crate::{json, numbers};
@@ -308,6 +308,7 @@ impl Definition {
         event.about = about;
         if has_customer {
             event.links = self.records.evaluate_links(reader).map_err(SkipReason::Invalid)?;
+            event.profile = self.evaluate_profile(reader, &mut event.notes);
         }
         Ok(event)
     }
@@ -374,6 +375,9 @@ impl Definition {
         };
         data.retain(|key, _| !self.omit.contains(key));
         data.extend(reader.eval_map("add", &self.add)?);
+        if !self.unescape.is_empty() {
+            html::decode_fields(&mut data, &self.unescape);
+        }
         Ok(data)
     }
 

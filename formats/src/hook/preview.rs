@@ -78,6 +78,11 @@ pub fn to_previewed_event(
             format!("merges {}", Vec::from_iter(ids).join(", "))
         }));
 
+        if let Some(profile) = &event.profile {
+            profile.add_attributes_to(&mut event.signal);
+            event.notes.extend(profile.notes());
+        }
+
         let signal = match &event.about {
             Some(about) if event.signal.identifiers.is_empty() => {
                 event.notes.push(format!("goes to {about}"));

@@ -62,6 +62,7 @@ impl ReferencedRecords {
     pub fn signal(&self, own: &v1::Signal) -> v1::Signal {
         let mut signal = own.clone();
         signal.identifiers.clear();
+        signal.consent = None;
         if let Some(kind) = &self.copy_as {
             signal.id = crate::names::shorten_signal_id(format!("{}|copy", own.id));
             signal.r#type.clone_from(kind);

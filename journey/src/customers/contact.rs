@@ -12,6 +12,7 @@ mod membership;
 pub mod message;
 pub mod new_subscriber;
 pub mod permission;
+pub mod profile;
 pub mod queue;
 pub mod reader;
 pub mod request;

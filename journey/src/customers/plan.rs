@@ -170,6 +170,7 @@ pub fn plan_with_entry_caps(
     if Feature::ConsentEvidence.is_available_at(level) {
         record_consent(&customer, stated, time, &mut change);
     }
+    crate::customers::contact::profile::apply_profile(&customer, stated, time, &mut change);
     if Feature::TrackingChoice.is_available_at(level) {
         tracking::record_choice(&customer, stated, time, &mut change);
     }

@@ -30,6 +30,7 @@ export function alertRoute({ kind, subject }: Alert): Route {
     case AlertKind.SILENCE:
       return { page: "catalogue", type: subject };
     case AlertKind.FAILURES:
+      if (group === "hook") return { page: "hooks", at: name };
       return group === "endpoint"
         ? { page: "settings", part: "endpoints", at: name }
         : { page: "executions", filter: { incident: ["yes"] } };

@@ -215,11 +215,15 @@ export function AttributesPanel({ record: { identifiers, attributes, consent }, 
           ))}
         {shown.map(([name, { value, occurred }]) => {
           const source = attributeSource(entries, name, occurred);
+          const origin =
+            occurred === 0n
+              ? "Copied from an order or another record, because nothing else was known"
+              : `Set ${formatRelativeTime(occurred)}${source === undefined ? "" : ` by ${source}`}`;
           return (
             <div key={name}>
               <dt title={name}>{attributeLabel(name)}</dt>
               <dd>
-                <span title={`Set ${formatRelativeTime(occurred)}${source === undefined ? "" : ` by ${source}`}`}>
+                <span title={origin}>
                   {value?.kind.case === "null" ? <MutedText>Not set</MutedText> : formatProtoValue(value)}
                 </span>
                 <IconButton

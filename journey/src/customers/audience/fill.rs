@@ -8,6 +8,7 @@ use super::{
     Audience, AudienceKey, Audiences, Measure, Tally, joined_signal_type, left_signal_type,
 };
 use crate::customers::activity::{HistoryCollector, NO_SIGNAL_DATA_NEEDED};
+use crate::customers::contact::profile::FALLBACK_TIME;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
@@ -177,7 +178,8 @@ fn first_pass_start<'a>(
 }
 
 fn earliest_time(customer: &Customer) -> Option<Time> {
-    let attributes = customer.attributes.values().map(|a| a.occurred);
+    let attributes =
+        customer.attributes.values().map(|a| a.occurred).filter(|time| *time != FALLBACK_TIME);
     let signals = customer.activity.signals.values().map(|seen| seen.first);
     let runs = customer.runs.iter().map(|run| run.started);
     let links = customer.links.linked.iter().map(|link| link.at);

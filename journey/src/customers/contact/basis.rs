@@ -188,10 +188,11 @@ fn new_basis(
     let is_listed_as_subscribed = statement.is_some_and(ConsentStatement::is_subscribed_answer);
     if is_listed_as_subscribed || change.attributes.contains_key(RESUBSCRIBED_AT) {
         let is_from_form = record.overall.as_ref().is_some_and(|e| e.source == ConsentSource::Form);
-        let is_from_list = matches!(
-            statement,
-            Some(ConsentStatement::Answers(answers)) if answers.source == ConsentSource::Import
-        );
+        let is_from_list = match statement {
+            Some(ConsentStatement::Answers(answers)) => answers.source == ConsentSource::Import,
+            Some(ConsentStatement::Profile(_)) => is_listed_as_subscribed,
+            _ => false,
+        };
         // A list may predate the customer's decision to leave, so it cannot undo that.
         let is_outdated = is_from_list
             && customer.consent_state() == ConsentState::Subscribed

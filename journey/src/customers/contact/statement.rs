@@ -5,6 +5,7 @@
 
 use super::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, opts_out, resubscribed_at, unsubscribed_at};
 use super::list_answers::ListAnswer;
+use super::profile::{ApplicationAnswer, Profile};
 use super::request::ConfirmationRequest;
 use super::sign_up::{SignUp, explicit_consent_change};
 use super::single_opt_in;
@@ -25,6 +26,7 @@ pub enum ConsentStatement {
     Request(ConfirmationRequest),
     Confirmation(Confirmation),
     Answers(ConsentAnswers),
+    Profile(Profile),
 }
 
 /// The signal is a submission of a public form. [`SignUp`] describes the fields.
@@ -65,9 +67,13 @@ pub struct ConsentAnswers {
 }
 
 impl ConsentStatement {
-    /// Whether a list says that the person has subscribed.
+    /// Whether a list or an application says that the person has subscribed.
     pub(super) fn is_subscribed_answer(&self) -> bool {
-        matches!(self, ConsentStatement::Answers(answers) if answers.overall == ConsentState::Subscribed)
+        match self {
+            ConsentStatement::Answers(answers) => answers.overall == ConsentState::Subscribed,
+            ConsentStatement::Profile(own) => own.answer.is_some_and(ApplicationAnswer::is_consent),
+            _ => false,
+        }
     }
 
     /// Whether a list says that the person's consent is blank or pending. Its topics answer for it
@@ -111,7 +117,7 @@ pub(crate) fn record_consent(
         }
         Some(ConsentStatement::Confirmation(confirmation)) => update.confirm(confirmation),
         Some(ConsentStatement::Answers(answers)) => update.add_answers(answers),
-        None => update.add_answers(&ConsentAnswers {
+        Some(ConsentStatement::Profile(_)) | None => update.add_answers(&ConsentAnswers {
             source: ConsentSource::Signal,
             actor: signal.source.clone(),
             ..ConsentAnswers::default()

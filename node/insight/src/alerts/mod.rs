@@ -10,7 +10,7 @@ mod baselines;
 mod broadcasts;
 pub(crate) mod counts;
 pub(crate) mod deliver;
-mod forms;
+mod hooks;
 pub(crate) mod metrics;
 pub(crate) mod readings;
 mod recipients;
@@ -116,8 +116,9 @@ impl AlertChecker {
         let stored = state.alerts.all().map(|record| &record.workspace);
         let sending = state.broadcasts.all().map(|record| &record.workspace);
         let with_forms = Vec::from_iter(state.hooks.public_forms().map(|form| &form.0.workspace));
+        let counted = Vec::from_iter(counts.keys().cloned());
         let workspaces: BTreeSet<&String> =
-            journeys.chain(stored).chain(sending).chain(with_forms).collect();
+            journeys.chain(stored).chain(sending).chain(with_forms).chain(&counted).collect();
         for workspace in workspaces {
             let last_seen = |kind: &str| api.shards.signal_types.last_seen(workspace, kind);
             let mut counts = counts.remove(workspace).unwrap_or_default();

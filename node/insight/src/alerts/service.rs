@@ -129,7 +129,7 @@ impl AlertsService {
         request: v1::GetAlertCountsRequest,
     ) -> Result<v1::GetAlertCountsResponse, Status> {
         if request.forms {
-            let counts = super::forms::count_problems_on_node(&self.api);
+            let counts = super::hooks::count_problems_on_node(&self.api);
             return Ok(v1::GetAlertCountsResponse { counts, incomplete: false });
         }
         counts::count_in_shards(&self.api, &call).await

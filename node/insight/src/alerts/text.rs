@@ -4,12 +4,23 @@ use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::form_problems::FormProblem;
+use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
 use sojourn_proto::v1::{Alert, AlertKind};
 
 /// The kind's name in commands, metrics and notifications.
 pub(crate) fn kind_name(kind: AlertKind) -> String {
     let name = kind.as_str_name().trim_start_matches("ALERT_KIND_");
     name.to_lowercase()
+}
+
+fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
+    let people = if count == 1 { "1 person".to_owned() } else { format!("{count} people") };
+    let description = format!(
+        "{people} opted out there, but no customer has both their ID and an address, so they may \
+         still get messages. Import the application's contacts with their IDs and addresses. The \
+         hook's recent deliveries show who opted out."
+    );
+    (format!("Opt-outs from {hook} have no address"), description)
 }
 
 /// Fills in the title and description.
@@ -63,6 +74,7 @@ pub(crate) fn with_title_and_description(
                 ),
             },
         ),
+        AlertKind::Failures if group == HOOK_GROUP => describe_unmatched_opt_outs(name, count),
         AlertKind::Failures => (
             match (group, name) {
                 ("email", _) => "Emails are failing".to_owned(),

@@ -12,6 +12,7 @@ use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::form_problems::FormProblem;
+use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
 use sojourn_proto::v1::{AlertKind, AlertRecipient, AlertRule, AlertSettings};
 use tonic::Status;
 
@@ -138,6 +139,7 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
                 Err(notify::unknown_endpoint_message(name))
             }
         }
+        (AlertKind::Failures, _) if group == HOOK_GROUP => Ok(()),
         (AlertKind::Failures, _) => {
             let is_kind = ActionKind::from_name(subject).is_some_and(|kind| !kind.has_endpoint());
             if is_kind || subject == "endpoint" {

@@ -9,6 +9,7 @@ mod metrics;
 mod opt_outs;
 mod people;
 mod preview;
+mod profiles;
 mod quotes;
 pub(crate) mod receive;
 mod records;

@@ -31,6 +31,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
 const MAX_CONCURRENT_LOOKUPS: usize = 32;
+const PHONE: &str = "phone";
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
 fn duplicate_merge_cause_id(id: &Identifier) -> String {
@@ -112,6 +113,7 @@ impl HookIntake {
 async fn link_addresses_in_order(events: &mut [PersonLinker<'_>]) -> Result<(), Status> {
     for event in events {
         event.link_address().await?;
+        event.drop_protected_phone().await?;
     }
     Ok(())
 }
@@ -167,6 +169,18 @@ impl<'a> PersonLinker<'a> {
     fn has_address_from_stronger_source(&self, customer: &Customer, name: &str) -> bool {
         let source = &self.event.signal.source;
         self.settings.protects_address_from_source(customer, name, &self.person.id.name, source)
+    }
+
+    /// Removes the phone number from the event's profile if it would replace a protected one.
+    async fn drop_protected_phone(&mut self) -> Result<(), Status> {
+        let has_phone = self.event.profile.iter().any(|profile| profile.set.contains_key(PHONE));
+        if has_phone
+            && self.is_address_protected(&self.customer(&self.person.id).await?, PHONE)
+            && let Some(profile) = &mut self.event.profile
+        {
+            profile.set.remove(PHONE);
+        }
+        Ok(())
     }
 
     /// Records at `customer` that `identifier` stays with `owner`.

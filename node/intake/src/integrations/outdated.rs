@@ -32,6 +32,8 @@ pub(super) fn adapt_preset(
         files.restrict_to_level_9();
     } else if api.require_feature(Feature::HookRanks).is_err() {
         files.restrict_to_level_10();
+    } else if api.require_feature(Feature::HookProfiles).is_err() {
+        files.restrict_to_level_11();
     }
 }
 
@@ -54,6 +56,10 @@ impl IntegrationRecord {
     fn newer_preset_files(&self) -> Option<Files> {
         let (_, mut files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
         files.keep_installed_behaviour(&self.files);
+        // Profiles stay off until someone turns them on, so their absence makes nothing outdated.
+        if !self.files.needs_level_12() {
+            files.restrict_to_level_11();
+        }
         (self.differs_from(&files) && !self.custom).then_some(files)
     }
 

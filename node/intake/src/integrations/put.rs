@@ -9,7 +9,7 @@ use super::{
     IntegrationRecord, IntegrationsService, WEBHOOK_SECRET_NAME, describe, overrides, run_blocking,
 };
 use sojourn_formats::meanings;
-use sojourn_formats::presets::{Files, Preset, Values};
+use sojourn_formats::presets::{Files, PROFILES_SETTING, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
@@ -227,6 +227,7 @@ impl IntegrationsService {
             self.find_saved(space, name).map(|saved| IntegrationRecord::from_saved(&saved));
         let mut record = updated_record(before.as_ref(), request)?;
         if !record.custom {
+            self.validate_profiles_setting(&record)?;
             super::outdated::adapt_preset(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
@@ -367,6 +368,14 @@ impl IntegrationsService {
         let invalid = |why: String| errors::invalid_field("files", format!("signals.yaml: {why}"));
         let given = preset.meanings(values).map_err(invalid)?;
         run_blocking(move || meanings::validate(&given)).await?.map_err(invalid)
+    }
+
+    fn validate_profiles_setting(&self, record: &IntegrationRecord) -> Result<(), Status> {
+        match record.settings.get(PROFILES_SETTING).map(String::as_str) {
+            Some("true") => self.api.require_feature(Feature::HookProfiles),
+            Some("false") | None => Ok(()),
+            Some(_) => Err(invalid_setting(format!("`{PROFILES_SETTING}` must be true or false"))),
+        }
     }
 
     fn warn_of_unreadable_secrets(

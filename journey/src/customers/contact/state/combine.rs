@@ -1,6 +1,6 @@
 //! Combines two accounts of a customer's consent, in a merge or a restore.
 
-use super::{ConsentEvidence, ConsentRecord, ConsentState};
+use super::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
 use crate::customers::contact::consent::{
     UNSUBSCRIBED, is_consent_attribute, resubscribed_at, unsubscribed_at,
 };
@@ -136,7 +136,11 @@ impl Customer {
             record.basis.clone_from(&logged.basis);
         }
         record.add_newer_evidence(&logged);
-        if let Some(evidence) = record.overall.as_ref().filter(|e| e.single_opt_in) {
+        let ends_wait = |e: &&ConsentEvidence| {
+            e.single_opt_in
+                || (e.source == ConsentSource::Signal && e.state == ConsentState::Subscribed)
+        };
+        if let Some(evidence) = record.overall.as_ref().filter(ends_wait) {
             change.attributes.extend(single_opt_in::answered_flag(self, evidence.at));
         }
         if let Some(theirs) = &logged.tracking {

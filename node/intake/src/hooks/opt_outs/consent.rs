@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 
 /// How far ahead a sender's clock may be, in microseconds. Consent from the future would beat every
 /// opt-out until then.
-const MAX_CLOCK_SKEW_MICROS: i64 = 5_000_000;
+pub(in crate::hooks) const MAX_CLOCK_SKEW_MICROS: i64 = 5_000_000;
 
 impl OptOutRecorder<'_> {
     /// Applies the consent in a request's events. Unlike an opt-out, it is retried only by its

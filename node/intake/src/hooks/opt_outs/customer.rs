@@ -1,6 +1,8 @@
 //! Applies an opt-out to the records of its customer, and finds their addresses.
 
-use super::{EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, searched};
+use super::{
+    EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, person_hash, searched,
+};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
 use sojourn_engine::convert::reason::conflict_reason_from_api;
@@ -12,6 +14,8 @@ use sojourn_journey::customers::contact::consent::{
 };
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
+use sojourn_node_journeys::linking::commands::resolve;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, GetCustomerResponse as Record, value::Kind};
@@ -90,6 +94,28 @@ fn accounts_of_same_contact(record: &Record, id_name: &str) -> Vec<v1::Identifie
         .collect()
 }
 
+/// Sends a signal that a hook derives from an event. No quota applies to it.
+pub(in crate::hooks) async fn submit_own_signal(
+    api: &ApiContext,
+    workspace: &str,
+    signal: v1::Signal,
+) -> Result<(), Status> {
+    // Without a valid identifier there is no customer, and the event is reported as invalid.
+    let Ok((customer, input)) = CustomerInput::signal(workspace, signal) else {
+        return Ok(());
+    };
+
+    let status = match api.send(customer, input, &CallContext::internal()).await {
+        Reply::Receipt(_) => return Ok(()),
+        other => errors::reply_to_status(other),
+    };
+    match status.code() {
+        // The identifier is a placeholder, or the customer has been erased.
+        Code::InvalidArgument | Code::FailedPrecondition => Ok(()),
+        _ => Err(status),
+    }
+}
+
 impl OptOutRecorder<'_> {
     pub(super) async fn get(&self, key: &v1::Identifier) -> Result<Option<Record>, Status> {
         let request = v1::GetCustomerRequest {
@@ -141,21 +167,23 @@ impl OptOutRecorder<'_> {
             attributes: attributes.to_string().into(),
             ..v1::Signal::default()
         };
+        submit_own_signal(self.api, &self.hook.workspace, signal).await
+    }
 
-        // Without a valid identifier there is no customer, and the event is reported as invalid.
-        let Ok((customer, input)) = CustomerInput::signal(&self.hook.workspace, signal) else {
-            return Ok(());
+    /// When the customer with this key and record opted out. A blank or pending answer sets the same
+    /// attribute, but is not an opt-out.
+    async fn opted_out_since(
+        &self,
+        key: &v1::Identifier,
+        record: &Record,
+    ) -> Result<Option<i64>, Status> {
+        let since = attribute_true_since(record, UNSUBSCRIBED);
+        let (Some(_), Ok(key)) = (since, Identifier::new(&key.name, &key.value)) else {
+            return Ok(since);
         };
-
-        let status = match self.api.send(customer, input, &CallContext::internal()).await {
-            Reply::Receipt(_) => return Ok(()),
-            other => errors::reply_to_status(other),
-        };
-        match status.code() {
-            // The identifier is a placeholder, or the customer has been erased.
-            Code::InvalidArgument | Code::FailedPrecondition => Ok(()),
-            _ => Err(status),
-        }
+        let call = CallContext::internal();
+        let customer = Box::pin(resolve(self.api, &call, &self.hook.workspace, &key)).await?;
+        Ok(since.filter(|_| customer.is_none_or(|customer| customer.opted_out_at().is_some())))
     }
 
     /// Applies an opt-out to the existing customers with these keys, and to the other accounts of
@@ -185,7 +213,9 @@ impl OptOutRecorder<'_> {
 
             // Without an address, only the record can keep the later time, which must outlast
             // consent that arrives late.
-            let is_new = attribute_true_since(&record, UNSUBSCRIBED)
+            let is_new = self
+                .opted_out_since(key, &record)
+                .await?
                 .is_none_or(|since| opt_out.address.is_none() && Some(since) < opt_out.time);
             if unsubscribes && is_new {
                 self.store_opt_out_on_customer(std::slice::from_ref(key), opt_out).await?;
@@ -295,12 +325,13 @@ impl OptOutRecorder<'_> {
         let Some(record) = self.get(&arrival.owner).await? else {
             return Ok(Vec::new());
         };
+        let person = person_hash(&arrival.owner);
+        self.api.unmatched_opt_outs.resolve(&self.hook.workspace, &self.hook.name, person);
+
+        let opted_out = self.opted_out_since(&arrival.owner, &record).await?;
         let bounced =
             attribute_true_since(&record, BOUNCED_ATTRIBUTE).filter(|time| *time >= arrival.time);
-        let marks = [
-            (Reason::Unsubscribed, attribute_true_since(&record, UNSUBSCRIBED)),
-            (Reason::HardBounce, bounced),
-        ];
+        let marks = [(Reason::Unsubscribed, opted_out), (Reason::HardBounce, bounced)];
         let opt_outs =
             marks.into_iter().filter(|(_, time)| time.is_some()).map(|(reason, time)| OptOut {
                 reason,

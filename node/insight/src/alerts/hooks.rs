@@ -1,17 +1,42 @@
-//! Collects the problems of public forms, which each node observes separately.
+//! Collects the problems of public forms and other hooks, which each node observes separately.
 
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest};
 use std::time::Duration;
 
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The counts of this node, for the forms that still exist.
+/// The counts of this node, for the forms and hooks that still exist.
 pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
+    let mut counts = count_form_problems(api);
+    // Earlier releases would describe the alert as one about an endpoint.
+    if api.require_feature(Feature::HookProfiles).is_ok() {
+        counts.extend(count_unmatched_opt_outs(api));
+    }
+    counts
+}
+
+fn count_unmatched_opt_outs(api: &ApiContext) -> Vec<AlertCount> {
+    let state = api.catalog.state();
+    let hooks = api.unmatched_opt_outs.current().into_iter();
+    hooks
+        .filter(|((workspace, hook), _)| state.hooks.get(workspace, hook).is_some())
+        .map(|((workspace, hook), count)| AlertCount {
+            kind: AlertKind::Failures.into(),
+            subject: format!("{ALERT_GROUP}/{hook}"),
+            workspace,
+            count,
+            unverified: false,
+        })
+        .collect()
+}
+
+fn count_form_problems(api: &ApiContext) -> Vec<AlertCount> {
     let state = api.catalog.state();
     let problems = api.form_problems.current().into_iter();
     problems
@@ -29,7 +54,8 @@ pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
 /// The counts of every reachable node.
 pub(super) async fn count_problems_on_all_nodes(api: &ApiContext) -> Vec<AlertCount> {
     let has_forms = api.catalog.state().hooks.public_forms().next().is_some();
-    if !has_forms || api.require_feature(Feature::CompleteForms).is_err() {
+    let feature = if has_forms { Feature::CompleteForms } else { Feature::HookProfiles };
+    if api.require_feature(feature).is_err() {
         return Vec::new();
     }
 

@@ -1,0 +1,201 @@
+//! Applies a hook document's `profile` to the customers of a request's events.
+//!
+//! A profile travels with its event's signal, so that a journey which the event starts can use the
+//! name. New consent follows in a signal of its own, because welcome journeys wait for one.
+
+use super::deliver::HookIntake;
+use super::opt_outs::{MAX_CLOCK_SKEW_MICROS, submit_own_signal};
+use super::results::EventResult;
+use sojourn_engine::convert::consent::{consent_statement_for_signal, profile_to_proto};
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::record_id::RecordId;
+use sojourn_formats::hook::{Event, Items, Profile};
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::contact::consent::{
+    CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
+};
+use sojourn_journey::customers::contact::profile::ApplicationAnswer;
+use sojourn_journey::customers::contact::state::ConsentState;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::data::time::Time;
+use sojourn_node_journeys::linking::commands::resolve;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+use tonic::Status;
+
+/// Older consent is recorded without a signal of its own, so that a subscriber of long standing is
+/// not welcomed as a new one. In microseconds.
+const MAX_NEW_CONSENT_AGE_MICROS: i64 = 86_400_000_000;
+
+/// Consent to record once its event has reached the customer.
+pub(super) struct NewConsent {
+    /// The position of the event in its request.
+    index: usize,
+    key: Identifier,
+    source: String,
+    answer: ApplicationAnswer,
+    /// Whether a rule of `suppress` reports it too, which lets it override older opt-outs.
+    is_explicit: bool,
+}
+
+fn valid_identifiers(signal: &v1::Signal) -> Vec<Identifier> {
+    let parsed = signal.identifiers.iter().map(|one| Identifier::new(&one.name, &one.value));
+    parsed.flatten().collect()
+}
+
+impl HookIntake {
+    /// Moves each event's profile to its signal, and returns the consent that must follow it.
+    pub(super) async fn attach_profiles(
+        &self,
+        items: &mut Items,
+        now: i64,
+    ) -> Result<Vec<NewConsent>, Status> {
+        let mut consents = Vec::new();
+        for (index, item) in items.items.iter_mut().enumerate() {
+            if let Ok(event) = &mut item.event
+                && let Some(profile) = event.profile.take()
+            {
+                consents.extend(self.attach_profile((index, event), &profile, now).await?);
+            }
+        }
+        Ok(consents)
+    }
+
+    async fn attach_profile(
+        &self,
+        (index, event): (usize, &mut Event),
+        profile: &Profile,
+        now: i64,
+    ) -> Result<Option<NewConsent>, Status> {
+        let identifiers = valid_identifiers(&event.signal);
+        let Some(key) = identifiers.first() else { return Ok(None) };
+
+        // The consent is for the event's address, which is missing here if it is someone else's.
+        let address = identifiers.iter().find(|one| one.name == EMAIL_CHANNEL);
+        let time = profile.consent_time.or(event.signal.time).unwrap_or(self.arrived_at);
+        let at = Time(time.clamp(1, now));
+        let answer = address.and(profile.consent).map(|kind| ApplicationAnswer { kind, at });
+        if self.would_undo_erasure(&identifiers, answer).await? {
+            return Ok(None);
+        }
+
+        let is_explicit = event.consents.iter().any(|consent| {
+            consent.covers_customer
+                && consent.time == time
+                && time <= now + MAX_CLOCK_SKEW_MICROS
+                && Identifier::new(EMAIL_CHANNEL, &consent.address).ok().as_ref() == address
+        });
+        let consent = answer.filter(|answer| answer.is_consent());
+        let is_new = consent.is_some()
+            && now - at.0 <= MAX_NEW_CONSENT_AGE_MICROS
+            && self.customer_or_blank(key).await?.consent_state() != ConsentState::Subscribed;
+
+        profile.add_attributes_to(&mut event.signal);
+        let stated = answer.filter(|_| !is_new);
+        if stated.is_some() || !profile.set.is_empty() || !profile.fill.is_empty() {
+            event.signal.consent =
+                consent_statement_for_signal(profile_to_proto(&profile.fill, stated));
+        }
+
+        Ok(consent.filter(|_| is_new || is_explicit).map(|answer| NewConsent {
+            index,
+            key: key.clone(),
+            source: event.signal.source.clone(),
+            answer,
+            is_explicit,
+        }))
+    }
+
+    async fn customer_or_blank(&self, key: &Identifier) -> Result<Customer, Status> {
+        let found = resolve(&self.api, &CallContext::internal(), &self.hook.workspace, key).await?;
+        Ok(found.unwrap_or_else(|| Customer::new(key.clone())))
+    }
+
+    /// When a customer with one of these identifiers was last erased.
+    fn last_erasure(&self, identifiers: &[Identifier]) -> Option<Time> {
+        let state = self.api.catalog.state();
+        if state.erasures.count() == 0 {
+            return None;
+        }
+
+        let space = &self.hook.workspace;
+        let mut erasures = Vec::new();
+        for identifier in identifiers {
+            let record = RecordId::from_key(space, identifier).to_string();
+            erasures.extend(state.erasures.find_by_record(&record));
+            if identifier.name == EMAIL_CHANNEL
+                && let Ok(listed) = state.normalize_for_suppression(space, &identifier.value)
+            {
+                erasures.extend(state.erasures_of_address(space, &listed));
+            }
+        }
+        erasures.iter().map(|erasure| Time(erasure.at)).max()
+    }
+
+    /// Whether the person was erased and has neither come back nor consented since. The application
+    /// may still have their record, and repeat it at every edit.
+    async fn would_undo_erasure(
+        &self,
+        identifiers: &[Identifier],
+        answer: Option<ApplicationAnswer>,
+    ) -> Result<bool, Status> {
+        let Some(erased_at) = self.last_erasure(identifiers) else { return Ok(false) };
+        if answer.is_some_and(|answer| answer.at > erased_at) {
+            return Ok(false);
+        }
+
+        for identifier in identifiers {
+            let customer = self.customer_or_blank(identifier).await?;
+            let is_blank = customer.attributes.is_empty() && customer.runs.is_empty();
+            if !is_blank {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Records the consent in the events that have reached their customers. This is safe to repeat.
+    pub(super) async fn record_new_consents(
+        &self,
+        consents: &[NewConsent],
+        results: &[EventResult],
+    ) -> Result<(), Status> {
+        for consent in consents {
+            let result = &results[consent.index];
+            if result.has_reached_customer() && !result.is_erased() {
+                self.record_new_consent(consent).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends the signal that records new consent, unless the customer's record makes it pointless.
+    async fn record_new_consent(&self, consent: &NewConsent) -> Result<(), Status> {
+        let NewConsent { key, source, answer, .. } = consent;
+        let customer = self.customer_or_blank(key).await?;
+
+        let last_choice = unsubscribed_at(&customer).max(resubscribed_at(&customer));
+        let (kind, statement) = if consent.is_explicit && last_choice < Some(answer.at) {
+            (SUBSCRIBED_SIGNAL, None)
+        } else if answer.applies_to(&customer, source) {
+            let profile = profile_to_proto(&BTreeMap::new(), Some(*answer));
+            (CONFIRMED_SIGNAL, consent_statement_for_signal(profile))
+        } else {
+            return Ok(());
+        };
+
+        let signal = v1::Signal {
+            id: format!("{kind}@{}", answer.at.0),
+            source: source.clone(),
+            r#type: kind.to_owned(),
+            time: Some(answer.at.0),
+            exact_time: true,
+            identifiers: vec![identifier_to_proto(key)],
+            consent: statement,
+            ..v1::Signal::default()
+        };
+        submit_own_signal(&self.api, &self.hook.workspace, signal).await
+    }
+}
