@@ -4,6 +4,10 @@
   title: Customer created
   fields: [id, name]
   customer: [email, stripe_id]
+- type: stripe.customer.updated
+  title: Customer updated
+  fields: [id, name]
+  customer: [email, stripe_id]
 - type: stripe.checkout.session.completed
   title: Checkout completed
   fields: [id, amount_total, currency, payment_status]

@@ -11,6 +11,10 @@
         ? double(string(signal.data.amount).replace(",", "")) : null
       currency: signal.data.currency
       owner_email: signal.data.owner_email
+- type: zoho_crm.contact.updated
+  title: Contact updated (workflow)
+  fields: [id, first_name, last_name]
+  customer: [email, zoho_crm_id]
 - type: zoho_crm.leads.insert
   title: Lead created
   fields: [id, module, operation]

@@ -51,7 +51,7 @@ impl ApplicationAnswer {
     }
 
     /// Whether this answer from the signal source `source` changes the customer's record.
-    pub fn applies_to(self, customer: &Customer, source: &str) -> bool {
+    fn applies_to(self, customer: &Customer, source: &str) -> bool {
         let evidence = customer.consent_record().overall.as_ref();
         if let Some(since) = unsubscribed_at(customer) {
             let awaits_confirmation = evidence.is_some_and(|e| e.state == ConsentState::Pending);

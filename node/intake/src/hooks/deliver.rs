@@ -364,8 +364,8 @@ impl HookIntake {
         let followed = Vec::from_iter(events_with_person(&items));
         recorder.resubscribe(&items, now).await;
         recorder.suppress_incoming_addresses(&arrivals).await;
-        let new_consents = Box::pin(self.attach_profiles(&mut items, now)).await;
-        let new_consents = recorder.ok_or_note_failure(new_consents).unwrap_or_default();
+        let consents = Box::pin(self.attach_profiles(&mut items, now)).await;
+        let consents = recorder.ok_or_note_failure(consents).unwrap_or_default();
 
         // The retries that a search causes must not count as new events, however late they come.
         let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
@@ -408,7 +408,7 @@ impl HookIntake {
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);
         recorder.suppress_incoming_addresses(&arrivals).await;
-        let recorded = Box::pin(self.record_new_consents(&new_consents, results)).await;
+        let recorded = Box::pin(self.record_explicit_consents(&consents, results)).await;
         recorder.ok_or_note_failure(recorded);
         recorder.searching.extend(feedback.await);
 

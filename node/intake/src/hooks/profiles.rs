@@ -1,7 +1,8 @@
 //! Applies a hook document's `profile` to the customers of a request's events.
 //!
 //! A profile travels with its event's signal, so that a journey which the event starts can use the
-//! name. New consent follows in a signal of its own, because welcome journeys wait for one.
+//! name. Explicit consent is repeated in a signal of its own, which outlasts older opt-outs that
+//! arrive late.
 
 use super::deliver::HookIntake;
 use super::opt_outs::{MAX_CLOCK_SKEW_MICROS, submit_own_signal};
@@ -12,32 +13,24 @@ use sojourn_engine::record_id::RecordId;
 use sojourn_formats::hook::{Event, Items, Profile};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{
-    CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
+    SUBSCRIBED_SIGNAL, resubscribed_at, unsubscribed_at,
 };
 use sojourn_journey::customers::contact::profile::ApplicationAnswer;
-use sojourn_journey::customers::contact::state::ConsentState;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
-use std::collections::BTreeMap;
 use tonic::Status;
 
-/// Older consent is recorded without a signal of its own, so that a subscriber of long standing is
-/// not welcomed as a new one. In microseconds.
-const MAX_NEW_CONSENT_AGE_MICROS: i64 = 86_400_000_000;
-
-/// Consent to record once its event has reached the customer.
-pub(super) struct NewConsent {
+/// Consent that a rule of `suppress` reports too, to record once its event has reached the customer.
+pub(super) struct ExplicitConsent {
     /// The position of the event in its request.
     index: usize,
     key: Identifier,
     source: String,
-    answer: ApplicationAnswer,
-    /// Whether a rule of `suppress` reports it too, which lets it override older opt-outs.
-    is_explicit: bool,
+    at: Time,
 }
 
 fn valid_identifiers(signal: &v1::Signal) -> Vec<Identifier> {
@@ -51,7 +44,7 @@ impl HookIntake {
         &self,
         items: &mut Items,
         now: i64,
-    ) -> Result<Vec<NewConsent>, Status> {
+    ) -> Result<Vec<ExplicitConsent>, Status> {
         let mut consents = Vec::new();
         for (index, item) in items.items.iter_mut().enumerate() {
             if let Ok(event) = &mut item.event
@@ -68,7 +61,7 @@ impl HookIntake {
         (index, event): (usize, &mut Event),
         profile: &Profile,
         now: i64,
-    ) -> Result<Option<NewConsent>, Status> {
+    ) -> Result<Option<ExplicitConsent>, Status> {
         let identifiers = valid_identifiers(&event.signal);
         let Some(key) = identifiers.first() else { return Ok(None) };
 
@@ -87,25 +80,15 @@ impl HookIntake {
                 && time <= now + MAX_CLOCK_SKEW_MICROS
                 && Identifier::new(EMAIL_CHANNEL, &consent.address).ok().as_ref() == address
         });
-        let consent = answer.filter(|answer| answer.is_consent());
-        let is_new = consent.is_some()
-            && now - at.0 <= MAX_NEW_CONSENT_AGE_MICROS
-            && self.customer_or_blank(key).await?.consent_state() != ConsentState::Subscribed;
 
         profile.add_attributes_to(&mut event.signal);
-        let stated = answer.filter(|_| !is_new);
-        if stated.is_some() || !profile.set.is_empty() || !profile.fill.is_empty() {
+        if answer.is_some() || !profile.set.is_empty() || !profile.fill.is_empty() {
             event.signal.consent =
-                consent_statement_for_signal(profile_to_proto(&profile.fill, stated));
+                consent_statement_for_signal(profile_to_proto(&profile.fill, answer));
         }
 
-        Ok(consent.filter(|_| is_new || is_explicit).map(|answer| NewConsent {
-            index,
-            key: key.clone(),
-            source: event.signal.source.clone(),
-            answer,
-            is_explicit,
-        }))
+        let source = event.signal.source.clone();
+        Ok(is_explicit.then(|| ExplicitConsent { index, key: key.clone(), source, at }))
     }
 
     async fn customer_or_blank(&self, key: &Identifier) -> Result<Customer, Status> {
@@ -157,43 +140,34 @@ impl HookIntake {
     }
 
     /// Records the consent in the events that have reached their customers. This is safe to repeat.
-    pub(super) async fn record_new_consents(
+    pub(super) async fn record_explicit_consents(
         &self,
-        consents: &[NewConsent],
+        consents: &[ExplicitConsent],
         results: &[EventResult],
     ) -> Result<(), Status> {
         for consent in consents {
             let result = &results[consent.index];
             if result.has_reached_customer() && !result.is_erased() {
-                self.record_new_consent(consent).await?;
+                self.record_explicit_consent(consent).await?;
             }
         }
         Ok(())
     }
 
-    /// Sends the signal that records new consent, unless the customer's record makes it pointless.
-    async fn record_new_consent(&self, consent: &NewConsent) -> Result<(), Status> {
-        let NewConsent { key, source, answer, .. } = consent;
-        let customer = self.customer_or_blank(key).await?;
-
-        let last_choice = unsubscribed_at(&customer).max(resubscribed_at(&customer));
-        let (kind, statement) = if consent.is_explicit && last_choice < Some(answer.at) {
-            (SUBSCRIBED_SIGNAL, None)
-        } else if answer.applies_to(&customer, source) {
-            let profile = profile_to_proto(&BTreeMap::new(), Some(*answer));
-            (CONFIRMED_SIGNAL, consent_statement_for_signal(profile))
-        } else {
+    /// Sends `email.subscribed`, unless the customer has made a choice since.
+    async fn record_explicit_consent(&self, consent: &ExplicitConsent) -> Result<(), Status> {
+        let customer = self.customer_or_blank(&consent.key).await?;
+        if unsubscribed_at(&customer).max(resubscribed_at(&customer)) >= Some(consent.at) {
             return Ok(());
-        };
+        }
 
         let signal = v1::Signal {
-            id: format!("{kind}@{}", answer.at.0),
-            source: source.clone(),
-            r#type: kind.to_owned(),
-            time: Some(answer.at.0),
+            id: format!("{SUBSCRIBED_SIGNAL}@{}", consent.at.0),
+            source: consent.source.clone(),
+            r#type: SUBSCRIBED_SIGNAL.to_owned(),
+            time: Some(consent.at.0),
             exact_time: true,
-            identifiers: vec![identifier_to_proto(key)],
-            consent: statement,
+            identifiers: vec![identifier_to_proto(&consent.key)],
             ..v1::Signal::default()
         };
         submit_own_signal(&self.api, &self.hook.workspace, signal).await
