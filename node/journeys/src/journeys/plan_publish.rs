@@ -86,9 +86,11 @@ pub(crate) async fn plan(
         );
     }
 
+    let stops = stop_warnings::for_publishing(api, space, &checked.compiled);
     Ok(v1::PlanPublishResponse {
         journey: name.clone(),
-        problems: stop_warnings::publishing_problems(api, space, checked),
+        problems: stop_warnings::with_journey_warnings(checked, &stops),
+        stop_warnings: stops,
         valid: true,
         unchanged: number.unchanged,
         version: number.version,

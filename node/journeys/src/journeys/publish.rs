@@ -161,6 +161,7 @@ impl JourneysService {
             call.until,
         )
         .await;
+        let stops = stop_warnings::for_publishing(&self.api, space, &checked.compiled);
         Ok(v1::PublishResponse {
             journey: name,
             version,
@@ -169,7 +170,7 @@ impl JourneysService {
             ended_rollout: earlier_rollout.filter(|_| rollout.is_none()),
             live: lagging.is_empty(),
             lagging,
-            problems: stop_warnings::publishing_problems(&self.api, space, &checked),
+            problems: stop_warnings::with_journey_warnings(&checked, &stops),
         })
     }
 }

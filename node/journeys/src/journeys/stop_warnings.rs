@@ -65,29 +65,32 @@ pub fn unseen_stops(api: &ApiContext, space: &str, journey: &CompiledJourney) ->
     warnings
 }
 
-/// A journey's warnings, followed by those about connected applications' stopping events. These
-/// are no fault of the definition, so validation leaves them out.
-pub(super) fn publishing_problems(
+/// The warnings about connected applications, which publishing shows. They are no fault of the
+/// definition, so validation leaves them out.
+pub(super) fn for_publishing(
     api: &ApiContext,
     space: &str,
+    journey: &CompiledJourney,
+) -> Vec<String> {
+    let stops = unseen_stops(api, space, journey).into_iter();
+    stops.filter(|stop| !stop.connections.is_empty()).map(|stop| stop.message).collect()
+}
+
+/// A journey's own warnings, followed by those of [`for_publishing`].
+pub(super) fn with_journey_warnings(
     checked: &CheckedJourney,
+    stops: &[String],
 ) -> Vec<v1::Problem> {
-    let mut problems = Vec::from_iter(checked.warnings.iter().map(problem_to_proto));
-    for stop in unseen_stops(api, space, &checked.compiled) {
-        if stop.connections.is_empty() {
-            continue;
-        }
-        problems.push(problem_to_proto(&Problem {
-            path: String::new(),
-            line: 1,
-            column: 1,
-            message: stop.message,
-            help: None,
-            severity: Severity::Warning,
-            code: None,
-        }));
-    }
-    problems
+    let stops = Vec::from_iter(stops.iter().map(|message| Problem {
+        path: String::new(),
+        line: 1,
+        column: 1,
+        message: message.clone(),
+        help: None,
+        severity: Severity::Warning,
+        code: None,
+    }));
+    checked.warnings.iter().chain(&stops).map(problem_to_proto).collect()
 }
 
 /// The ways in which signals end a journey. Each lists types of which any one is enough.
@@ -148,14 +151,12 @@ fn connections(api: &ApiContext, space: &str) -> Vec<Connection> {
     found
 }
 
-/// The event's name in its application, or else its title, or else the words of its type.
+/// The event's name in its application, or else its title or its type, as words.
 fn event_name(kind: &str, title: Option<&str>, sender: Option<&Connection>) -> String {
     let event = sender.and_then(|sender| sender.guide?.event(kind));
-    if let Some(name) = event.map(|event| event.name.as_str()).or(title) {
-        return name.to_owned();
-    }
     let own_part = sender.and_then(|sender| kind.strip_prefix(sender.prefix.as_str()));
-    own_part.unwrap_or(kind).replace(['.', '_'], " ")
+    let name = event.map(|event| event.name.as_str()).or(title).or(own_part);
+    name.unwrap_or(kind).replace(['.', '_'], " ")
 }
 
 fn describe(names: &[String], sender: Option<&str>) -> String {
