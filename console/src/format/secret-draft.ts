@@ -23,6 +23,10 @@ export function secretDraftOf(env = "", file = ""): SecretDraft {
 export const hasSecret = ({ source, text, kept }: SecretDraft) =>
   text.trim() !== "" || (source === "value" && kept !== undefined);
 
+/** A signing secret of 40 letters and digits, which every application accepts. */
+export const generateSecret = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(20)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+
 type ExistingSecret = { name: string; usedBy: readonly { name: string }[] };
 
 /** Chooses a name such as `stripe_token` that replaces nothing but the owner's own earlier value for this purpose. */

@@ -124,6 +124,7 @@ async function setUpCodes(kim: User) {
 async function connectStripe(kim: User) {
   await kim.navigateTo("Signals", "Integrations");
   await kim.button(/^Connect Stripe/).click();
+  await kim.page.getByRole("checkbox", { name: /Also call Stripe/ }).check();
   await field(kim, "Token").fill("sk_test_first");
   await checkAccessibility(kim, "connect");
   await kim.page.getByRole("dialog").getByText("Advanced").click();
@@ -141,13 +142,12 @@ async function connectStripe(kim: User) {
 
   // Stripe shows the signing secret only once it has the URL.
   expect(await deliver(signingSecret)).toBe(503);
-  const enterSecret = kim.button("Enter webhook secret…");
-  await enterSecret.waitFor();
+  const saveSecret = kim.button("Save signing secret");
+  await saveSecret.waitFor();
   await checkAccessibility(kim, "connected");
-  await enterSecret.click();
-  await field(kim, "Value").fill(signingSecret);
-  await dialogButton(kim, "Save secret").click();
-  await enterSecret.waitFor({ state: "detached" });
+  await field(kim, "Signing secret").fill(signingSecret);
+  await saveSecret.click();
+  await saveSecret.waitFor({ state: "detached" });
 
   // A new value replaces the old one, unless the form is refused. A secret that is left empty is kept.
   await kim.button("Edit…").click();

@@ -36,7 +36,7 @@ test("an application is connected from a preset, and the builder offers its sign
   await user.sees(/\/hooks\/\w/);
   await user.sees(/Cannot read the credential password/);
   await user.sees("send_sms");
-  await page.getByRole("table", { name: "Connected applications" }).getByRole("button", { name: "Edit…" }).click();
+  await button(page, "Edit…").click();
   await dialog.getByText("Advanced").click();
   expect(await field(dialog, "Signals per second, per node").inputValue()).toBe("250");
   await button(dialog, "Cancel").click();

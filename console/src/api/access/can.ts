@@ -7,7 +7,7 @@ export { useCan } from "../../routing/access";
 /** `can.test.ts` compares this with the server's table. */
 export const readsByPermission: Record<string, string> = {
   "signals.read": "Hooks.List Meanings.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
-  "signals.define": "Hooks.Get",
+  "signals.define": "Hooks.Get Integrations.GetChecklist",
   "executions.read":
     "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +
     "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +

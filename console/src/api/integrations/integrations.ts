@@ -1,5 +1,10 @@
 // Integrations: applications that are connected from presets.
 export {
+  type Checklist,
+  type ChecklistArrival,
+  type ChecklistEvent,
+  type ChecklistSecret,
+  type IdentityProposal,
   type Integration,
   IntegrationParts,
   Integrations,

@@ -6,6 +6,7 @@ import { canConvert } from "../../document/success";
 import {
   ConfirmDialog,
   Icon,
+  Notice,
   MutedText,
   ScreenReaderText,
   Tag,
@@ -365,6 +366,11 @@ export default function PublishDialog({
           </section>
         </>
       )}
+      {plan?.stopWarnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       {warnings.length > 0 && (
         <section>
           <h3>{pluralise(warnings.length, "warning")}</h3>

@@ -13,14 +13,12 @@ import {
   useBatch,
 } from "../../components";
 import { OperationError, clientSideError } from "../../format/api-error";
-import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN, LAST_NAME_PATTERN } from "../../format/person";
 import { humaniseId } from "../../format/states";
 import { formatRelativeTime } from "../../format/times";
 import {
   ATTRIBUTE_EDIT_SIGNAL,
   callWrite,
   ConsentState,
-  type FactInfo,
   type GetCustomerResponse,
   refreshAll,
   Signals,
@@ -159,15 +157,6 @@ function EditAttributeDialog({
       <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>
     </ConfirmDialog>
   );
-}
-
-/** The customer's name, or nothing if no attribute holds it. */
-export function customerName(attributes: Record<string, FactInfo>): string {
-  const text = (pattern: RegExp) =>
-    Object.entries(attributes).flatMap(([name, { value }]) =>
-      pattern.test(name) && value?.kind.case === "string" ? value.kind.value.trim() || [] : [],
-    )[0] ?? "";
-  return text(FULL_NAME_PATTERN) || `${text(FIRST_NAME_PATTERN)} ${text(LAST_NAME_PATTERN)}`.trim();
 }
 
 /** How many attributes are shown at first, so that the customer's journeys stay in view. */

@@ -16,7 +16,8 @@ import {
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
 import { supportsTags } from "../../api/customers/tags";
-import { AttributesPanel, customerName } from "./attributes";
+import { customerName } from "../../api/customers/customer-name";
+import { AttributesPanel } from "./attributes";
 import { CustomerConsent } from "./consent";
 import { TagsPanel } from "./tags";
 import { TopicsPanel } from "./topics";

@@ -13,6 +13,8 @@ export const draftFor = (drafts: CredentialDrafts, name: string) => drafts[name]
 
 interface CredentialSpec {
   name: string;
+  /** The application's own name for it. */
+  label?: string;
   description: string;
   optional?: boolean;
   /** Whether its value may be entered after the owner has been saved. */
@@ -46,11 +48,11 @@ interface Props {
 }
 
 export function CredentialFields({ needed, secrets, drafts, set }: Props) {
-  return needed.map(({ name, description, optional }) => (
+  return needed.map(({ name, label, description, optional }) => (
     <SecretField
       key={name}
       // An endpoint already has a field called URL.
-      label={name === "url" ? "Secret URL" : credentialLabel(name)}
+      label={label ?? (name === "url" ? "Secret URL" : credentialLabel(name))}
       hint={description}
       optional={optional}
       secrets={secrets}

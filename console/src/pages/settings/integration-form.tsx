@@ -1,84 +1,130 @@
 // The dialogs that connect, update and remove an integration.
 import { useState } from "react";
-import { callWrite, refreshAll } from "../../api";
-import { type Integration, IntegrationParts, Integrations, type Preset } from "../../api/integrations/integrations";
+import { callWrite, refreshAll, useRead } from "../../api";
+import {
+  type Checklist,
+  type Integration,
+  IntegrationParts,
+  Integrations,
+  type Preset,
+} from "../../api/integrations/integrations";
 import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
+import { generateSecret } from "../../format/secret-draft";
+import { useIdentityOffer } from "./connection/identity-offer";
+import { type SaveOutcome, subscribe, warningsOf, warningsOfStep } from "./connection/outcome";
 import { CredentialFields, draftFor, toCredentialDrafts, credentialLabel, locateCredentials } from "./credentials";
 import style from "./settings.module.css";
 
 interface FormProps {
   workspace: string;
   close: () => void;
-  saved: (name: string, response: { warnings: string[]; secretWarnings: string[] }) => void;
+  saved: (outcome: SaveOutcome) => void;
 }
 
 interface PutIntegrationDialogProps extends FormProps {
   preset: Preset;
   integration?: Integration;
-  /** The names of the existing integrations. */
+  /** The names of the existing integrations and hooks. */
   taken: readonly string[];
+  /** The steps ahead, for a new integration. */
+  checklist?: Checklist;
 }
 
-function nameProblem(name: string, taken: readonly string[]): string | undefined {
-  if (taken.includes(name)) return "An integration with this name already exists.";
+export function nameProblem(name: string, taken: readonly string[]): string | undefined {
+  if (taken.includes(name)) return "A connection with this name already exists.";
   if (/^[a-z][a-z0-9_]*$/.test(name)) return undefined;
   return "Use lowercase letters, digits and underscores, starting with a letter.";
+}
+
+/** `name`, with a number if it is taken. */
+export function freeName(name: string, taken: readonly string[]): string {
+  let free = name;
+  for (let count = 2; taken.includes(free); count++) free = `${name}_${count}`;
+  return free;
 }
 
 /** Replaces each `${name}` for which there is a value. */
 const fillPlaceholders = (text: string, values: ReadonlyMap<string, string>) =>
   text.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => values.get(name) || name.toUpperCase());
 
+/** Waits for the preset's checklist, which decides what the form asks for. Without it, the form asks for everything. */
+export function ConnectDialog(props: Omit<PutIntegrationDialogProps, "integration" | "checklist">) {
+  const { workspace, preset } = props;
+  const request = { workspace, name: preset.name, preset: true };
+  const { data, error } = useRead(Integrations.method.getChecklist, request, { every: false, when: preset.incoming });
+  if (preset.incoming && !data && !error) return null;
+  return <PutIntegrationDialog {...props} checklist={data} />;
+}
+
 export function PutIntegrationDialog({
   workspace,
   preset,
   integration,
-  taken,
+  taken: currentlyTaken,
+  checklist,
   close,
   saved,
 }: PutIntegrationDialogProps) {
+  // An application with a guide is connected for its webhooks, so everything else is folded away.
+  const isGuided = checklist?.guided ?? false;
+  const subscribes = checklist?.subscribes ?? false;
+
   const who = useActorFields({ why: false });
-  const [name, setName] = useState(
-    integration?.name ?? (taken.includes(preset.name) ? `${preset.name}_2` : preset.name),
-  );
+  // Saving adds the new name to the list while the dialog is still open.
+  const [taken] = useState(currentlyTaken);
+  const [name, setName] = useState(integration?.name ?? freeName(preset.name, taken));
   const [incoming, setIncoming] = useState(integration?.incoming ?? preset.incoming);
-  const [outgoing, setOutgoing] = useState(integration?.outgoing ?? preset.outgoing);
+  const [outgoing, setOutgoing] = useState(integration?.outgoing ?? (preset.outgoing && (subscribes || !isGuided)));
   const [settings, setSettings] = useState<Record<string, string>>(integration?.settings ?? {});
   const secrets = useSecretFields(workspace);
   const [drafts, setDrafts] = useState(toCredentialDrafts(integration?.credentials));
   const [url, setUrl] = useState(integration?.customUrl ? integration.url : "");
   const [rate, setRate] = useState(integration?.rate ? String(integration.rate) : "");
+  const [generated] = useState(generateSecret);
+  const identity = useIdentityOffer(workspace, { name: preset.name, preset: true }, incoming && !integration);
 
   const used = preset.settings.filter((setting) => (setting.incoming && incoming) || (setting.outgoing && outgoing));
   const required = used.filter((setting) => setting.default === undefined);
-  const credentials = preset.credentials
-    .filter((credential) => (credential.incoming ? incoming : outgoing))
-    .map((credential) => {
-      // Some applications show their signing secret only once they have the URL, which exists only after saving.
-      const isNew = credential.incoming && !integration?.incoming;
-      const later = isNew && secrets.sourceOf(draftFor(drafts, credential.name)) === "value";
-      const note = "If you don’t have it yet, you can enter it in the next step.";
-      const parts = [credential.description.replace(/\.$/, ""), later && note].filter(Boolean);
-      return { name: credential.name, description: parts.join(". "), later };
-    });
   const values = new Map<string, string>();
   for (const setting of preset.settings)
     values.set(setting.name, settings[setting.name]?.trim() || fillPlaceholders(setting.default ?? "", values));
-  // Defaults that others are derived from, such as a region, are too important to hide.
-  const prominent = used.filter((setting) => required.includes(setting) || setting === preset.settings[0]);
+  // The first default that others are derived from, such as a region, is too important to hide.
+  const base = used.find((one) => preset.settings.some((other) => other.default?.includes(`\${${one.name}}`)));
+  const prominent = used.filter((setting) => required.includes(setting) || setting === base);
+
+  const credentials = preset.credentials
+    .filter((credential) => (credential.incoming ? incoming : outgoing))
+    .map((credential) => {
+      const guide = credential.incoming && isGuided ? checklist?.secret : undefined;
+      // Some applications show their signing secret only once they have the URL, which exists only after saving.
+      const isNew = credential.incoming && !integration?.incoming;
+      const later = isNew && secrets.sourceOf(draftFor(drafts, credential.name)) === "value";
+      const isGenerated = Boolean(guide?.chosen) && secrets.canStore;
+      const note = isGenerated
+        ? "Leave it empty, and Sojourn generates one."
+        : "If you don’t have it yet, you can enter it in the next step.";
+      const parts = [(guide?.help ?? credential.description).replace(/\.$/, ""), later && note].filter(Boolean);
+      return { name: credential.name, label: guide?.label, description: parts.join(". "), later, isGenerated };
+    });
+  const asked = credentials.filter((credential) => !credential.isGenerated);
+  const generatable = credentials.filter((credential) => credential.isGenerated);
+
   const problem = integration ? undefined : nameProblem(name, taken);
   const missing = [
     ...required.filter((setting) => !settings[setting.name]?.trim()).map((setting) => credentialLabel(setting.name)),
     ...credentials
       .filter((one) => !one.later && !hasSecret(draftFor(drafts, one.name)))
-      .map((one) => credentialLabel(one.name)),
+      .map((one) => one.label ?? credentialLabel(one.name)),
   ];
 
-  const submit = async () => {
+  const save = async () => {
+    const actor = who.actor();
+    const blank = generatable.find((one) => one.later && !hasSecret(draftFor(drafts, one.name)));
+    const filled = blank ? { ...drafts, [blank.name]: { text: generated } } : drafts;
     const only = incoming ? IntegrationParts.INCOMING : IntegrationParts.OUTGOING;
-    const saving = secrets.begin(name, who.actor());
+    const saving = secrets.begin(name, actor);
     const response = await callWrite(Integrations.method.put, {
       workspace,
       name,
@@ -86,13 +132,18 @@ export function PutIntegrationDialog({
       settings: Object.fromEntries(Object.entries(settings).map(([key, value]) => [key, value.trim()])),
       url: url.trim(),
       ...(incoming && { rate: Number(rate || 0) }),
-      credentials: await locateCredentials(saving, credentials, drafts),
+      credentials: await locateCredentials(saving, credentials, filled),
       parts: incoming && outgoing ? IntegrationParts.ALL : only,
-      actor: who.actor(),
-    }).finally(refreshAll);
+      actor,
+    });
     await saving.finish();
-    saved(name, response);
+
+    const warnings = [...warningsOf(response), ...(await warningsOfStep(identity.linkIfAccepted(actor)))];
+    if (subscribes && incoming) warnings.push(...(await warningsOfStep(subscribe(workspace, name))));
+    return { name, warnings, secret: blank && generated };
   };
+  const submit = async () => saved(await save().finally(refreshAll));
+
   const settingField = (setting: Preset["settings"][number]) => (
     <TextField
       key={setting.name}
@@ -103,28 +154,37 @@ export function PutIntegrationDialog({
       onChange={({ target }) => setSettings({ ...settings, [setting.name]: target.value })}
     />
   );
+  const nameField = !integration && (
+    <TextField
+      label="Name"
+      hint="Journeys refer to the integration by this name."
+      error={problem}
+      value={name}
+      onChange={({ target }) => setName(target.value)}
+    />
+  );
+  const showsName = !isGuided || taken.includes(preset.name);
   return (
     <ConfirmDialog
       title={integration ? `Edit ${name}` : `Connect ${preset.title}`}
       verb={integration ? "Save integration" : "Connect"}
       wide
-      ready={problem === undefined && (incoming || outgoing)}
+      ready={problem === undefined && (incoming || outgoing) && identity.isLoaded}
       needs={[...who.needs, ...missing]}
       close={close}
       act={submit}
       done={`Integration ${name} saved`}
     >
-      {who.fields}
-      {!integration && (
-        <TextField
-          label="Name"
-          hint="Journeys refer to the integration by this name."
-          error={problem}
-          value={name}
-          onChange={({ target }) => setName(target.value)}
-        />
+      {isGuided && (
+        <p>
+          {subscribes
+            ? checklist?.steps.join(" ")
+            : `Next, you get a URL to paste into ${preset.title}, and the list of events to send to it.`}
+        </p>
       )}
-      {preset.incoming && preset.outgoing && (
+      {who.fields}
+      {showsName && nameField}
+      {preset.incoming && preset.outgoing && !isGuided && (
         <div className={style.inline}>
           <Checkbox
             label={`Receive signals from ${preset.title}`}
@@ -138,44 +198,57 @@ export function PutIntegrationDialog({
           />
         </div>
       )}
+      {identity.fields}
+      {isGuided && preset.outgoing && !subscribes && (
+        <Checkbox
+          label={`Also call ${preset.title} from journeys`}
+          hint="This needs access to its API. You can add it later."
+          checked={outgoing}
+          onChange={({ target }) => setOutgoing(target.checked)}
+        />
+      )}
       {prominent.length > 0 && <div className={style.pair}>{prominent.map(settingField)}</div>}
-      {credentials.length > 0 && (
+      {asked.length > 0 && (
         <>
+          <CredentialFields needed={asked} secrets={secrets} drafts={drafts} set={setDrafts} />
           <MutedText>
             {secrets.unavailable
               ? `Secrets can’t be entered here: ${secrets.unavailable.replaceAll("`", "")}. Until then, name a file in this workspace’s secrets directory.`
               : "Secrets that you enter here are stored encrypted, and nobody can view them afterwards."}
           </MutedText>
-          <CredentialFields needed={credentials} secrets={secrets} drafts={drafts} set={setDrafts} />
         </>
       )}
       {(incoming || outgoing) && (
         <details>
           <summary>Advanced</summary>
-          <div className={style.pair}>
-            {used.filter((setting) => !prominent.includes(setting)).map(settingField)}
-            {incoming && (
-              <TextField
-                label="Signals per second, per node"
-                hint="Opt-outs are always accepted."
-                type="number"
-                min={0}
-                step="any"
-                placeholder="100, or 10,000 if signed"
-                value={rate}
-                onChange={({ target }) => setRate(target.value)}
-              />
-            )}
-            {outgoing && (
-              <TextField
-                label="Base URL"
-                hint="Set this to use a sandbox or a proxy."
-                inputMode="url"
-                placeholder={fillPlaceholders(preset.url, values)}
-                value={url}
-                onChange={({ target }) => setUrl(target.value)}
-              />
-            )}
+          <div className={style.section}>
+            {!showsName && nameField}
+            <CredentialFields needed={generatable} secrets={secrets} drafts={drafts} set={setDrafts} />
+            <div className={style.pair}>
+              {used.filter((setting) => !prominent.includes(setting)).map(settingField)}
+              {incoming && (
+                <TextField
+                  label="Signals per second, per node"
+                  hint="Opt-outs are always accepted."
+                  type="number"
+                  min={0}
+                  step="any"
+                  placeholder="100, or 10,000 if signed"
+                  value={rate}
+                  onChange={({ target }) => setRate(target.value)}
+                />
+              )}
+              {outgoing && (
+                <TextField
+                  label="Base URL"
+                  hint="Set this to use a sandbox or a proxy."
+                  inputMode="url"
+                  placeholder={fillPlaceholders(preset.url, values)}
+                  value={url}
+                  onChange={({ target }) => setUrl(target.value)}
+                />
+              )}
+            </div>
           </div>
         </details>
       )}
@@ -212,7 +285,7 @@ export function AddCustomIntegrationDialog({ workspace, close, saved }: FormProp
       credentials: Object.entries(parsePairs(credentials)).map(toCredential),
       actor: who.actor(),
     }).finally(refreshAll);
-    saved(name, response);
+    saved({ name, warnings: warningsOf(response) });
   };
   return (
     <ConfirmDialog
@@ -265,14 +338,16 @@ export function RemoveIntegrationDialog({
   workspace,
   name,
   close,
+  removed,
 }: {
   workspace: string;
   name: string;
   close: () => void;
+  removed?: () => void;
 }) {
   const who = useActorFields({ why: false });
   const submit = () =>
-    callWrite(Integrations.method.delete, { workspace, name, actor: who.actor() }).finally(refreshAll);
+    callWrite(Integrations.method.delete, { workspace, name, actor: who.actor() }).then(removed).finally(refreshAll);
   return (
     <ConfirmDialog
       title={`Remove ${name}`}

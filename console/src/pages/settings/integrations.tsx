@@ -1,18 +1,15 @@
-// The connected applications, the details of one, and the presets for connecting more.
+// The connected applications, and the presets for connecting more.
 import { useState } from "react";
 import { navigate, Link, type WorkspaceRoute } from "../../routing";
-import { type EndpointOperation, Journeys, useRead } from "../../api";
+import { Journeys, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { ConsentQuestion } from "../../consent/question";
-import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations/integrations";
-import { type Secret, useSecrets } from "../../api/integrations/secrets";
+import { type Integration, Integrations, type Preset } from "../../api/integrations/integrations";
 import {
   CliEquivalent,
   Button,
   buttonClass,
   type Column,
-  CopyableCommand,
   Notice,
   Page,
   Panel,
@@ -25,31 +22,18 @@ import {
 import { LastDelivery } from "../../components/last-delivery";
 import { pluralise } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
-import { credentialLabel } from "./credentials";
+import { ConnectionPage } from "./connection/connection";
+import type { SaveOutcome } from "./connection/outcome";
+import { ConnectSegmentDialog } from "./connection/segment-dialog";
 import { StateTag } from "./endpoints";
-import { AddCustomIntegrationDialog, PutIntegrationDialog, RemoveIntegrationDialog } from "./integration-form";
+import {
+  AddCustomIntegrationDialog,
+  ConnectDialog,
+  PutIntegrationDialog,
+  RemoveIntegrationDialog,
+} from "./integration-form";
 import own from "./integrations.module.css";
-import { SetSecretDialog } from "./secret-dialogs";
 import style from "./settings.module.css";
-
-const renderInlineCode = (text: string) =>
-  text.split("`").map((part, index) => (index % 2 === 1 ? <code key={`${index} ${part}`}>{part}</code> : part));
-
-const signalColumns: Column<PresetSignal>[] = [
-  { key: "type", title: "Signal", main: true, render: ({ type }) => <code>{type}</code> },
-  { key: "title", title: "Sent when", render: ({ title }) => title },
-  { key: "identifiers", title: "Identifiers", render: ({ identifiers }) => identifiers.join(", ") },
-];
-
-const operationColumns: Column<EndpointOperation>[] = [
-  { key: "name", title: "Operation", main: true, render: ({ name }) => <code>{name}</code> },
-  { key: "description", title: "Description", render: ({ description }) => renderInlineCode(description) },
-  {
-    key: "inputs",
-    title: "Required inputs",
-    render: ({ inputs }) => inputs.flatMap(({ name, optional }) => (optional ? [] : name)).join(", "),
-  },
-];
 
 function describeCapabilities(
   { signals, operations }: Preset,
@@ -60,115 +44,130 @@ function describeCapabilities(
   return [...(incoming ? [received] : []), ...(outgoing ? [sent] : [])].join(" · ");
 }
 
-/** Asks for the stored secrets that an integration names but nobody has entered. */
-function MissingSecrets({ workspace, integration }: { workspace: string; integration: Integration }) {
-  const store = useSecrets(workspace);
-  const [setting, setSetting] = useState<Secret>();
-  return (
-    <>
-      {integration.credentials.map(({ name, file }) => {
-        const secret = store.all.find((one) => file === `secret:${one.name}` && one.savedAt === undefined);
-        if (!secret) return null;
-        const label = credentialLabel(name).toLowerCase();
-        return (
-          <Notice key={name} tone="warn">
-            {name === "webhook_secret"
-              ? `Add the webhook URL to ${integration.preset?.title}, then enter the secret that it signs with. Until then, its webhooks are refused.`
-              : `Calls fail until you enter the ${label}.`}{" "}
-            {store.canStore && (
-              <Button small onClick={() => setSetting(secret)}>
-                Enter {label}…
-              </Button>
-            )}
-          </Notice>
-        );
-      })}
-      {setting && <SetSecretDialog store={store} secret={setting} close={() => setSetting(undefined)} />}
-    </>
-  );
+/** An application that can be connected. */
+interface Application {
+  title: string;
+  description: string;
+  offers: string;
+  isConnected: boolean;
+  /** Absent if the user may not connect it. */
+  connect?: () => void;
 }
 
-/** A shop reports orders, and so brings in buyers who may never have been asked for consent. */
-const isShop = ({ signals }: Preset) => signals.some(({ type }) => /\borders?\b/i.test(type));
-
-function IntegrationDetails({
-  workspace,
-  integration,
-  preset,
-}: {
-  workspace: string;
-  integration: Integration;
-  preset: Preset;
-}) {
-  const { name, incoming, outgoing } = integration;
-  const maySeeUrl = useCan("signals.define");
-  const hook = useRead(Hooks.method.get, { workspace, name }, { when: incoming && maySeeUrl }).data;
-  return (
-    <>
-      {incoming && isShop(preset) && <ConsentQuestion workspace={workspace} />}
-      {incoming && (
-        <Panel
-          title={`Signals from ${name}`}
-          beside={maySeeUrl && <Link to={{ page: "hooks", at: name }}>Recent deliveries</Link>}
-        >
-          <div className={style.section}>
-            {hook && (
-              <>
-                <p>Have {preset.title} send its webhooks to this URL, and keep it secret:</p>
-                <CopyableCommand what="the webhook URL">{hook.address}</CopyableCommand>
-              </>
-            )}
-            {preset.setup !== "" && <p className={own.setup}>{renderInlineCode(preset.setup)}</p>}
-            {preset.signals.length > 0 && (
-              <Table caption="Signals" columns={signalColumns} rows={preset.signals} keyOf={({ type }) => type} />
-            )}
-          </div>
-        </Panel>
+const ApplicationCard = ({ title, description, offers, isConnected, connect }: Application) => (
+  <li>
+    <div>
+      <span className={own.initial} aria-hidden>
+        {title.charAt(0)}
+      </span>
+      <h3>{title}</h3>
+      {isConnected && (
+        <Tag tone="good" icon="check">
+          Connected
+        </Tag>
       )}
-      {outgoing && (
-        <Panel
-          title={`Operations of ${name}`}
-          beside={<Link to={{ page: "settings", part: "endpoints", at: name }}>Limits and failed actions</Link>}
-        >
-          <div className={style.section}>
-            <p>
-              Requests go to <code>{integration.url}</code>. In the builder, choose an operation under “Add action”.
-            </p>
-            {preset.operations.length > 0 && (
-              <Table caption="Operations" columns={operationColumns} rows={preset.operations} keyOf={(op) => op.name} />
-            )}
-          </div>
-        </Panel>
+    </div>
+    <p>{description}</p>
+    <div>
+      <MutedText>{offers}</MutedText>
+      {connect && (
+        <Button small aria-label={`Connect ${title}…`} onClick={connect}>
+          Connect…
+        </Button>
       )}
-    </>
-  );
-}
+    </div>
+  </li>
+);
 
-type OpenDialog = { preset: Preset; integration?: Integration } | { removing: string } | "custom";
+type OpenDialog = { connecting: Preset } | { editing: Integration } | { removing: string } | "custom" | "segment";
 
 export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRoute, { page: "integrations" }> }) {
   const { workspace } = place;
   const mayWrite = useCan("endpoints.write");
+  const mayDefine = useCan("signals.define");
   const read = useRead(Integrations.method.list, { workspace });
   const presets = useRead(Integrations.method.listPresets, { workspace }, { every: 600_000 });
   const states = useRead(Journeys.method.listEndpoints, { workspace }).data?.states;
   const hooks = useRead(Hooks.method.list, { workspace, activity: true }).data;
   const [open, setOpen] = useState<OpenDialog>();
-  const [warned, setWarned] = useState<{ name: string; warnings: string[] }>();
+  const [outcome, setOutcome] = useState<SaveOutcome>();
   const integrations = read.data?.integrations ?? [];
   const outdated = integrations.filter((one) => one.outdated).map(({ name }) => name);
   const chosen = integrations.find(({ name }) => name === place.at);
   const ownHooks = hooks?.hooks.filter((hook) => !integrations.some(({ name }) => name === hook.name)) ?? [];
+  const writeKeys = ownHooks.filter((hook) => hook.writeKey);
+
   const close = () => setOpen(undefined);
-  const handleSaved = (
-    name: string,
-    { warnings, secretWarnings }: { warnings: string[]; secretWarnings: string[] },
-  ) => {
-    // Missing secrets have their own notice, which goes away once they are entered.
-    setWarned({ name, warnings: warnings.filter((warning) => !secretWarnings.includes(warning)) });
-    navigate({ ...place, at: name });
+  const saved = (next: SaveOutcome) => {
+    setOutcome(next);
+    navigate({ ...place, at: next.name });
     window.scrollTo(0, 0);
   };
+  const form = { workspace, close, saved, taken: [...integrations, ...ownHooks].map(({ name }) => name) };
+  const renderDialog = () => {
+    if (open === undefined) return null;
+    if (open === "custom") return <AddCustomIntegrationDialog {...form} />;
+    if (open === "segment") return <ConnectSegmentDialog {...form} />;
+    if ("connecting" in open) return <ConnectDialog {...form} preset={open.connecting} />;
+    if ("editing" in open)
+      return (
+        open.editing.preset && (
+          <PutIntegrationDialog {...form} preset={open.editing.preset} integration={open.editing} />
+        )
+      );
+    return (
+      <RemoveIntegrationDialog {...form} name={open.removing} removed={() => navigate({ page: "integrations" })} />
+    );
+  };
+  const changeButtons = (integration: Integration, small: boolean) =>
+    mayWrite && (
+      <>
+        <Button small={small} onClick={() => setOpen({ editing: integration })}>
+          Edit…
+        </Button>
+        <Button small={small} onClick={() => setOpen({ removing: integration.name })}>
+          Remove…
+        </Button>
+      </>
+    );
+
+  const connection = chosen ?? writeKeys.find(({ name }) => name === place.at);
+  if (connection)
+    return (
+      <ConnectionPage
+        key={connection.name}
+        workspace={workspace}
+        name={connection.name}
+        integration={chosen}
+        outcome={outcome?.name === connection.name ? outcome : undefined}
+        setOutcome={setOutcome}
+        actions={
+          <>
+            <Link to={{ page: "integrations" }} className={buttonClass()}>
+              All integrations
+            </Link>
+            {chosen && changeButtons(chosen, false)}
+          </>
+        }
+      >
+        {renderDialog()}
+      </ConnectionPage>
+    );
+
+  const segment: Application = {
+    title: "Segment",
+    description: "Receive your own product’s users and events from Segment’s or RudderStack’s libraries.",
+    offers: "Your own signals",
+    isConnected: writeKeys.length > 0,
+    connect: mayDefine ? () => setOpen("segment") : undefined,
+  };
+  const applicationOf = (preset: Preset): Application => ({
+    title: preset.title,
+    description: preset.description,
+    offers: describeCapabilities(preset, preset),
+    isConnected: integrations.some((one) => one.preset?.name === preset.name),
+    connect: mayWrite ? () => setOpen({ connecting: preset }) : undefined,
+  });
   const columns: Column<Integration>[] = [
     { key: "name", title: "Name", main: true, render: ({ name }) => <Link to={{ ...place, at: name }}>{name}</Link> },
     { key: "preset", title: "Application", render: ({ preset }) => preset?.title },
@@ -201,17 +200,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
       key: "buttons",
       title: "Actions",
       silent: true,
-      render: (integration) =>
-        mayWrite && (
-          <span className={style.buttons}>
-            <Button small onClick={() => integration.preset && setOpen({ preset: integration.preset, integration })}>
-              Edit…
-            </Button>
-            <Button small onClick={() => setOpen({ removing: integration.name })}>
-              Remove…
-            </Button>
-          </span>
-        ),
+      render: (integration) => <span className={style.buttons}>{changeButtons(integration, true)}</span>,
     },
   ];
   const hookColumns: Column<Hook>[] = [
@@ -219,7 +208,9 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
       key: "name",
       title: "Name",
       main: true,
-      render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{humaniseId(name)}</Link>,
+      render: ({ name, writeKey }) => (
+        <Link to={{ page: writeKey ? "integrations" : "hooks", at: name }}>{humaniseId(name)}</Link>
+      ),
     },
     {
       key: "kind",
@@ -250,11 +241,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
         </Notice>
       )}
       {(integrations.length > 0 || read.error) && (
-        <Panel
-          title="Connected applications"
-          flush
-          beside={chosen && <Link to={{ page: "integrations" }}>Connect another application</Link>}
-        >
+        <Panel title="Connected applications" flush>
           <ReadResult read={read}>
             {() => (
               <Table
@@ -262,83 +249,40 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
                 columns={columns}
                 rows={integrations}
                 keyOf={({ name }) => name}
-                chosen={({ name }) => name === place.at}
               />
             )}
           </ReadResult>
         </Panel>
       )}
-      {chosen &&
-        warned?.name === chosen.name &&
-        warned.warnings.map((warning) => (
-          <Notice key={warning} tone="warn">
-            {renderInlineCode(warning.replace(/^./, (first) => first.toUpperCase()))}
-          </Notice>
-        ))}
-      {chosen && <MissingSecrets workspace={workspace} integration={chosen} />}
-      {chosen?.preset && <IntegrationDetails workspace={workspace} integration={chosen} preset={chosen.preset} />}
-      {!chosen && read.data && ownHooks.length > 0 && (
+      {read.data && ownHooks.length > 0 && (
         <Panel title="Your own connections" flush>
           <Table caption="Your own connections" columns={hookColumns} rows={ownHooks} keyOf={({ name }) => name} />
         </Panel>
       )}
-      {!chosen && (
-        <Panel
-          title="Connect an application"
-          beside={
-            mayWrite && (
-              <Button small onClick={() => setOpen("custom")}>
-                Add your own preset…
-              </Button>
-            )
-          }
-        >
-          <ReadResult read={presets}>
-            {(all) => (
-              <ul className={own.presets}>
-                {all.presets.map((preset) => (
-                  <li key={preset.name}>
-                    <div>
-                      <span className={own.initial} aria-hidden>
-                        {preset.title.charAt(0)}
-                      </span>
-                      <h3>{preset.title}</h3>
-                      {integrations.some((one) => one.preset?.name === preset.name) && (
-                        <Tag tone="good" icon="check">
-                          Connected
-                        </Tag>
-                      )}
-                    </div>
-                    <p>{preset.description}</p>
-                    <div>
-                      <MutedText>{describeCapabilities(preset, preset)}</MutedText>
-                      {mayWrite && (
-                        <Button small aria-label={`Connect ${preset.title}…`} onClick={() => setOpen({ preset })}>
-                          Connect…
-                        </Button>
-                      )}
-                    </div>
-                  </li>
+      <Panel
+        title="Connect an application"
+        beside={
+          mayWrite && (
+            <Button small onClick={() => setOpen("custom")}>
+              Add your own preset…
+            </Button>
+          )
+        }
+      >
+        <ReadResult read={presets}>
+          {(all) => (
+            <ul className={own.presets}>
+              {[...all.presets.map(applicationOf), segment]
+                .toSorted((a, b) => a.title.localeCompare(b.title))
+                .map((application) => (
+                  <ApplicationCard key={application.title} {...application} />
                 ))}
-              </ul>
-            )}
-          </ReadResult>
-        </Panel>
-      )}
+            </ul>
+          )}
+        </ReadResult>
+      </Panel>
       <CliEquivalent>sojourn integration list</CliEquivalent>
-      {open === "custom" && <AddCustomIntegrationDialog workspace={workspace} close={close} saved={handleSaved} />}
-      {typeof open === "object" &&
-        ("removing" in open ? (
-          <RemoveIntegrationDialog workspace={workspace} name={open.removing} close={close} />
-        ) : (
-          <PutIntegrationDialog
-            {...open}
-            workspace={workspace}
-            taken={integrations.map(({ name }) => name)}
-            close={close}
-            saved={handleSaved}
-          />
-        ))}
+      {renderDialog()}
     </Page>
   );
 }

@@ -1,0 +1,200 @@
+// The page of one connection, which is an integration or a Segment write key.
+import { type ReactNode, useState } from "react";
+import { callWrite, refreshAll, useRead } from "../../../api";
+import { useCan } from "../../../api/access/can";
+import { type Checklist, type Integration, Integrations } from "../../../api/integrations/integrations";
+import { type Secret, useSecrets } from "../../../api/integrations/secrets";
+import {
+  Button,
+  buttonClass,
+  CliEquivalent,
+  ConfirmDialog,
+  Notice,
+  Page,
+  Panel,
+  ReadResult,
+  useActorFields,
+} from "../../../components";
+import { InlineCode } from "../../../components/inline-code";
+import { ConsentQuestion } from "../../../consent/question";
+import { Link } from "../../../routing";
+import { credentialLabel } from "../credentials";
+import { SetSecretDialog } from "../secret-dialogs";
+import style from "./connection.module.css";
+import { OperationsPanel, SignalsDetails } from "./details";
+import { EventsPanel } from "./events";
+import type { SaveOutcome } from "./outcome";
+import { SetupSteps } from "./steps";
+
+/** Short enough that a test event is ticked while the user is still looking. */
+const CHECKLIST_INTERVAL_MS = 2_000;
+
+/** Asks for the API's stored secrets that nobody has entered. */
+function MissingSecrets({ workspace, integration }: { workspace: string; integration: Integration }) {
+  const store = useSecrets(workspace);
+  const [setting, setSetting] = useState<Secret>();
+  return (
+    <>
+      {integration.credentials.map(({ name, file }) => {
+        const secret = store.all.find((one) => file === `secret:${one.name}` && one.savedAt === undefined);
+        if (!secret || name === "webhook_secret") return null;
+        const label = credentialLabel(name).toLowerCase();
+        return (
+          <Notice key={name} tone="warn">
+            Calls fail until you enter the {label}.{" "}
+            {store.canStore && (
+              <Button small onClick={() => setSetting(secret)}>
+                Enter {label}…
+              </Button>
+            )}
+          </Notice>
+        );
+      })}
+      {setting && <SetSecretDialog store={store} secret={setting} close={() => setSetting(undefined)} />}
+    </>
+  );
+}
+
+/** Offers the setting that fills in profiles, which is off for an integration from an earlier release. */
+function ProfilesOffer({ workspace, name, checklist }: { workspace: string; name: string; checklist: Checklist }) {
+  const { title, profileSetting } = checklist;
+  const who = useActorFields({ why: false });
+  const [isConfirming, setConfirming] = useState(false);
+  const turnOn = () => {
+    const settings = { [profileSetting]: "true" };
+    return callWrite(Integrations.method.put, { workspace, name, settings, actor: who.actor() }).finally(refreshAll);
+  };
+  return (
+    <>
+      <Notice tone="warn">
+        This connection does not fill in customers’ names or consent from {title}.{" "}
+        <Button small needs="endpoints.write" onClick={() => setConfirming(true)}>
+          Fill in profiles…
+        </Button>
+      </Notice>
+      {isConfirming && (
+        <ConfirmDialog
+          title={`Fill in profiles from ${title}`}
+          verb="Fill in profiles"
+          needs={who.needs}
+          close={() => setConfirming(false)}
+          act={turnOn}
+          done={`${title} now fills in profiles`}
+        >
+          <p>
+            From now on, each event fills in its customer’s name, and their consent if {title} reports it. An older
+            value never replaces a newer one. Audiences and journeys that test these values react, and may send
+            messages.
+          </p>
+          <p>This also updates the connection to the current version of its preset.</p>
+          {who.fields}
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+/** A shop reports orders, and so brings in buyers who may never have been asked for consent. */
+const isShop = (integration?: Integration) =>
+  integration?.preset?.signals.some(({ type }) => /\borders?\b/i.test(type)) ?? false;
+
+function NextSteps({ checklist, hasOrders }: { checklist: Checklist; hasOrders: boolean }) {
+  const { title, exports, ownReminders } = checklist;
+  return (
+    <div className={style.next}>
+      <Panel title="Switch on journeys">
+        <div className={style.stack}>
+          <p>Ready journeys use {title}’s events and your brand, so there is little left to decide.</p>
+          {ownReminders.map((reminder) => (
+            <Notice key={reminder} tone="warn">
+              {reminder}
+            </Notice>
+          ))}
+          <div>
+            <Link to={{ page: "new-journey" }} className={buttonClass({ look: "primary" })}>
+              Choose a ready journey
+            </Link>
+          </div>
+        </div>
+      </Panel>
+      {exports !== "" && (
+        <Panel title="Bring your existing customers">
+          <div className={style.stack}>
+            <p>{exports}</p>
+            <div className={style.buttons}>
+              <Link to={{ page: "customer-import" }} className={buttonClass()}>
+                Import customers
+              </Link>
+              {hasOrders && (
+                <Link to={{ page: "order-import" }} className={buttonClass()}>
+                  Import past orders
+                </Link>
+              )}
+            </div>
+          </div>
+        </Panel>
+      )}
+    </div>
+  );
+}
+
+interface Props {
+  workspace: string;
+  name: string;
+  /** Absent for a write key. */
+  integration?: Integration;
+  /** The result of the dialog that led here. */
+  outcome?: SaveOutcome;
+  setOutcome: (outcome: SaveOutcome) => void;
+  actions: ReactNode;
+  children: ReactNode;
+}
+
+export function ConnectionPage({ workspace, name, integration, outcome, setOutcome, actions, children }: Props) {
+  const preset = integration?.preset;
+  const title = preset?.title ?? "Segment";
+  const isIncoming = integration?.incoming ?? true;
+  const showsChecklist = useCan("signals.define") && isIncoming;
+  const read = useRead(
+    Integrations.method.getChecklist,
+    { workspace, name },
+    { every: CHECKLIST_INTERVAL_MS, when: showsChecklist },
+  );
+  const warn = (warnings: string[]) => setOutcome({ ...outcome, name, warnings });
+
+  const renderChecklist = (checklist: Checklist) => (
+    <>
+      {checklist.profileSetting !== "" && <ProfilesOffer workspace={workspace} name={name} checklist={checklist} />}
+      {checklist.stopWarnings.map((stop) => (
+        <Notice key={stop.journey} tone="warn">
+          <Link to={{ page: "journey", name: stop.journey }}>{stop.title}</Link>: {stop.message}
+        </Notice>
+      ))}
+      <SetupSteps workspace={workspace} name={name} checklist={checklist} warn={warn} generated={outcome?.secret} />
+      <EventsPanel workspace={workspace} name={name} checklist={checklist} />
+      {checklist.guided && <NextSteps checklist={checklist} hasOrders={isShop(integration)} />}
+    </>
+  );
+  return (
+    <Page title={name === (preset?.name ?? "segment") ? title : `${title} (${name})`} named={title} actions={actions}>
+      {integration?.outdated && (
+        <Notice tone="warn">
+          The preset has changed, and the older one may miss opt-outs or use the wrong address. To update it, choose
+          “Edit…” and save.
+        </Notice>
+      )}
+      {outcome?.warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          <InlineCode>{warning.replace(/^./, (first) => first.toUpperCase())}</InlineCode>
+        </Notice>
+      ))}
+      {integration && <MissingSecrets workspace={workspace} integration={integration} />}
+      {showsChecklist && <ReadResult read={read}>{renderChecklist}</ReadResult>}
+      {isIncoming && isShop(integration) && <ConsentQuestion workspace={workspace} />}
+      {integration?.outgoing && preset && <OperationsPanel integration={integration} preset={preset} />}
+      {isIncoming && preset && <SignalsDetails preset={preset} />}
+      <CliEquivalent>{`sojourn integration show ${name}`}</CliEquivalent>
+      {children}
+    </Page>
+  );
+}
