@@ -94,6 +94,10 @@ def shopify(_url: str, body: str) -> Headers:
     return {"X-Shopify-Hmac-Sha256": base64.b64encode(mac(body)).decode()}
 
 
+def woocommerce(_url: str, body: str) -> Headers:
+    return {"X-WC-Webhook-Signature": base64.b64encode(mac(body)).decode()}
+
+
 def postmark(_url: str, _body: str) -> Headers:
     return {"Authorization": "Basic " + base64.b64encode(f"postmark:{secret}".encode()).decode()}
 
@@ -130,7 +134,7 @@ def sns_certificate() -> str:
     return builder.sign(sns_key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
 
 
-vendors = (stripe, hubspot, twilio, sendgrid, zendesk, calendly, zoho_books, zoho_crm, zoho_desk, shopify, postmark)
+vendors = (stripe, hubspot, twilio, sendgrid, zendesk, calendly, zoho_books, zoho_crm, zoho_desk, shopify, woocommerce, postmark)
 signers = {sign.__name__: sign for sign in vendors}
 wrappers = {wrap.__name__: wrap for wrap in (mailgun, amazon_ses)}
 headers: dict[str, Headers] = {}

@@ -8,6 +8,9 @@ mod hook_limits;
 mod hook_ranks;
 mod logs;
 mod plain_lists;
+mod preset_events;
+#[path = "../../chaos-tests/src/skip.rs"]
+mod skip;
 mod spellings;
 mod times;
 mod workbooks;

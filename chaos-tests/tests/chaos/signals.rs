@@ -20,6 +20,7 @@ mod meanings;
 mod order;
 mod oversized;
 mod preset_people;
+mod preset_profiles;
 mod preset_sequences;
 mod segment;
 mod types;

@@ -9,7 +9,7 @@
       amount: >-
         string(signal.data.amount).matches("^([0-9]+([.][0-9]+)?|[0-9]{1,3}(,[0-9]{2,3})+[.][0-9]+)$")
         ? double(string(signal.data.amount).replace(",", "")) : null
-      currency: signal.data.currency
+      currency: 'string(signal.data.currency).matches("^[A-Z]{3}$") ? signal.data.currency : null'
       owner_email: signal.data.owner_email
 - type: zoho_crm.contact.updated
   title: Contact updated (workflow)

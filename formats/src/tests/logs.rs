@@ -1,9 +1,6 @@
 //! Tests on event logs as other tools write them, and on public data sets stored outside the
 //! repository.
 
-#[path = "../../../chaos-tests/src/skip.rs"]
-mod skip;
-
 use super::*;
 use std::collections::HashMap;
 

@@ -42,6 +42,7 @@ mod newest;
 mod notices;
 mod patterns;
 mod pause;
+mod profiles;
 mod properties;
 mod proving;
 mod quiet_changes;

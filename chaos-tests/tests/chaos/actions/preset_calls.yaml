@@ -155,6 +155,35 @@ shopify:
         query: "mutation($id: ID!, $tags: [String!]!) { change: tagsRemove(id: $id, tags: $tags) { node { id } userErrors { message } } }"
         variables: { id: "gid://shopify/Order/7", tags: [new] }
       response: { data: { change: { node: { id: gid }, userErrors: [] } } }
+woocommerce:
+  flags: --set consumer_key=ck_1
+  headers: { authorization: Basic Y2tfMTpzZWNyZXQtcGFzc3dvcmQ= }
+  refusal: { status: 400, response: { code: woocommerce_rest_invalid_id, message: Invalid resource ID. }, says: Invalid resource ID }
+  operations:
+    update:
+      inputs: { record: orders, id: 7, fields: { status: completed } }
+      request: PUT /orders/7
+      body: { status: completed }
+      response: { id: 7 }
+      result: id == 7
+    add_note:
+      inputs: { id: 7, text: Review requested }
+      request: POST /orders/7/notes
+      body: { note: Review requested }
+      response: { id: 8 }
+      result: id == 8
+    create_coupon:
+      inputs: { code: BACK10, amount: 10 }
+      request: POST /coupons
+      body: { code: BACK10, amount: "10", discount_type: percent, usage_limit: 1 }
+      response: { id: 9, code: back10 }
+      result: code == "back10"
+    get_order:
+      inputs: { id: 7 }
+      request: GET /orders/7
+      body: ""
+      response: { id: 7, status: completed, total: "49.00", currency: EUR }
+      result: status == "completed"
 zendesk:
   flags: --set client_id=app
   headers: { authorization: Bearer secret-access, accept: application/json }

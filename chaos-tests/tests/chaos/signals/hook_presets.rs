@@ -14,7 +14,7 @@ use sojourn_client::wire::SuppressionReason;
 const SECRET: &str = "whsec_c2hhcmVkIHdpdGggdGhlIHZlbmRvcg";
 
 /// Each preset with the signals that its sample produces.
-const PRESETS: [(&str, &[&str]); 10] = [
+const PRESETS: [(&str, &[&str]); 11] = [
     ("calendly", &["calendly.invitee.created email=ann@example.org"]),
     (
         "hubspot",
@@ -34,6 +34,7 @@ const PRESETS: [(&str, &[&str]); 10] = [
     ("shopify", &["shopify.orders.paid email=ann@example.org shopify_id=115310627314723954"]),
     ("stripe", &["stripe.invoice.paid email=ann@example.org stripe_id=cus_Sample"]),
     ("twilio", &["twilio.message.received phone=+15005550006"]),
+    ("woocommerce", &["woocommerce.order.updated email=ann@example.org woocommerce_id=17"]),
     ("zendesk", &["zendesk.ticket.status_changed zendesk_id=8447388090494"]),
     (
         "zoho_books",
@@ -98,6 +99,7 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
     let input = json!({ "secret": SECRET, "requests": requests });
     let mut signed = run_script(signer, input.clone()).await?;
     signed["headers"]["shopify"] = run_script(shopify, input).await?;
+    signed["headers"]["woocommerce"]["x-wc-webhook-topic"] = "order.updated".into();
     std::fs::write(&public_key, signed["sendgrid_key"].as_str().context("no key")?)?;
     let key_set = signed["jwks"].to_string();
     let serve_keys = axum::routing::get(move || std::future::ready(key_set.clone()));

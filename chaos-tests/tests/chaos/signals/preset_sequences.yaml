@@ -176,6 +176,34 @@ zoho_books:
     - zoho_books.payment.paid zoho_books_id=11 /payment_id=3
     - zoho_books.invoice.paid email=ann@example.org
     - zoho_books.creditnote.open zoho_books_id=11
+woocommerce:
+  requests:
+    - headers: { x-wc-webhook-topic: customer.created }
+      body: { id: 7, email: ann@example.org, date_created_gmt: "2026-03-02T10:00:00", date_modified_gmt: null }
+    # The order is paid in the second in which it is created.
+    - headers: { x-wc-webhook-topic: order.created }
+      body: { id: 20, status: pending, customer_id: 7, billing: { email: ann@example.org }, date_modified_gmt: "2026-03-02T10:01:00" }
+    - headers: { x-wc-webhook-topic: order.updated }
+      body: { id: 20, status: processing, customer_id: 7, billing: { email: ann@example.org }, date_modified_gmt: "2026-03-02T10:01:00" }
+    - headers: { x-wc-webhook-topic: order.updated }
+      body:
+        id: 21
+        status: completed
+        customer_id: 0
+        billing: { email: guest@example.org }
+        line_items: [{ name: "Salt &amp; Pepper" }]
+        date_modified_gmt: "2026-03-02T10:01:00"
+    - headers: { x-wc-webhook-topic: order.deleted }
+      body: { id: 21 }
+    - headers: { x-wc-webhook-topic: product.updated }
+      body: { id: 30, status: publish }
+    - body: webhook_id=3
+  signals:
+    - woocommerce.customer.created email=ann@example.org
+    - woocommerce.order.created email=ann@example.org /status=pending
+    - woocommerce.order.updated email=ann@example.org /status=processing
+    - woocommerce.order.updated email=guest@example.org /line_items/0/name=Salt & Pepper
+    - woocommerce.order.deleted email=guest@example.org
 zendesk:
   requests:
     - body: { id: z1, zendesk_event_version: "2022-11-06", time: "2026-03-02T10:00:00Z", type: "zen:event-type:user.created",

@@ -1,0 +1,183 @@
+//! A connected shop fills in its customers' names and consent, and an opt-out without an address
+//! raises an alert.
+
+use crate::support::mailing::{Shop, eventually};
+use crate::support::senders::post;
+use crate::support::{ensure_contains, now, publish};
+use anyhow::{Context, Result, ensure};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::hmac;
+use serde_json::{Value, json};
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use std::time::Duration;
+
+const SECRET: &str = "0123456789abcdef";
+const WELCOME_JOURNEY: &str = r#"
+journey: welcome
+entry: [{ on: email.subscription.started }]
+stages:
+  - stage: welcomed
+    enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: Hello } }]
+    end: done
+"#;
+
+/// A topic, how many minutes ago it happened, and its body.
+type ShopifyEvent = (&'static str, i64, Value);
+
+async fn run_json(shop: &Shop, line: &str) -> Result<Value> {
+    shop.server.commands().json(&Vec::from_iter(line.split(' '))).await
+}
+
+/// Starts a server with this preset connected, and returns the hook's URL too.
+async fn connect(preset: &str) -> Result<(Shop, String)> {
+    let shop = Shop::open(Setup::default().env("VENDOR", SECRET)).await?;
+    shop.run(&["identity", "put", &format!("{preset}_id"), "email"]).await?;
+    let add =
+        format!("integration put {preset} --only incoming --credential-env webhook_secret=VENDOR");
+    let url = run_json(&shop, &add).await?["hook_url"].as_str().context("no URL")?.to_owned();
+    Ok((shop, url))
+}
+
+fn signature(text: &str) -> String {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
+    BASE64_STANDARD.encode(hmac::sign(&key, text.as_bytes()))
+}
+
+fn minutes_before(start: i64, minutes: i64) -> String {
+    jiff::Timestamp::from_microsecond(start - minutes * 60_000_000).unwrap_or_default().to_string()
+}
+
+/// Delivers an event twice.
+async fn deliver(url: &str, start: i64, (topic, age, body): &ShopifyEvent) -> Result<()> {
+    let signed = signature(&body.to_string());
+    let time = minutes_before(start, *age);
+    let headers = [
+        ("x-shopify-topic", *topic),
+        ("x-shopify-event-id", signed.as_str()),
+        ("x-shopify-triggered-at", time.as_str()),
+        ("x-shopify-hmac-sha256", signed.as_str()),
+    ];
+    for _retry in 0..2 {
+        let response = post(url, &headers, body).await?.with_status(200)?;
+        ensure!(!response.body.contains("\"error\""), "{response:?}");
+    }
+    Ok(())
+}
+
+/// Three events about one person, oldest first, with the name and consent that they must leave.
+fn histories(id: usize, start: i64) -> [([ShopifyEvent; 3], &'static str); 4] {
+    let address = |id: usize| format!("c{id}@example.org");
+    let account = |id, age, name: &str| -> ShopifyEvent {
+        ("customers/update", age, json!({ "id": id, "email": address(id), "first_name": name }))
+    };
+    let order = |id, age| -> ShopifyEvent {
+        let order = json!({
+            "id": id, "email": address(id), "buyer_accepts_marketing": true,
+            "customer": { "id": id, "email": address(id) }, "billing_address": { "first_name": "Bob" },
+        });
+        ("orders/create", age, order)
+    };
+    let consent = |id, age, state: &str| -> ShopifyEvent {
+        let consent = json!({ "state": state, "consent_updated_at": minutes_before(start, age) });
+        let body = json!({ "customer_id": id, "email_address": address(id), "email_marketing_consent": consent });
+        ("customers_email_marketing_consent/update", age, body)
+    };
+
+    let [buyer, waiting, left, returned] = [id, id + 1, id + 2, id + 3];
+    [
+        ([account(buyer, 9, "Ann"), account(buyer, 6, "Anna"), order(buyer, 3)], "Anna subscribed"),
+        (
+            [consent(waiting, 9, "pending"), order(waiting, 6), account(waiting, 3, "")],
+            "Bob pending",
+        ),
+        (
+            [consent(left, 9, "pending"), consent(left, 6, "unsubscribed"), order(left, 3)],
+            "Bob opted_out",
+        ),
+        (
+            [
+                consent(returned, 9, "unsubscribed"),
+                consent(returned, 6, "subscribed"),
+                account(returned, 3, "Cy"),
+            ],
+            "Cy subscribed",
+        ),
+    ]
+}
+
+async fn name_and_consent(shop: &Shop, id: usize) -> Result<String> {
+    let customer = run_json(shop, &format!("customer show shopify_id={id}")).await?;
+    let name = customer["attributes"]["first_name"]["value"].as_str().unwrap_or_default();
+    Ok(format!("{name} {}", customer["consent"]["state"].as_str().unwrap_or_default()))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shops_customers_get_their_names_and_consent_from_repeated_and_swapped_events()
+-> Result<()> {
+    let (shop, url) = connect("shopify").await?;
+    publish(&shop.client, WELCOME_JOURNEY).await?;
+    let start = now();
+
+    for (first_id, order) in [(10, [0, 1, 2]), (20, [2, 1, 0]), (30, [1, 2, 0])] {
+        for (id, (events, expected)) in (first_id..).zip(histories(first_id, start)) {
+            for position in order {
+                deliver(&url, start, &events[position]).await?;
+            }
+            let found = name_and_consent(&shop, id).await?;
+            ensure!(found == expected, "{found} instead of {expected}, in the order {order:?}");
+        }
+    }
+    for address in ["c10@example.org", "c20@example.org", "c13@example.org", "c23@example.org"] {
+        eventually(address, || shop.subjects(address) == ["Welcome"]).await?;
+    }
+    ensure!(
+        shop.subjects("c11@example.org").is_empty() && shop.subjects("c12@example.org").is_empty()
+    );
+
+    // An edit in the shop does not bring back someone who was erased.
+    shop.run(&["customer", "erase", "shopify_id=10", "--reason", "asked", "--yes"]).await?;
+    let edit = json!({ "id": 10, "email": "c10@example.org", "first_name": "Annie" });
+    deliver(&url, now(), &("customers/update", 0, edit)).await?;
+    shop.server.commands().expect_exit(1, &["customer", "show", "shopify_id=10"]).await?;
+
+    run_json(&shop, "integration put shopify --set profiles=false").await?;
+    let edit = json!({ "id": 20, "email": "c20@example.org", "first_name": "Annie" });
+    deliver(&url, now(), &("customers/update", 0, edit)).await?;
+    ensure!(name_and_consent(&shop, 20).await? == "Anna subscribed");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_opt_out_raises_an_alert_until_its_address_arrives() -> Result<()> {
+    let (shop, url) = connect("hubspot").await?;
+    shop.run(&["alert", "delay", "--fire", "0s", "--resolve", "0s"]).await?;
+    let change = async |name: &str, value: &str| {
+        let body = json!([{
+            "subscriptionType": "contact.propertyChange", "objectId": 7, "propertyName": name, "propertyValue": value,
+        }]);
+        let time = (now() / 1_000).to_string();
+        let signed = signature(&format!("POST{url}{body}{time}"));
+        let headers = [
+            ("x-hubspot-signature-v3", signed.as_str()),
+            ("x-hubspot-request-timestamp", time.as_str()),
+        ];
+        post(&url, &headers, &body).await?.with_status(200)
+    };
+    let patience = Duration::from_secs(60);
+
+    change("hs_email_optout", "true").await?;
+    let alert =
+        until("the alert fires", patience, async || Ok(shop.client.alerts(false).await?.pop()));
+    let alert = alert.await?;
+    ensure!(alert.subject == "hook/hubspot", "{alert:?}");
+    ensure_contains(&alert.description, "1 person opted out")?;
+
+    change("email", "ann@example.org").await?;
+    until("the alert resolves", patience, async || {
+        Ok(shop.client.alerts(false).await?.is_empty().then_some(()))
+    })
+    .await
+}
