@@ -1,6 +1,8 @@
 //! Buffers all rows and returns them in time order or file order, optionally grouped by customer.
 //! Rows beyond a memory limit spill to temporary files.
 
+pub(crate) mod sorter;
+
 use super::course::RowOrderStats;
 use super::{IdentifierGraph, Row, RowError};
 use prost::Message as _;
@@ -8,11 +10,10 @@ use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::signal::is_derived_id;
 use sojourn_types::Signal;
-use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
-use std::fs::File;
+use sorter::{SortKey, Sorted, Sorter, changed_file_error};
+use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
+use std::io;
 use std::sync::Arc;
 
 /// Rows spill to a temporary file once they take this many bytes of memory.
@@ -35,31 +36,16 @@ pub struct Spool {
     time: i64,
     latest: i64,
     count: u64,
-    /// The encoded rows that are still in memory, concatenated.
-    text: Vec<u8>,
-    places: Vec<(SortKey, ByteRange)>,
-    /// The sorted runs that have spilled to disk.
-    spilled_runs: Vec<File>,
     /// Whether to reverse rows with equal times, because the file is newest first. Fixed by the
     /// first sort, so that all runs agree.
     reverses_ties: Option<bool>,
     /// The time of the first row with each ID. Repeats are sorted at that time too, so that
     /// deduplication still keeps the row that came first in the file.
     first_times: HashMap<u64, i64>,
-    memory: usize,
+    /// Whether `first_times` is needed.
+    may_repeat_ids: bool,
+    sorter: Sorter,
 }
-
-/// A row's sort key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct SortKey {
-    /// A hash of the customer, or 0 if rows are not grouped by customer.
-    customer: u64,
-    time: i64,
-    order: u64,
-}
-
-/// The start and end offsets of an encoded row in [`Spool::text`].
-type ByteRange = (usize, usize);
 
 /// A row returned by [`SpooledRows::next_row`].
 #[doc(hidden)]
@@ -85,12 +71,10 @@ impl Spool {
             time: i64::MIN,
             latest: i64::MIN,
             count: 0,
-            text: Vec::new(),
-            places: Vec::new(),
-            spilled_runs: Vec::new(),
             reverses_ties: None,
             first_times: HashMap::new(),
-            memory: MAX_MEMORY_BYTES,
+            may_repeat_ids: true,
+            sorter: Sorter::new(MAX_MEMORY_BYTES),
         }
     }
 
@@ -106,6 +90,12 @@ impl Spool {
         if !columns.is_empty() {
             self.reverses_ties = Some(false);
         }
+        self
+    }
+
+    /// Saves the memory for finding repeated IDs if the rows are whole orders, whose IDs differ.
+    pub fn with_distinct_ids(mut self, are_distinct: bool) -> Spool {
+        self.may_repeat_ids = !are_distinct;
         self
     }
 
@@ -139,14 +129,13 @@ impl Spool {
             }
         }
 
-        let place = SortKey { customer, time: self.time, order };
-        let begin = self.text.len();
-        encode_row(file, row, &mut self.text);
-        self.places.push((place, (begin, self.text.len())));
+        let key = SortKey { group: customer, time: self.time, order };
+        self.sorter.push(key, |text| encode_row(file, row, text));
         self.count += 1;
 
-        if self.text.len() + self.places.len() * size_of::<(SortKey, ByteRange)>() > self.memory {
-            self.spill_to_file().map_err(temporary_file_error)?;
+        if self.sorter.is_full() {
+            self.reverse_ties_if_newest_first();
+            self.sorter.spill()?;
         }
         Ok(())
     }
@@ -160,7 +149,7 @@ impl Spool {
     /// A hash of what identifies a signal, if sorting could put a different row with that ID first.
     fn deduplication_hash(&self, signal: &Signal) -> Option<u64> {
         let id = signal.signal_id();
-        if !self.by_time || id.is_empty() || is_derived_id(id) {
+        if !self.by_time || !self.may_repeat_ids || id.is_empty() || is_derived_id(id) {
             return None;
         }
         let mut hasher = DefaultHasher::new();
@@ -185,34 +174,15 @@ impl Spool {
         Some(self.latest).filter(|time| *time != i64::MIN)
     }
 
-    fn sort(&mut self) {
-        let turned = *self
+    fn reverse_ties_if_newest_first(&mut self) {
+        let reverses = *self
             .reverses_ties
             .get_or_insert_with(|| self.by_time && self.order_stats.is_newest_first());
-        if turned {
-            for (place, _) in &mut self.places {
-                place.order ^= !REPEATED_ID_BIT;
+        if reverses {
+            for key in self.sorter.unsorted_keys() {
+                key.order ^= !REPEATED_ID_BIT;
             }
         }
-        self.places.sort_unstable();
-    }
-
-    /// Sorts the rows in memory, and spills them to a temporary file.
-    fn spill_to_file(&mut self) -> io::Result<()> {
-        self.sort();
-        let mut file = BufWriter::new(tempfile::tempfile()?);
-        for (place, (begin, end)) in self.places.drain(..) {
-            file.write_all(&place.customer.to_le_bytes())?;
-            file.write_all(&place.time.to_le_bytes())?;
-            file.write_all(&place.order.to_le_bytes())?;
-            file.write_all(&((end - begin) as u64).to_le_bytes())?;
-            file.write_all(&self.text[begin..end])?;
-        }
-        self.text.clear();
-        let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
-        file.rewind()?;
-        self.spilled_runs.push(file);
-        Ok(())
     }
 
     /// Finishes sorting, and returns a reader for the rows.
@@ -220,26 +190,8 @@ impl Spool {
     /// # Errors
     /// When a temporary file cannot be written.
     pub fn rows(mut self) -> io::Result<SpooledRows> {
-        let count = self.count;
-        if self.spilled_runs.is_empty() {
-            self.sort();
-            let rows =
-                SortedRowStorage::Memory { text: self.text, places: self.places.into_iter() };
-            return Ok(SpooledRows { count, rows });
-        }
-        self.spill_to_file().map_err(temporary_file_error)?;
-        let mut files = Vec::new();
-        let mut next = BinaryHeap::new();
-        for file in self.spilled_runs {
-            let mut part =
-                SortedRun { file: BufReader::with_capacity(64 << 10, file), text: Vec::new() };
-            if let Some(place) = part.advance().map_err(temporary_file_error)? {
-                next.push(Reverse((place, files.len())));
-            }
-            files.push(part);
-        }
-        let rows = SortedRowStorage::Files { files, next };
-        Ok(SpooledRows { count, rows })
+        self.reverse_ties_if_newest_first();
+        Ok(SpooledRows { count: self.count, rows: self.sorter.finish()? })
     }
 }
 
@@ -247,48 +199,7 @@ impl Spool {
 #[doc(hidden)]
 pub struct SpooledRows {
     count: u64,
-    rows: SortedRowStorage,
-}
-
-enum SortedRowStorage {
-    Memory {
-        text: Vec<u8>,
-        places: std::vec::IntoIter<(SortKey, ByteRange)>,
-    },
-    Files {
-        files: Vec<SortedRun>,
-        /// A min-heap of each file's next sort key and its index in `files`.
-        next: BinaryHeap<Reverse<(SortKey, usize)>>,
-    },
-}
-
-/// A sorted run in a temporary file.
-struct SortedRun {
-    file: BufReader<File>,
-    /// The row that was read last.
-    text: Vec<u8>,
-}
-
-impl SortedRun {
-    /// Reads the next row into `text`, and returns its sort key.
-    fn advance(&mut self) -> io::Result<Option<SortKey>> {
-        if self.file.fill_buf()?.is_empty() {
-            return Ok(None);
-        }
-        let mut number = || {
-            let mut bytes = [0; 8];
-            self.file.read_exact(&mut bytes).map(|()| bytes)
-        };
-        let place = SortKey {
-            customer: u64::from_le_bytes(number()?),
-            time: i64::from_le_bytes(number()?),
-            order: u64::from_le_bytes(number()?),
-        };
-        let length = u64::from_le_bytes(number()?);
-        self.text.clear();
-        (&mut self.file).take(length).read_to_end(&mut self.text)?;
-        Ok(Some(place))
-    }
+    rows: Sorted,
 }
 
 impl SpooledRows {
@@ -313,28 +224,13 @@ impl SpooledRows {
     /// # Errors
     /// When a temporary file cannot be read.
     pub fn next_row(&mut self) -> io::Result<Option<SpooledRow>> {
-        let (place, (file, row)) = match &mut self.rows {
-            SortedRowStorage::Memory { text, places } => {
-                let Some((place, (begin, end))) = places.next() else {
-                    return Ok(None);
-                };
-                (place, decode_row(&text[begin..end])?)
-            }
-            SortedRowStorage::Files { files, next } => {
-                let Some(Reverse((place, at))) = next.pop() else {
-                    return Ok(None);
-                };
-                let row = decode_row(&files[at].text)?;
-                if let Some(place) = files[at].advance().map_err(temporary_file_error)? {
-                    next.push(Reverse((place, at)));
-                }
-                (place, row)
-            }
+        let Some((key, (file, row))) = self.rows.next_with(decode_row)? else {
+            return Ok(None);
         };
         Ok(Some(SpooledRow {
             file,
-            customer: place.customer,
-            clock: Some(place.time).filter(|time| *time != i64::MIN),
+            customer: key.group,
+            clock: Some(key.time).filter(|time| *time != i64::MIN),
             row,
         }))
     }
@@ -344,18 +240,6 @@ fn customer_of(signal: &Signal) -> u64 {
     let key =
         signal.wire.identifiers.first().and_then(|key| Identifier::new(&key.name, &key.value).ok());
     key.map_or(0, |key| customer_hash("", &key))
-}
-
-fn temporary_file_error(e: io::Error) -> io::Error {
-    let folder = std::env::temp_dir();
-    io::Error::new(
-        e.kind(),
-        format!(
-            "the rows do not fit in memory, and a temporary file in {} cannot be used: {e}; choose another directory \
-             with the environment variable TMPDIR",
-            folder.display()
-        ),
-    )
 }
 
 /// Encodes a row as its file index, number, line and a validity byte. A valid row continues with
@@ -379,24 +263,25 @@ fn encode_row(file: u32, row: &Row, text: &mut Vec<u8>) {
 }
 
 fn decode_row(text: &[u8]) -> io::Result<(u32, Row)> {
-    let broken = || io::Error::new(io::ErrorKind::InvalidData, "a temporary file was changed");
     let number = |at: usize| {
         text.get(at..at + 8)
             .and_then(|bytes| bytes.try_into().ok())
             .map(u64::from_le_bytes)
-            .ok_or_else(broken)
+            .ok_or_else(changed_file_error)
     };
-    let rest = text.get(25..).ok_or_else(broken)?;
+    let rest = text.get(25..).ok_or_else(changed_file_error)?;
     let signal = if text[24] == 1 {
-        let wire = prost::Message::decode(rest).map_err(|_| broken())?;
+        let wire = prost::Message::decode(rest).map_err(|_| changed_file_error())?;
         Ok(Signal { wire })
     } else {
-        let length = usize::try_from(number(25)?).map_err(|_| broken())?;
-        let (column, message) =
-            rest.get(8..).and_then(|rest| rest.split_at_checked(length)).ok_or_else(broken)?;
+        let length = usize::try_from(number(25)?).map_err(|_| changed_file_error())?;
+        let (column, message) = rest
+            .get(8..)
+            .and_then(|rest| rest.split_at_checked(length))
+            .ok_or_else(changed_file_error)?;
         Err(RowError::new(String::from_utf8_lossy(column), String::from_utf8_lossy(message)))
     };
-    let file = u32::try_from(number(0)?).map_err(|_| broken())?;
+    let file = u32::try_from(number(0)?).map_err(|_| changed_file_error())?;
     let row = Row { number: number(8)?, line: number(16)?, signal };
     Ok((file, row))
 }
@@ -415,7 +300,7 @@ mod tests {
     fn sorted_rows(spool: impl Fn() -> Spool, rows: &[Row]) -> Vec<(u64, Option<i64>)> {
         let run = |memory: usize| {
             let mut spool = spool();
-            spool.memory = memory;
+            spool.sorter = Sorter::new(memory);
             for row in rows {
                 spool.push(7, row).expect("it is taken");
             }
