@@ -13,6 +13,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     directories.sort();
     let mut code = String::from("&[\n");
     let mut guides = String::from("&[\n");
+    let mut exports = String::from("&[\n");
     for directory in directories {
         let mut files = Vec::new();
         for name in ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"] {
@@ -22,13 +23,17 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let name = directory.file_name().unwrap_or_default().to_string_lossy();
         writeln!(code, "({name:?}, {files:?}),")?;
 
-        let guide = directory.join("connect.yaml");
-        if guide.exists() {
-            writeln!(guides, "({name:?}, {:?}),", std::fs::read_to_string(guide)?)?;
+        for (file, list) in [("connect.yaml", &mut guides), ("exports.yaml", &mut exports)] {
+            let path = directory.join(file);
+            if path.exists() {
+                writeln!(list, "({name:?}, {:?}),", std::fs::read_to_string(path)?)?;
+            }
         }
     }
     code.push(']');
     guides.push(']');
+    exports.push(']');
+    std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("exports.rs"), exports)?;
     std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("guides.rs"), guides)?;
     std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("presets.rs"), code)?;
     Ok(())

@@ -1,5 +1,8 @@
 //! Audience files: tables of people, whose columns become identifiers, attributes and signal data.
 
+#[cfg(test)]
+mod application_id_tests;
+mod application_ids;
 mod header;
 mod identifier_list;
 #[cfg(test)]
@@ -36,7 +39,8 @@ use lists_and_topics::ListColumnMode;
 use personal_details::PersonalDetailSurvey;
 use profile::ColumnProfile;
 use sojourn_proto::v1::{
-    AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn, ListPurpose,
+    AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn, IdColumnQuestion,
+    ImportSource, ListPurpose,
 };
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -89,6 +93,8 @@ pub struct ListOptions {
     pub propose_lists_and_topics: bool,
     /// Whether to propose the attributes of [`AudienceFile::personal_detail_columns`].
     pub propose_personal_details: bool,
+    /// For an import, the connected applications whose IDs the file may have.
+    pub sources: Vec<ImportSource>,
 }
 
 /// The channels on which an audience will be contacted. The default is all of them.
@@ -274,6 +280,12 @@ impl AudienceFile {
         personal_details::find_columns(self, columns, hints)
     }
 
+    /// The columns that may have a connected application's IDs, but are not proposed as those,
+    /// because the file does not show whose they are.
+    pub fn id_questions(&self, hints: &ColumnHints) -> Vec<IdColumnQuestion> {
+        application_ids::questions(self, hints)
+    }
+
     /// The number of rows, not counting the header and empty rows.
     pub fn row_count(&self) -> usize {
         self.rows
@@ -341,6 +353,7 @@ impl AudienceFile {
         let mut notes = self.table.notes();
         notes.extend(self.consent.notes());
         notes.extend(own_export::notes(&self.table.headings));
+        notes.extend(application_ids::notes(self, columns));
         notes.extend(
             self.consent
                 .multiple_phone_columns_warning()

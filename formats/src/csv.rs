@@ -1,6 +1,7 @@
 //! Reads rows of delimited text. The header names the columns, and the mapping assigns them to
 //! signal fields.
 
+mod gather;
 mod survey;
 
 use super::consent::{FileConsent, OptOutMark};
@@ -48,6 +49,8 @@ pub(super) struct CsvRows {
     is_workbook: bool,
     /// The column of order numbers, if the mapping has no ID.
     orders: Option<(usize, RepeatedOrderDetector)>,
+    /// Set once the rows have been gathered into orders.
+    gathered: Option<Box<gather::GatheredTable>>,
 }
 
 impl CsvRows {
@@ -120,12 +123,18 @@ impl CsvRows {
             number: 0,
             events: VecDeque::new(),
             event_number: 0,
+            gathered: None,
             notes,
         })
     }
 
+    /// The orders that have been read, if the rows are gathered.
+    pub fn order_summary(&self) -> Option<&v1::EventLogOrders> {
+        self.gathered.as_ref().map(|table| &table.summary)
+    }
+
     pub fn skip_row(&mut self) -> Result<bool, String> {
-        if self.columns.stages.is_empty() {
+        if self.columns.stages.is_empty() && self.gathered.is_none() {
             self.advance()
         } else {
             self.next_row().map(|row| row.is_some())
@@ -177,7 +186,10 @@ impl CsvRows {
     /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
     /// from a new event.
     pub fn lacks_ids_and_times(&self) -> bool {
-        self.mapping.id.is_none() && self.mapping.time.is_none() && self.columns.stages.is_empty()
+        self.mapping.id.is_none()
+            && self.mapping.time.is_none()
+            && self.columns.stages.is_empty()
+            && self.gathered.is_none()
     }
 
     /// Whether a field of the data holds times.
@@ -190,6 +202,12 @@ impl CsvRows {
     }
 
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
+        if let Some(mut table) = self.gathered.take() {
+            let order = self.next_order(&mut table);
+            self.gathered = Some(table);
+            return order;
+        }
+
         loop {
             if let Some(signal) = self.events.pop_front() {
                 self.event_number += 1;

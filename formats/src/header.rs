@@ -114,7 +114,7 @@ impl Header {
 }
 
 /// The trimmed cells of a header.
-fn column_names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
+pub(super) fn column_names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
     let mut names = Vec::with_capacity(record.len());
     for (index, cell) in record.iter().enumerate() {
         let name = std::str::from_utf8(cell).map_err(|_| {

@@ -35,6 +35,7 @@ mod numbers;
 mod one_event;
 mod open;
 mod order_items;
+mod orders;
 mod people;
 mod placeholders;
 #[doc(hidden)]
@@ -64,6 +65,7 @@ pub use names::TypeNames;
 pub use numbers::quote_large_integers;
 pub use one_event::{cloud_event, cloud_event_from_json};
 pub use open::read_text;
+pub use orders::GatherSettings;
 pub use people::IdentifierGraph;
 pub use receipt::{fate_json, receipt_json};
 pub use settings::ReadSettings;
@@ -141,6 +143,7 @@ enum FormatReader {
     CloudEvents(Box<cloudevents::EventRows>),
     Records(Box<records::RecordRows>),
     Log(Box<logs::LogRows>),
+    Export(Box<orders::export::ExportRows>),
 }
 
 /// Why a file cannot be read at all.
@@ -194,11 +197,18 @@ impl Reader {
             return Err(OpenError::Mapping(text.to_owned()));
         }
 
+        settings.check_order_settings(format).map_err(OpenError::Mapping)?;
+
         let mut read = opened.read.clone();
         let mut size = opened.size;
         let mut notes = opened.notes.clone();
         let rows = match format {
-            Format::Csv => FormatReader::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
+            Format::Csv => match &settings.shop {
+                Some(shop) => FormatReader::Export(Box::new(orders::export::ExportRows::new(
+                    opened, settings, shop,
+                )?)),
+                None => FormatReader::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
+            },
             Format::Cloudevents if settings.kind.is_some() || settings.constant.is_some() => {
                 FormatReader::Records(Box::new(records::RecordRows::new(
                     opened.reader,
@@ -261,6 +271,7 @@ impl Reader {
             FormatReader::CloudEvents(rows) => rows.next_row(),
             FormatReader::Records(rows) => rows.next_row(),
             FormatReader::Log(rows) => rows.next_row(),
+            FormatReader::Export(rows) => rows.next_row(),
         }?;
 
         if !matches!(self.rows, FormatReader::Csv(_))
@@ -297,6 +308,7 @@ impl Reader {
                 FormatReader::CloudEvents(rows) => rows.skip_row()?,
                 FormatReader::Records(rows) => rows.next_row()?.is_some(),
                 FormatReader::Log(rows) => rows.skip_row()?,
+                FormatReader::Export(rows) => rows.next_row()?.is_some(),
             };
             if !more {
                 return Ok(done);
@@ -317,7 +329,7 @@ impl Reader {
         let orders = match &self.rows {
             FormatReader::Csv(rows) => rows.order_items(),
             FormatReader::Records(rows) => rows.orders.as_ref(),
-            FormatReader::CloudEvents(_) | FormatReader::Log(_) => None,
+            FormatReader::CloudEvents(_) | FormatReader::Log(_) | FormatReader::Export(_) => None,
         };
         notes.extend(orders.and_then(order_items::RepeatedOrderDetector::note));
         notes
@@ -327,12 +339,23 @@ impl Reader {
     /// (`Create_Fine`, `Create Fine`).
     pub fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
         let types = match &self.rows {
-            FormatReader::Csv(rows) => &rows.types,
-            FormatReader::CloudEvents(rows) => &rows.types,
-            FormatReader::Records(rows) => &rows.types,
-            FormatReader::Log(rows) => &rows.types,
+            FormatReader::Csv(rows) => Some(&rows.types),
+            FormatReader::CloudEvents(rows) => Some(&rows.types),
+            FormatReader::Records(rows) => Some(&rows.types),
+            FormatReader::Log(rows) => Some(&rows.types),
+            FormatReader::Export(_) => None,
         };
-        types.titles()
+        types.into_iter().flat_map(|types| types.titles())
+    }
+
+    /// A summary of the orders read so far, if each signal is a whole order.
+    #[doc(hidden)]
+    pub fn order_summary(&self) -> Option<&sojourn_proto::v1::EventLogOrders> {
+        match &self.rows {
+            FormatReader::Csv(rows) => rows.order_summary(),
+            FormatReader::Export(rows) => Some(&rows.summary),
+            FormatReader::CloudEvents(_) | FormatReader::Records(_) | FormatReader::Log(_) => None,
+        }
     }
 
     /// Includes an activity that no column names in the titles and notes.
@@ -342,6 +365,7 @@ impl Reader {
             FormatReader::CloudEvents(rows) => &mut rows.types,
             FormatReader::Records(rows) => &mut rows.types,
             FormatReader::Log(rows) => &mut rows.types,
+            FormatReader::Export(_) => return,
         };
         types.signal_type(activity.to_owned());
     }
@@ -362,7 +386,7 @@ impl Reader {
         match &self.rows {
             FormatReader::Csv(rows) => rows.lacks_ids_and_times(),
             FormatReader::Records(rows) => rows.lacks_ids_and_times(),
-            FormatReader::CloudEvents(_) | FormatReader::Log(_) => false,
+            FormatReader::CloudEvents(_) | FormatReader::Log(_) | FormatReader::Export(_) => false,
         }
     }
 
@@ -373,7 +397,9 @@ impl Reader {
         match &self.rows {
             FormatReader::Csv(rows) => rows.is_time_field(name),
             FormatReader::Log(rows) => rows.time_fields.contains(name),
-            FormatReader::CloudEvents(_) | FormatReader::Records(_) => false,
+            FormatReader::CloudEvents(_) | FormatReader::Records(_) | FormatReader::Export(_) => {
+                false
+            }
         }
     }
 

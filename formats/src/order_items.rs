@@ -40,16 +40,19 @@ pub(crate) struct RepeatedOrderDetector {
     events: HashSet<u64>,
     repeated: u64,
     first_line: u64,
+    /// Whether the file is a table.
+    can_gather: bool,
 }
 
 impl RepeatedOrderDetector {
-    pub fn new(column: &str) -> RepeatedOrderDetector {
+    pub fn new(column: &str, can_gather: bool) -> RepeatedOrderDetector {
         RepeatedOrderDetector {
             column: column.to_owned(),
             orders: HashSet::new(),
             events: HashSet::new(),
             repeated: 0,
             first_line: 0,
+            can_gather,
         }
     }
 
@@ -82,9 +85,16 @@ impl RepeatedOrderDetector {
             1 => format!("line {line} repeats"),
             rows => format!("{rows} rows, the first on line {line}, repeat"),
         };
-        // Suggest the order number as the ID only if each order has one event. Otherwise, later
-        // events such as its delivery would be dropped as duplicates.
-        let advice = if self.orders.len() == self.events.len() {
+
+        // Suggest the order number only if each order has one event. Otherwise, later events such as
+        // its delivery would be dropped as duplicates.
+        let has_one_event_each = self.orders.len() == self.events.len();
+        let gather = if has_one_event_each && self.can_gather {
+            format!("to make one event of each order, use --gather '{column}'; ")
+        } else {
+            String::new()
+        };
+        let advice = if has_one_event_each {
             format!(
                 "rows that have already been imported would count again under another ID, but to count only the first \
                  row of each new order, use --id '{column}'"
@@ -94,7 +104,7 @@ impl RepeatedOrderDetector {
         };
         Some(format!(
             "the file seems to have a row per order item, and every row counts as an event: {rows} the customer, type, \
-             time and {column:?} of an earlier row; {advice}"
+             time and {column:?} of an earlier row; {gather}{advice}"
         ))
     }
 }

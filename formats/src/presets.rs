@@ -2,6 +2,7 @@
 //! and an endpoint for its API. The built-in ones are in this crate's `presets` directory, and
 //! docs/connect/integrations.md describes the format.
 
+pub mod exports;
 pub mod guide;
 
 use crate::meanings::{self, Means};

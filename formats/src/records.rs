@@ -160,7 +160,8 @@ impl RecordRows {
         let is_free =
             |n: usize| settings.id.is_none() && settings.columns().all(|used| used != fields[n]);
         Ok(RecordRows {
-            orders: order_column(&fields, is_free).map(|n| RepeatedOrderDetector::new(&fields[n])),
+            orders: order_column(&fields, is_free)
+                .map(|n| RepeatedOrderDetector::new(&fields[n], false)),
             records,
             first,
             types: ActivityNameConverter::new(notes, settings),

@@ -4,11 +4,15 @@ use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
 use super::names::TypeNames;
 use super::number_columns::{DetectionCache, NumberColumns};
 use super::open::{self, OpenedFile};
+use super::orders::GatherSettings;
+use super::orders::export::{Shop, currency_code};
+use super::presets::exports::Exports;
 use super::records::{self, JsonRecordReader};
 use super::unpack::{self, UnpackOptions};
 use super::{FormatReader, ImportConsentReader, OpenError, Reader};
 use bytes::Bytes;
 use sha2::Digest as _;
+use sojourn_proto::v1::ImportSource;
 use sojourn_types::internal::no_break_space;
 use std::collections::HashSet;
 use std::io::{self, BufRead as _};
@@ -56,6 +60,10 @@ pub struct ReadSettings {
     pub detect_numbers: bool,
     /// The columns that `detect_numbers` leaves as text.
     pub text_columns: Vec<String>,
+    /// Whether and how the rows of each order become one signal.
+    pub gather: GatherSettings,
+    /// Set by [`ReadSettings::read_orders_of`].
+    pub(crate) shop: Option<Shop>,
     pub(crate) detected: DetectionCache,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
     pub(crate) consent: Option<ImportConsentReader>,
@@ -120,18 +128,21 @@ impl ReadSettings {
             text_columns,
         } = toml::from_str(text).map_err(wrong)?;
 
+        let gather: GatherSettings = toml::from_str(text).map_err(wrong)?;
+
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
         table.retain(|key, _| {
-            !matches!(
-                key,
-                "sheet"
-                    | "stage_columns"
-                    | "missing"
-                    | "consent"
-                    | "detect_numbers"
-                    | "text_columns"
-            )
+            !GatherSettings::KEYS.contains(&key)
+                && !matches!(
+                    key,
+                    "sheet"
+                        | "stage_columns"
+                        | "missing"
+                        | "consent"
+                        | "detect_numbers"
+                        | "text_columns"
+                )
         });
         // Parse the original text if no keys were removed, because errors from a `toml::Table` have
         // no line numbers.
@@ -144,9 +155,72 @@ impl ReadSettings {
             consent_answers: consent,
             detect_numbers,
             text_columns,
+            gather,
             ..ReadSettings::default()
         };
         Ok((file.map_err(wrong)?, settings))
+    }
+
+    /// Reads files as a connected shop's exports of orders, which need no mapping. `currency` is for
+    /// exports that name none. The signals must be sent as history.
+    ///
+    /// # Errors
+    /// The application exports no orders, the currency is not valid, or columns are mapped.
+    #[doc(hidden)]
+    pub fn read_orders_of(
+        &mut self,
+        source: &ImportSource,
+        currency: Option<&str>,
+    ) -> Result<(), String> {
+        let export = Exports::of_preset(&source.preset).and_then(|exports| exports.orders.as_ref());
+        let export =
+            export.ok_or_else(|| format!("orders cannot be imported from {}", source.title))?;
+
+        let is_mapped = self.columns().next().is_some()
+            || self.constant.is_some()
+            || self.source.is_some()
+            || self.data.is_some()
+            || !self.data_json.is_empty()
+            || !self.attributes.is_empty()
+            || !self.stage_columns.is_empty()
+            || !self.consent_answers.is_empty()
+            || !self.gather.is_empty();
+        if is_mapped {
+            return Err(format!(
+                "the columns of an export from {} are known; omit the options that map them",
+                source.title
+            ));
+        }
+
+        self.shop = Some(Shop {
+            name: source.name.clone(),
+            title: source.title.clone(),
+            export,
+            currency: currency.map(currency_code).transpose()?,
+        });
+        self.mapping.format.get_or_insert(Format::Csv);
+        self.mapping.constant = Some(export.signal_type.clone());
+        Ok(())
+    }
+
+    /// Whether each signal is a whole order, with an ID that no other signal of its file has.
+    #[doc(hidden)]
+    pub fn has_signal_per_order(&self) -> bool {
+        self.shop.is_some() || (self.gather.order_number.is_some() && self.id.is_none())
+    }
+
+    pub(crate) fn check_order_settings(&self, format: Format) -> Result<(), String> {
+        let gathers = self.gather.order_number.is_some();
+        let problem = if !gathers && !self.gather.is_empty() {
+            "--order-total, --item-total, --item-price and --item-quantity need --gather"
+        } else if (gathers || self.shop.is_some()) && format != Format::Csv {
+            "orders can be gathered only from tables: csv, xlsx and parquet"
+        } else if gathers && !self.stage_columns.is_empty() {
+            "--gather cannot be used with --stage-column"
+        } else {
+            return Ok(());
+        };
+        Err(problem.to_owned())
     }
 
     /// Opens a file; `-` is the standard input.
@@ -206,6 +280,13 @@ impl ReadSettings {
                 None => Arc::new(detect()?),
             };
             rows.apply_number_columns(&found);
+        }
+
+        if let Some(column) = &self.gather.order_number
+            && !self.activities_only
+            && let FormatReader::Csv(rows) = &mut reader.rows
+        {
+            rows.gather_orders(column)?;
         }
 
         Ok(reader)
@@ -375,6 +456,10 @@ impl ReadSettings {
                 let digest = sha2::Sha256::digest(self.text_columns.join("\n").as_bytes());
                 mapping.push_str(&hex::encode(&digest[..8]));
             }
+        }
+        if self.shop.is_some() || !self.gather.is_empty() {
+            let shop = self.shop.as_ref().map(|shop| (&shop.name, &shop.currency));
+            mapping.push_str(&crate::names::hash(&format!("{shop:?}|{:?}", self.gather)));
         }
         if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
             return mapping;

@@ -3,14 +3,17 @@
 
 mod activity;
 mod columns;
+mod orders;
 mod propose;
 
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
-use super::{FormatReader, ImportConsentReader, ReadSettings, Reader, TypeNames, open};
+use super::{
+    FormatReader, GatherSettings, ImportConsentReader, ReadSettings, Reader, TypeNames, open,
+};
 use bytes::Bytes;
 use columns::Layout;
-use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview};
+use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview, ImportSource};
 use std::io::Cursor;
 use std::sync::Arc;
 
@@ -22,12 +25,21 @@ const SAMPLES_PER_COLUMN: usize = 3;
 pub struct LogUpload {
     name: String,
     bytes: Bytes,
+    /// The connected applications whose export the file may be.
+    sources: Vec<ImportSource>,
+    proposes_orders: bool,
 }
 
 impl LogUpload {
     /// A file whose name has no known extension is read as CSV.
     pub fn new(name: &str, bytes: Bytes) -> LogUpload {
-        LogUpload { name: name.to_owned(), bytes }
+        LogUpload { name: name.to_owned(), bytes, sources: Vec::new(), proposes_orders: false }
+    }
+
+    /// Allows the file to be an export of orders from one of these applications. With `propose`, a
+    /// proposed mapping can say so, or gather the rows of any table of orders.
+    pub fn with_orders(self, sources: Vec<ImportSource>, propose: bool) -> LogUpload {
+        LogUpload { sources, proposes_orders: propose, ..self }
     }
 
     /// Fills in a preview's format, sheets, columns and mapping, and opens the file with that
@@ -85,9 +97,20 @@ impl LogUpload {
             });
         }
 
+        preview.shops = orders::matching_shops(&layout, &self.sources);
         if propose {
             propose::fill_in_mapping(&self.name, &layout, &stages, mapping);
         }
+        if propose && self.proposes_orders {
+            orders::propose(&layout, &preview.shops, mapping);
+        }
+        if !mapping.orders_of.is_empty() {
+            let shop = self.sources.iter().find(|source| source.name == mapping.orders_of);
+            let shop = shop.ok_or("the shop is not connected, or its orders cannot be imported")?;
+            preview.needs_currency = orders::needs_currency(&layout, shop);
+            return self.open_export(shop, mapping);
+        }
+
         let mapping = &propose::with_default_activity(&self.name, &layout, &stages, mapping);
         let mut settings = build_read_settings(mapping, &layout)?;
         let constant = constant_activity(mapping, &layout);
@@ -114,12 +137,28 @@ impl LogUpload {
             }
         }
 
+        if self.proposes_orders
+            && let Some(note) = orders::unconnected_shop_note(&layout, &self.sources)
+        {
+            reader.notes.add(&note);
+        }
+
         if let FormatReader::Csv(rows) = &reader.rows {
             for column in &mut preview.columns {
                 column.is_number = rows.is_number_column(&column.name);
             }
         }
         Ok(reader)
+    }
+
+    fn open_export(
+        &self,
+        shop: &ImportSource,
+        mapping: &EventLogMapping,
+    ) -> Result<Reader, String> {
+        let mut settings = base_settings(mapping, MappingFile::default())?;
+        settings.read_orders_of(shop, non_empty(mapping.currency.trim()).as_deref())?;
+        settings.open_bytes(&self.name, self.bytes.clone()).map_err(|error| error.to_string())
     }
 
     fn detect_layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
@@ -190,5 +229,12 @@ fn build_read_settings(mapping: &EventLogMapping, layout: &Layout) -> Result<Rea
 
     let mut settings = base_settings(mapping, file)?;
     settings.stage_columns.clone_from(&mapping.stage_columns);
+    settings.gather = GatherSettings {
+        order_number: non_empty(&mapping.gather),
+        order_total: non_empty(&mapping.order_total),
+        item_total: non_empty(&mapping.item_total),
+        item_price: non_empty(&mapping.item_price),
+        item_quantity: non_empty(&mapping.item_quantity),
+    };
     Ok(settings)
 }

@@ -40,6 +40,30 @@ pub(crate) fn check_precision(text: &str) -> Result<(), String> {
     }
 }
 
+/// The fewest digits of a number that a spreadsheet shows with an exponent, and the digits that it
+/// then keeps.
+const MIN_EXPONENT_DIGITS: usize = 12;
+const DIGITS_KEPT_WITH_EXPONENT: usize = 6;
+
+/// Whether a numeric ID seems to have lost digits: it has an exponent, as in `7.21045E+12`, or is
+/// what that becomes when it is formatted as a number again.
+pub(crate) fn is_rounded_id(text: &str) -> bool {
+    let has_exponent = text.contains(['e', 'E']) && text.replace(',', ".").parse::<f64>().is_ok();
+    let whole = text.strip_suffix(".0").unwrap_or(text);
+    let is_padded = whole.len() >= MIN_EXPONENT_DIGITS
+        && whole.bytes().all(|byte| byte.is_ascii_digit())
+        && whole.trim_end_matches('0').len() <= DIGITS_KEPT_WITH_EXPONENT;
+    has_exponent || is_padded || check_precision(text).is_err()
+}
+
+/// The digits of another application's numeric ID, unless it is 0, rounded or not a number.
+pub(crate) fn exact_integer_id(text: &str) -> Option<String> {
+    let text = text.strip_prefix('\'').unwrap_or(text);
+    let digits = text.strip_suffix(".0").unwrap_or(text).trim_start_matches('0');
+    let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+    (is_number && !is_rounded_id(text)).then(|| digits.to_owned())
+}
+
 /// A table's column of signal IDs or identifiers.
 pub(crate) struct IdColumn {
     pub index: usize,

@@ -9,6 +9,7 @@ mod consent;
 mod edited_rows;
 mod linked;
 mod old_rows;
+mod orders;
 mod paths;
 mod plan;
 pub(crate) mod progress;
@@ -56,6 +57,13 @@ pub struct ImportArgs {
     /// running other actions
     #[arg(long)]
     history: bool,
+    /// Import a shop's export as past orders of this integration, such as shopify; it needs no
+    /// mapping, starts no journey, and skips the orders that webhooks have brought
+    #[arg(long, value_name = "INTEGRATION", conflicts_with = "wake_at_most")]
+    orders_of: Option<String>,
+    /// With --orders-of: the currency of an export that names none, such as EUR
+    #[arg(long, value_name = "CODE", requires = "orders_of")]
+    currency: Option<String>,
     /// After importing history, let the live executions whose customers it changed react, with
     /// actions, unless there are more than N
     #[arg(long, value_name = "N", requires = "history", conflicts_with = "resume")]
@@ -85,6 +93,12 @@ pub struct ImportArgs {
     no_resume: bool,
 }
 
+impl ImportArgs {
+    fn is_history(&self) -> bool {
+        self.history || self.orders_of.is_some()
+    }
+}
+
 /// Why an import of a file ended.
 enum ImportOutcome {
     /// Every row has a result.
@@ -105,7 +119,7 @@ pub(super) async fn run(
             "--resume names a single state file; import the files one at a time, or omit it",
         ));
     }
-    if args.history && args.order == Some(RowOrder::File) {
+    if args.is_history() && args.order == Some(RowOrder::File) {
         return Err(CliError::usage(
             "--history sends each customer's rows in time order; omit --order file",
         ));
@@ -119,7 +133,7 @@ pub(super) async fn run(
 
     // Connect now to fail fast if there is no server. Later outages are retried.
     let client = global.client().await?;
-    if args.history {
+    if args.is_history() {
         client.require_history().await.map_err(CliError::from_query)?;
     }
     if args.wake_at_most.is_some() {
@@ -127,6 +141,10 @@ pub(super) async fn run(
             .require_feature(Feature::HistoryWake, "wake executions")
             .await
             .map_err(CliError::from_query)?;
+    }
+
+    if let Some(integration) = &args.orders_of {
+        orders::read_as_export(&client, integration, args, &mut mapping).await?;
     }
 
     if is_contact_list(&mapping) {
@@ -169,14 +187,14 @@ async fn import_files(
         opt_outs: OptOutRecorder {
             consent: consent.clone(),
             client: client.with_deadline(args.patience),
-            history: args.history,
+            history: args.is_history(),
             failures: 0,
             has_warned: false,
         },
         touched: AffectedExecutions::default(),
         unwoken: ExecutionsToWake::default(),
         edited: EditedRowDetector::default(),
-        old: OldRows::new(args.history || args.yes),
+        old: OldRows::new(args.is_history() || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
         server_edits_lists: false,

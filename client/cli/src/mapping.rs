@@ -126,6 +126,23 @@ pub struct MappingArgs {
     /// A column that --detect-numbers leaves as text (repeatable)
     #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     text_column: Vec<String>,
+    /// Column with the order number; the rows of each order become one signal with a `total` and a
+    /// list of `items`, even if they are not adjacent
+    #[arg(long, value_name = "COLUMN", conflicts_with = "stage_column", help_heading = HELP_HEADING)]
+    gather: Option<String>,
+    /// With --gather: column with the whole order's total, repeated or on one row [default:
+    /// detected]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    order_total: Option<String>,
+    /// With --gather: column with each row's amount [default: detected]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    item_total: Option<String>,
+    /// With --gather: column with the price of one unit [default: detected]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    item_price: Option<String>,
+    /// With --gather: column with the number of units [default: detected]
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    item_quantity: Option<String>,
 }
 
 impl MappingArgs {
@@ -197,6 +214,11 @@ impl MappingArgs {
         }
 
         over(&self.sheet, &mut settings.sheet);
+        over(&self.gather, &mut settings.gather.order_number);
+        over(&self.order_total, &mut settings.gather.order_total);
+        over(&self.item_total, &mut settings.gather.item_total);
+        over(&self.item_price, &mut settings.gather.item_price);
+        over(&self.item_quantity, &mut settings.gather.item_quantity);
         settings.detect_numbers |= self.detect_numbers;
         settings.text_columns.extend_from_slice(&self.text_column);
         if !self.stage_column.is_empty() {

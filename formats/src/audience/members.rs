@@ -1,5 +1,6 @@
 //! Converts the rows of an audience file to members.
 
+use super::application_ids::{self, LinkedColumn};
 use super::list_cell::parse_items;
 use super::lists_and_topics::{ListColumnMode, ListsAndTopics};
 use super::profile::is_missing;
@@ -37,6 +38,8 @@ pub(super) struct RowConverter<'a> {
     file: &'a AudienceFile,
     /// The columns with a person's own addresses, whether or not they are imported.
     addresses: Vec<(usize, Channel)>,
+    /// The columns that also supply an application's identifier.
+    links: Vec<LinkedColumn<'a>>,
 }
 
 struct MappedColumn<'a> {
@@ -135,7 +138,8 @@ impl<'a> RowConverter<'a> {
                 address_channel(&column.name).or_else(|| address_channel(&column.heading))?,
             ))
         });
-        Ok(RowConverter { table, fields, file, addresses: addresses.collect() })
+        let links = LinkedColumn::survey_all(file, columns)?;
+        Ok(RowConverter { table, fields, file, addresses: addresses.collect(), links })
     }
 
     pub fn for_each_row(
@@ -492,6 +496,9 @@ impl<'a> RowConverter<'a> {
             }
         }
 
+        identifiers
+            .extend(self.links.iter().filter_map(|link| link.identifier(row.cell(link.index))));
+
         let object = |entries: Vec<String>| {
             if entries.is_empty() { String::new() } else { format!("{{{}}}", entries.join(",")) }
         };
@@ -527,7 +534,7 @@ impl MappedColumn<'_> {
             "email" => extract_email_address(cell).ok_or_else(|| {
                 format!("{} is not a valid email address", excerpt_for_error(cell))
             })?,
-            _ => whole.as_deref().unwrap_or(cell),
+            name => application_ids::mapped_id(self.file, name, whole.as_deref().unwrap_or(cell))?,
         };
         let Identifier { name, value } = Identifier::new(&self.column.name, value)?;
         Ok(v1::Identifier { name, value })

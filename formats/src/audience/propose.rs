@@ -1,7 +1,7 @@
 //! Proposes a role, name and format for each column, from its heading and values.
 
 use super::list_cell::starts_like_text_array;
-use super::{AudienceFile, ColumnHints, own_export, passwords, personal_details};
+use super::{AudienceFile, ColumnHints, application_ids, own_export, passwords, personal_details};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::consent::{heading_is_about_topic, suggests_consent};
 use crate::number_columns::{is_code_heading, is_measure_heading};
@@ -119,6 +119,7 @@ pub(super) fn propose_columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<A
     propose_lists_and_topics(file, hints, &mut columns);
     own_export::map_columns_by_export_headings(&table.headings, &mut columns);
     passwords::propose_ignoring(file, hints, &mut columns);
+    application_ids::propose_links(file, hints, &mut columns);
     if file.options.propose_personal_details {
         for (index, name) in personal_details::find_columns(file, &columns, hints) {
             name.clone_into(&mut columns[index].name);

@@ -32,6 +32,8 @@ pub(super) fn validate_columns(
         return Err("the topic columns have changed; call `read_topics` first".to_owned());
     }
 
+    super::application_ids::validate_links(file, columns)?;
+
     let mut uses_by_name = HashMap::new();
     for column in columns {
         let AudienceColumn { heading, name, .. } = column;

@@ -14,7 +14,7 @@ pub(super) fn track_order_column(
     let is_free =
         |n| columns.id.is_none() && !columns.customer.contains(&n) && columns.kind != Some(n);
     let column = order_column(&columns.names, is_free)?;
-    Some((column, RepeatedOrderDetector::new(&columns.names[column])))
+    Some((column, RepeatedOrderDetector::new(&columns.names[column], true)))
 }
 
 impl CsvRows {

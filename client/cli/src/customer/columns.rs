@@ -14,6 +14,8 @@ const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 6] = [
     ("topic", ColumnRole::Topic),
     ("ignore", ColumnRole::Unspecified),
 ];
+/// The word in `--column HEADING=link:NAME`, which leaves the column's role as it is.
+const LINK_USE: &str = "link";
 /// The use that `--column HEADING=tracking` stands for.
 const TRACKING_COLUMN_USE: &str = "attribute:email_tracking_consent:boolean";
 const COLUMN_FORMAT_NAMES: [(&str, ColumnFormat); 9] = [
@@ -70,6 +72,11 @@ pub(super) fn columns_table(
             (false, _) | (_, ColumnRole::Topic) => role_text(column),
             (true, _) => format!("{}, and consent", role_text(column)),
         };
+        let used = match (column.linked_identifier.as_str(), used.as_str()) {
+            ("", _) => used.clone(),
+            (name, "ignore") => format!("identifier:{name}"),
+            (name, _) => format!("{used}, and identifier:{name}"),
+        };
         table.row([column.heading.clone(), used, example]);
     }
     table
@@ -83,7 +90,14 @@ pub(super) fn is_consent_column(
 }
 
 pub(super) fn to_json(columns: &[v1::AudienceColumn]) -> Value {
-    columns.iter().map(|c| json!({ "heading": c.heading, "use": role_text(c) })).collect()
+    let describe = |column: &v1::AudienceColumn| {
+        let mut value = json!({ "heading": column.heading, "use": role_text(column) });
+        if !column.linked_identifier.is_empty() {
+            value["linked_identifier"] = column.linked_identifier.as_str().into();
+        }
+        value
+    };
+    columns.iter().map(describe).collect()
 }
 
 /// Applies one `--column`.
@@ -94,7 +108,14 @@ fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(
         columns.iter().position(is_named).ok_or("the file has no column with this heading")?;
     let usage = if usage == "tracking" { TRACKING_COLUMN_USE } else { usage };
     let mut parts = usage.splitn(3, ':');
-    let role = parse_choice(&COLUMN_ROLE_NAMES, parts.next().unwrap_or_default())?;
+    let word = parts.next().unwrap_or_default();
+    if word == LINK_USE {
+        let name = parts.next().ok_or("expected link:IDENTIFIER, or link:none")?;
+        link_column(columns, index, if name == "none" { "" } else { name });
+        return Ok(());
+    }
+
+    let role = parse_choice(&COLUMN_ROLE_NAMES, word)?;
     if role == ColumnRole::Key {
         columns
             .iter_mut()
@@ -109,7 +130,22 @@ fn apply_column_flag(columns: &mut [v1::AudienceColumn], text: &str) -> Result<(
     if let Some(format) = parts.next() {
         column.set_format(parse_choice(&COLUMN_FORMAT_NAMES, format)?);
     }
+
+    let is_identifier = matches!(role, ColumnRole::Key | ColumnRole::Identifier);
+    if role == ColumnRole::Unspecified || (is_identifier && column.name == column.linked_identifier)
+    {
+        column.linked_identifier.clear();
+    }
     Ok(())
+}
+
+/// Makes a column the only one that supplies an application's identifier, or with an empty name,
+/// makes it supply none.
+pub(super) fn link_column(columns: &mut [v1::AudienceColumn], index: usize, identifier: &str) {
+    for other in columns.iter_mut().filter(|other| other.linked_identifier == identifier) {
+        other.linked_identifier.clear();
+    }
+    identifier.clone_into(&mut columns[index].linked_identifier);
 }
 
 fn parse_choice<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {

@@ -1,6 +1,7 @@
 //! `customer import`: creates or updates the customers in a contact list. The file is read here and
 //! sent in batches, so it can be much larger than an upload.
 
+mod id_questions;
 mod missing_consent;
 mod personal_details;
 mod summary;
@@ -46,6 +47,8 @@ pub struct ImportArgs {
     /// ROLE is key, identifier, attribute, topic or ignore. FORMAT is text, number, boolean, date,
     /// time, day-first, month-first, list (adds items) or list-replace. HEADING=tracking reads a
     /// column as each person's choice about the tracking of opens and clicks.
+    /// HEADING=link:IDENTIFIER keeps a column's use, and also reads it as the IDs of a connected
+    /// application; link:none prevents that.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
     /// Add this tag to everyone in the file; repeat it for several tags
@@ -168,6 +171,7 @@ async fn open_customer_file(
     options.headings = columns::headings_in_flags(&args.column);
     options.tags.clone_from(&args.tag);
     options.topics = names.topics.into_iter().collect();
+    options.sources.clone_from(&names.sources);
 
     let progress =
         Progress::new(output.terminal() && !output.json(), "reading", None, Arc::default());
@@ -178,6 +182,8 @@ async fn open_customer_file(
 
     let mut columns = file.propose(&hints);
     columns::apply_column_flags(&mut columns, &args.column)?;
+    let questions = file.id_questions(&hints);
+    let id_notes = id_questions::ask(&questions, &names.sources, &mut columns, args, output);
     let found = file.personal_detail_columns(&columns, &hints);
     let suggestion = personal_details::offer(found, &mut columns, args, output);
     if !args.tag.is_empty() || columns::has_lists_or_topics(&columns) {
@@ -190,7 +196,7 @@ async fn open_customer_file(
 
     let consent = file.consent_columns();
     output.talk(columns::columns_table(&columns, &consent));
-    for note in file.notes(&columns, &hints).into_iter().chain(suggestion) {
+    for note in file.notes(&columns, &hints).into_iter().chain(id_notes).chain(suggestion) {
         output.talk(format_args!("note: {note}"));
     }
 

@@ -4,6 +4,7 @@
 use super::ImportArgs;
 use super::linked::IdentifierGroups;
 use super::old_rows::OldRows;
+use super::orders::summary_notes;
 use super::progress::Progress;
 use super::source::RowSource;
 use super::titles::SignalTypeTitles;
@@ -53,7 +54,7 @@ pub(super) fn plan_batches(
 ) -> Result<Vec<FileBatch>, CliError> {
     let files = &args.files;
     let order = args.order;
-    if args.history {
+    if args.is_history() {
         for path in files.iter().filter(|path| path.is_file()) {
             survey_file(path, mapping, people, titles, old, output)?;
         }
@@ -180,6 +181,9 @@ fn survey_file(
     for note in reader.notes().into_iter().chain(course.note()) {
         output.talk(format_args!("warning: {}: {note}", path.display()));
     }
+    for note in reader.order_summary().map(summary_notes).unwrap_or_default() {
+        output.talk(format_args!("note: {}: {note}", path.display()));
+    }
     Ok(FileSurvey { path: path.to_owned(), backward: course.out_of_order_rows(), earliest, latest })
 }
 
@@ -213,7 +217,9 @@ impl FileBatch {
             return Ok(RowSource::File(reader, course));
         }
 
-        let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
+        let mut spool = Spool::new(self.by_time)
+            .with_stage_columns(&mapping.stage_columns)
+            .with_distinct_ids(mapping.has_signal_per_order());
         if linked.is_some() {
             // Rows can be grouped by person only after all input, including stdin, has been read,
             // so sort them afterwards.
@@ -259,6 +265,7 @@ impl FileBatch {
             people = Some(linked.people.clone());
             let mut sorted = Spool::new(self.by_time)
                 .with_stage_columns(&mapping.stage_columns)
+                .with_distinct_ids(mapping.has_signal_per_order())
                 .with_identifier_graph(people.clone());
             if self.history {
                 sorted = sorted.by_customer();

@@ -282,7 +282,9 @@ impl RowSender<'_> {
                         if receipt.no_match && !receipt.duplicate && !receipt.decision.is_empty() {
                             summary.count_kept_row();
                         }
-                        if receipt.duplicate && receipt.content_differs {
+                        // A later export of a shop's order may have another status.
+                        let is_export = self.args.orders_of.is_some();
+                        if receipt.duplicate && receipt.content_differs && !is_export {
                             summary.count_conflicting_duplicate();
                         }
                         None

@@ -15,6 +15,7 @@ use sojourn_formats::{
     read_until,
 };
 use sojourn_node_journeys::executions::run_blocking_read;
+use sojourn_node_journeys::lists::sources::import_sources;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -43,6 +44,8 @@ service!(EventLogsService);
 struct ConversionJob {
     request: v1::EventLogRequest,
     type_names: TypeNames,
+    /// The connected applications whose orders can be imported.
+    shops: Vec<v1::ImportSource>,
     /// The text of the named definition, if it exists.
     published: Option<String>,
     /// When reading the file stops.
@@ -99,6 +102,9 @@ impl EventLogsService {
         let type_names =
             TypeNames::of_workspace(titles.map(|t| (t.r#type, t.title)), in_use.map(|t| t.r#type));
         let published = definitions::get(api, space, &request.definition).ok();
+        let mut shops = import_sources(api, space);
+        shops.retain(|source| !source.orders_help.is_empty());
+
         let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
         let Ok(Ok(turn)) = turn else {
             return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
@@ -106,6 +112,7 @@ impl EventLogsService {
         Ok(ConversionJob {
             request,
             type_names,
+            shops,
             published: published.map(|definition| definition.text),
             until: call.for_upload().until.into_std(),
             _turn: turn,
@@ -136,7 +143,8 @@ impl ConversionJob {
     ) -> (v1::EventLogPreview, Option<ImportConsentReader>) {
         let request = &self.request;
         let mut preview = v1::EventLogPreview::default();
-        let upload = LogUpload::new(&request.file_name, request.file.clone());
+        let upload = LogUpload::new(&request.file_name, request.file.clone())
+            .with_orders(self.shops.clone(), request.propose_orders);
         let mapping = request.mapping.clone().unwrap_or_default();
         let reader = upload.open(mapping, request.propose, self.type_names.clone(), &mut preview);
         let layout = preview.clone();
@@ -194,6 +202,7 @@ impl ConversionJob {
         }
 
         preview.customers = customers.len() as u64;
+        preview.orders = reader.order_summary().cloned();
         let routine = reader.routine_notes();
         preview.routine_notes = routine.iter().map(|note| truncate_message(note)).collect();
         preview.notes = reader.notes().iter().map(|note| truncate_message(note)).collect();
@@ -209,7 +218,9 @@ impl ConversionJob {
             .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() })
             .collect();
         preview.definition_exists = self.published.is_some();
-        if !types.is_empty() {
+        // A shop's orders are recorded without a path definition.
+        let is_export = preview.mapping.as_ref().is_some_and(|used| !used.orders_of.is_empty());
+        if !types.is_empty() && !is_export {
             match import_definition(&self.request.definition, self.published.as_deref(), &types) {
                 Ok(text) => {
                     preview.definition_text =

@@ -55,7 +55,7 @@ impl AudiencesService {
             keys: hints.keys,
             identifiers: hints.identifiers,
             attributes: hints.attributes.into_iter().collect(),
-            sources: Vec::new(),
+            sources: crate::lists::sources::import_sources(&self.api, space),
         })
     }
 }

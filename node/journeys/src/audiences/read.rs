@@ -3,6 +3,7 @@
 
 use crate::executions::run_blocking_read;
 use crate::limits;
+use crate::lists::sources::import_sources;
 use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
@@ -54,6 +55,8 @@ pub(super) async fn read(
         journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
 
     let topics = importable_topics(api, space);
+    let is_import = request.purpose() == v1::ListPurpose::Import;
+    let sources = if is_import { import_sources(api, space) } else { Vec::new() };
     request.propose_lists_and_topics &= api.require_feature(Feature::ListOptions).is_ok();
 
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
@@ -64,7 +67,7 @@ pub(super) async fn read(
     let until = call.for_upload().until.into_std();
     let page = run_blocking_read(move || {
         let _turn = turn;
-        let read = || read_page(request, &hints, channels.unwrap_or_default(), topics);
+        let read = || read_page(request, &hints, channels.unwrap_or_default(), topics, sources);
         read_until(until, read).map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
     });
     Ok(v1::ReadAudienceResponse { time_fields, ..page.await? })
@@ -75,6 +78,7 @@ fn read_page(
     hints: &ColumnHints,
     channels: AudienceChannels,
     topics: BTreeMap<String, String>,
+    sources: Vec<v1::ImportSource>,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let answers = ConsentAnswers::parse(&request.consent)
         .map_err(|why| errors::invalid_field("consent", why))?;
@@ -90,6 +94,7 @@ fn read_page(
     options.topics.clone_from(&topics);
     options.propose_lists_and_topics = request.propose_lists_and_topics;
     options.propose_personal_details = request.propose_personal_details;
+    options.sources.clone_from(&sources);
     let mut file = AudienceFile::from_upload(request.file, options)
         .map_err(|why| errors::invalid_field("file", why))?;
 
@@ -106,6 +111,8 @@ fn read_page(
         notes: file.notes(&columns, hints),
         consent_columns: file.consent_columns(),
         lacks_consent_column: file.lacks_consent_column(),
+        sources,
+        id_questions: file.id_questions(hints),
         journey_fields: hints.data.keys().cloned().collect(),
         ..v1::ReadAudienceResponse::default()
     };

@@ -9,6 +9,7 @@ pub mod evidence;
 pub mod keys;
 pub mod record;
 pub mod review;
+pub mod sources;
 pub mod topics;
 pub mod values;
 

@@ -1,0 +1,5 @@
+customers:
+  identifier: hubspot_id
+  headings: [Record ID, Record ID - Contact, Contact ID, hs_object_id, vid, ID]
+  digits: [1, 15]
+  recognised_by: [Lifecycle Stage, Unsubscribed from all email, Marketing contact status, hs_object_id]

@@ -1,0 +1,29 @@
+//! The connected applications whose exports an import can match with their webhooks.
+
+use sojourn_formats::presets::exports::Exports;
+use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1::ImportSource;
+
+/// One source for each built-in preset that is connected and describes its exports.
+pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
+    let connected = crate::meanings::list(api, workspace).sources;
+    let can_import_orders = api.require_feature(Feature::Backfill).is_ok();
+    let view = api.catalog.newest_view();
+    let identity = view.identity(workspace);
+
+    let sources = connected.into_iter().filter_map(|source| {
+        let exports = Exports::of_preset(&source.preset)?;
+        let identifier = exports.customers.identifier.clone();
+        let orders = exports.orders.as_ref().filter(|_| can_import_orders);
+        Some(ImportSource {
+            name: source.name,
+            preset: source.preset,
+            title: source.title,
+            linked: identity.is_some_and(|settings| settings.rank(&identifier).is_some()),
+            identifier,
+            orders_help: orders.map(|orders| orders.help.clone()).unwrap_or_default(),
+        })
+    });
+    sources.collect()
+}
