@@ -1,4 +1,7 @@
-// A menu that inserts a value such as {{ customer.name }} at the cursor.
+// A menu that inserts a value such as {{ customer.name }} at the cursor, and the fields that pickers offer.
+import { pathTitle } from "../document/field-paths";
+import { type Choice, Combobox } from "./combobox";
+import style from "./combobox.module.css";
 
 export type TextControl = HTMLInputElement | HTMLTextAreaElement;
 
@@ -23,16 +26,41 @@ export interface FieldGroup {
 export const findField = (groups: readonly FieldGroup[], expression: string) =>
   groups.flatMap(({ fields }) => fields).find((field) => field.expression === expression);
 
-/** What an input shows in place of each titled field's expression, such as "Trigger: Total". */
-export const fieldTitles = (groups: readonly FieldGroup[]) =>
-  new Map(
-    groups.flatMap(({ name, fields }) =>
-      fields.flatMap(({ expression, title }) => (title ? [[expression, `${name}: ${title}`] as const] : [])),
-    ),
-  );
+const groupPatterns = {
+  Customer: /^customer\b/,
+  Variables: /^vars\./,
+  Signal: /^signal\./,
+  Other: /^(?!customer\b|vars\.|signal\.)/,
+};
 
-export const findTitledField = (titles: ReadonlyMap<string, string>, typed: string) =>
-  [...titles].find(([, title]) => title === typed)?.[0];
+/** Divides expressions by what they read, starting with the customer. `examples` has each field's known values. */
+export const groupFields = (expressions: readonly string[], examples: ReadonlyMap<string, readonly string[]>) =>
+  Object.entries(groupPatterns).map(([name, pattern]): FieldGroup => ({
+    name,
+    fields: expressions
+      .filter((expression) => pattern.test(expression))
+      .map((expression) => ({ expression, example: examples.get(expression)?.[0] })),
+  }));
+
+const MAX_EXAMPLE_CHARACTERS = 30;
+
+const shorten = (example: string) =>
+  example.length > MAX_EXAMPLE_CHARACTERS ? `${example.slice(0, MAX_EXAMPLE_CHARACTERS - 1)}…` : example;
+
+/** A field that several groups have is offered by the first. A chosen field with a title shows its group: "Trigger: Total". */
+export function fieldChoices(groups: readonly FieldGroup[]): Choice[] {
+  const choices = groups.flatMap(({ name, fields }) =>
+    fields.map(({ expression, title, example }) => ({
+      value: expression,
+      title: title ?? pathTitle(expression.replace(/^(?:customer|vars|signal\.data)\b/, "")),
+      label: title && `${name}: ${title}`,
+      detail: example && shorten(example),
+      group: name,
+    })),
+  );
+  const seen = new Set<string>();
+  return choices.filter(({ value }) => !seen.has(value) && seen.add(value));
+}
 
 /** Replaces a range as typing would, so that the control reports the change and Ctrl Z undoes it. */
 export function typeInto(control: TextControl, from: number, to: number, text: string) {
@@ -79,26 +107,14 @@ export function FieldSelect({
   insert,
 }: Pick<FieldPickerProps, "groups" | "className"> & { label?: string; insert: (expression: string) => void }) {
   return (
-    <select
+    <Combobox
       data-secondary
-      className={className}
+      className={`${style.inline} ${className ?? ""}`}
       aria-label={label}
+      placeholder={label}
       value=""
-      onChange={(event) => insert(event.target.value)}
-    >
-      <option value="">{label}</option>
-      {groups
-        .filter(({ fields }) => fields.length > 0)
-        .map(({ name, fields }) => (
-          <optgroup key={name} label={name}>
-            {fields.map(({ expression, example, title }) => (
-              <option key={expression} value={expression}>
-                {title ?? expression.replace(/^(?:customer|vars|signal\.data)\./, "")}
-                {example && ` (${example.length > 30 ? `${example.slice(0, 29)}…` : example})`}
-              </option>
-            ))}
-          </optgroup>
-        ))}
-    </select>
+      choices={fieldChoices(groups)}
+      choose={insert}
+    />
   );
 }

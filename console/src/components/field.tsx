@@ -1,7 +1,7 @@
 import { type ComponentProps, type ReactNode, useId } from "react";
 import style from "./field.module.css";
 
-interface LabelProps {
+export interface LabelProps {
   label: string;
   hint?: ReactNode;
   /** A validation error, shown in place of the hint. */
@@ -10,7 +10,12 @@ interface LabelProps {
 
 type ControlProps = Pick<ComponentProps<"input">, "id" | "aria-describedby" | "aria-invalid">;
 
-function Field({ label, hint, error, children }: LabelProps & { children: (control: ControlProps) => ReactNode }) {
+export function LabelledControl({
+  label,
+  hint,
+  error,
+  children,
+}: LabelProps & { children: (control: ControlProps) => ReactNode }) {
   const id = useId();
   return (
     <div className={style.field}>
@@ -37,7 +42,7 @@ function Field({ label, hint, error, children }: LabelProps & { children: (contr
   );
 }
 
-const inputClass = (code?: boolean) => `${style.input} ${code ? style.code : ""}`;
+export const inputClass = (code?: boolean) => `${style.input} ${code ? style.code : ""}`;
 
 export function TextField({
   label,
@@ -47,11 +52,11 @@ export function TextField({
   ...others
 }: LabelProps & { code?: boolean } & ComponentProps<"input">) {
   return (
-    <Field label={label} hint={hint} error={error}>
+    <LabelledControl label={label} hint={hint} error={error}>
       {(control) => (
         <input autoComplete="off" spellCheck={false} {...others} {...control} className={inputClass(code)} />
       )}
-    </Field>
+    </LabelledControl>
   );
 }
 
@@ -63,17 +68,17 @@ export function TextArea({
   ...others
 }: LabelProps & { code?: boolean } & ComponentProps<"textarea">) {
   return (
-    <Field label={label} hint={hint} error={error}>
+    <LabelledControl label={label} hint={hint} error={error}>
       {(control) => <textarea spellCheck={false} {...others} {...control} className={inputClass(code)} />}
-    </Field>
+    </LabelledControl>
   );
 }
 
 export function SelectField({ label, hint, error, ...others }: LabelProps & ComponentProps<"select">) {
   return (
-    <Field label={label} hint={hint} error={error}>
+    <LabelledControl label={label} hint={hint} error={error}>
       {(control) => <select {...others} {...control} className={inputClass()} />}
-    </Field>
+    </LabelledControl>
   );
 }
 

@@ -105,6 +105,10 @@ export function missingRowInput(row: FieldCondition | HistoryCondition): "field"
   return operandKindOf(row.operator) !== "none" && rowValues(row).length === 0 ? "value" : undefined;
 }
 
+/** Whether a comparison ends without a value, as an unfinished row about a computed field does. */
+export const lacksOperand = (source: string) =>
+  /(?:[=!<>]=|[<>])\s*(?:$|\)|&&|\|\|)/.test(source.replaceAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g, '""'));
+
 export const flattenRows = (condition: Condition): (FieldCondition | HistoryCondition)[] =>
   condition.kind === "group"
     ? condition.items.flatMap(flattenRows)

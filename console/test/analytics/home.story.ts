@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
+import { enterText } from "../support/picker";
 import { type Sojourn, startReceiver, startSojourn } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 
@@ -192,7 +193,7 @@ test("a configured alert appears on Home, links to the affected customers and la
   for (const name of ["Fire after", "Resolve after"]) await dialog.getByRole("spinbutton", { name }).fill("0");
   await save("Save delays", "alert-delays");
   await user.click(user.button("Add rule…"));
-  await dialog.getByLabel("Applies to").fill("trial/waiting");
+  await enterText(dialog.getByLabel("Applies to"), "trial/waiting");
   await dialog.getByLabel("Stalled customers in one stage").fill("3");
   await save("Save rule", "alert-rule");
   await user.sees("3 customers in a stage for longer than expected");

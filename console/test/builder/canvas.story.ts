@@ -3,6 +3,7 @@ import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../../src/document";
 import { blankCanvas, button, chooseOption, fillField, field, group, startPlainEmail } from "../support/canvas";
+import { pickValue, suggestedValues } from "../support/picker";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, type User } from "../support/user";
 import { runId, send } from "../support/world";
@@ -145,7 +146,7 @@ test(
     await chooseOption(panel, "Time before (2): unit", "hours");
     await chooseOption(panel, "Add to reminder actions", "Send email");
     await startPlainEmail(panel, "Reminder");
-    await field(panel, "Insert field").first().selectOption("round");
+    await pickValue(field(panel, "Insert field").first(), "round");
     await fillField(panel, "Message", "We start soon.");
     await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
     expect(await user.accessibilityViolations()).toEqual([]);
@@ -303,11 +304,7 @@ test(
       workspace,
     );
     const { user, page, panel, card, addBlock, select, publish } = await blankCanvas(workspace);
-    const expectSuggestions = (input: Locator) =>
-      expect.poll(
-        () => input.evaluate(({ list }: HTMLInputElement) => [...(list?.options ?? [])].map(({ value }) => value)),
-        { timeout: 40_000 },
-      );
+    const expectSuggestions = (input: Locator) => expect.poll(() => suggestedValues(input), { timeout: 40_000 });
     await fillField(panel, "Name", "Loan");
     await expectSuggestions(field(panel, "Signal")).toContain("loan.applied");
     await fillField(panel, "Signal", "loan.applied");

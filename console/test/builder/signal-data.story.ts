@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
 import { afterEach, expect, test } from "vitest";
 import { blankCanvas, button, chooseOption, field, fillField, group, startPlainEmail } from "../support/canvas";
+import { pickSuggestion, pickValue } from "../support/picker";
 import { htmlPartOf } from "../support/relay";
 import { header, startSendingServer } from "../support/sending-server";
 import { releaseAllUsers, type User } from "../support/user";
@@ -48,7 +49,7 @@ test("a checkout reminder lists its products and branches on its total", async (
   await block("Wait").click();
   await fillField(panel, "Wait", "1");
   await block("Branch").click();
-  await chooseOption(panel, "Choose a field", "Total (25.00)");
+  await chooseOption(panel, "Field", "Total (25.00)");
   await chooseOption(panel, "Operator", "is greater than");
   await fillField(panel, "Value", "100");
   await checkScreen(user, "branch");
@@ -123,7 +124,7 @@ test("a customer with two orders, one of them refunded, gets exactly one review 
   await block("Email").click();
   await startPlainEmail(panel, "How was order");
   await field(panel, "Subject").press("End");
-  await field(panel, "Insert field").first().selectOption({ label: "Name (#1)" });
+  await pickSuggestion(field(panel, "Insert field").first(), "Name (#1)");
   await fillField(panel, "Message", "Tell us!");
   await button(page, "No problems").waitFor();
   await publish();
@@ -156,7 +157,7 @@ test(
     await fillField(panel, "Signal", "survey.answered");
     await addBlock("Set attribute");
     await fillField(panel, "Attribute", "score");
-    await field(panel, "Insert field").selectOption({ label: "Score (7)" });
+    await chooseOption(panel, "Insert field", "Score (7)");
     await field(panel, "Value").blur();
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, "set-attribute.png") });
     await addBlock("Wait");
@@ -219,12 +220,12 @@ test("a reminder waits for the trigger's date, and shows a later signal's field"
   await fillField(panel, "Signal", "diary.room.assigned");
   await block("Wait").click();
   await chooseOption(panel, "Wait: type", "Date from a field");
-  await field(panel, "Choose a field").selectOption("vars.trigger_starts_at");
+  await pickValue(field(panel, "Date field"), "vars.trigger_starts_at");
   await checkScreen(user, "wait");
   await block("Email").click();
   await startPlainEmail(panel, "Room");
   await field(panel, "Subject").press("End");
-  await field(panel, "Insert field").first().selectOption({ label: "Room (Oak)" });
+  await pickSuggestion(field(panel, "Insert field").first(), "Room (Oak)");
   await fillField(panel, "Message", "See you there.");
 
   await button(page, "Test").click();

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { SuppressionReason } from "../../src/api/messaging/suppressions";
 import { sharedBrowser } from "../support/browser";
+import { pickValue } from "../support/picker";
 import { type Api, apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -155,7 +156,7 @@ test("a layout and a template are written with the toolbar, and the journey send
   await createMarkdownTemplate(user, "Spring sale");
   await field("Layout").selectOption("brand");
   await field("Subject").fill("Spring in");
-  await field("Insert field").first().selectOption("customer.city");
+  await pickValue(field("Insert field").first(), "customer.city");
   await field("Preheader").fill("Three days only");
   await field("From").fill("Maya");
   await user.click(tool("Bold"));

@@ -2,6 +2,7 @@
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { button, chooseOption, fillField } from "../support/canvas";
+import { pickValue } from "../support/picker";
 import { expectFitsPhone, saveScreenshot } from "../support/screens";
 import { type Api, startSojournWithPublicUrl } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
@@ -57,7 +58,7 @@ test("a goal that is added later counts orders after the last email, with their 
   const question = page.getByRole("group", { name: "Goal", exact: true });
   await chooseOption(question, "What counts as success?", "The customer does something, like ordering");
   await fillField(question, "Goal signal", "order.placed");
-  await question.getByRole("combobox", { name: "Revenue" }).selectOption("signal.data.total");
+  await pickValue(question.getByRole("combobox", { name: "Revenue" }), "signal.data.total");
   await saveScreenshot(user, "goal-question");
   await button(page, "Publish…").click();
   await page

@@ -1,6 +1,7 @@
 // Operations on a whole journey, such as deleting it, and its conversion counts.
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
+import { enterText } from "../support/picker";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -67,11 +68,11 @@ test("every page shows the same conversion rate and denominator for a journey, a
   const user = await User.create(browser, inject("console"));
   await user.open(`/w/${own}/signals`);
   await user.page.getByLabel("Customer", { exact: true }).fill("e@example.com");
-  await user.page.getByLabel("Type").fill("Invite Sent");
+  await enterText(user.page.getByLabel("Type"), "Invite Sent");
   await user.click(user.button("Send signal"));
   await user.page.getByLabel("Type").and(user.page.locator("[aria-invalid=true]")).waitFor();
   expect(await user.page.getByRole("alert").count()).toBe(1);
-  await user.page.getByLabel("Type").fill("cart.filled");
+  await enterText(user.page.getByLabel("Type"), "cart.filled");
   await user.click(user.button("Send signal"));
   await user.sees("Abandoned cart: started in Cart open");
 

@@ -2,19 +2,21 @@
 import type { Locator, Page } from "playwright-core";
 import { inject } from "vitest";
 import { sharedBrowser } from "./browser";
+import { enterText, pickSuggestion } from "./picker";
 import { User } from "./user";
 
 export const field = (scope: Page | Locator, label: string) => scope.getByLabel(label, { exact: true });
 export const button = (scope: Page | Locator, name: string) => scope.getByRole("button", { name, exact: true });
 export const group = (scope: Page | Locator, name: string) => scope.getByRole("group", { name, exact: true });
 
-export async function fillField(scope: Page | Locator, label: string, text: string) {
-  await field(scope, label).fill(text);
-  await field(scope, label).blur();
-}
+export const fillField = (scope: Page | Locator, label: string, text: string) => enterText(field(scope, label), text);
 
-export const chooseOption = (scope: Page | Locator, label: string, option: string) =>
-  field(scope, label).selectOption({ label: option });
+/** Chooses from a drop-down, or from the picker of signals and fields. */
+export async function chooseOption(scope: Page | Locator, label: string, option: string) {
+  const control = field(scope, label);
+  if (await control.evaluate(({ tagName }) => tagName === "SELECT")) await control.selectOption({ label: option });
+  else await pickSuggestion(control, option);
+}
 
 export async function startPlainEmail(scope: Page | Locator, subject: string) {
   await button(scope, "Write plain text instead").click();

@@ -5,7 +5,7 @@ import { type DurationUnit, parseDuration, durationUnits } from "../../document/
 import style from "./controls.module.css";
 
 export const controlClass = style.control;
-export const SIGNAL_PLACEHOLDER = "Signal name";
+export const SIGNAL_PLACEHOLDER = "Search, or enter a name";
 
 export interface CommittingInputProps extends Omit<ComponentProps<"input">, "value" | "onChange" | "ref"> {
   value: string;

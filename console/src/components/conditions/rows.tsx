@@ -8,7 +8,6 @@ import {
   type FieldCondition,
   canIncludeMissing,
   emailVerbs,
-  isCustomerField,
   isField,
   isNumber,
   matchesUntracked,
@@ -38,8 +37,9 @@ import {
   printSubscriberCondition,
 } from "../../document/subscriber-tests";
 import { Button, IconButton } from "../button";
+import { type Choice, Combobox } from "../combobox";
 import { Checkbox } from "../field";
-import { type FieldGroup, FieldSelect, fieldTitles, findTitledField } from "../field-picker";
+import { type FieldGroup, fieldChoices, groupFields } from "../field-picker";
 import { Icon } from "../icon";
 import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import { OperatorSelect } from "./operator-select";
@@ -52,14 +52,14 @@ export type FieldScope = "signal.data" | "customer";
 /** What the rows suggest, and which kinds they offer. */
 export interface ConditionVocabulary {
   fields: readonly string[];
-  signals: readonly string[];
+  signals: readonly Choice[];
   /** The properties of each signal type. */
   properties: ReadonlyMap<string, readonly string[]>;
   /** Values to suggest for a field. */
   values: ReadonlyMap<string, readonly string[]>;
   /** A field's type, if it is known. A property's type can differ between signals. */
   typeOf: (field: string, signals?: readonly string[]) => FieldType | undefined;
-  /** The fields of a journey's signals, which are shown by title and chosen from a menu. */
+  /** The fields of a journey's signals, which are offered first. */
   signalFields?: readonly FieldGroup[];
   /** A journey's variables. */
   variables?: readonly string[];
@@ -100,41 +100,28 @@ interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
 
 function FieldInput({ item: field, subject, known, label, commit }: FieldInputProps) {
   const { fields, variables, signalFields = [] } = known;
-  const titles = fieldTitles(signalFields);
   const qualifyFieldName = (name: string) => {
-    const titled = findTitledField(titles, name);
-    if (titled !== undefined) return titled;
     if (name === "" || /[.[]/.test(name) || fields.includes(name)) return name;
     if (subject === "customer" && variables?.includes(name)) return `vars.${name}`;
     return withKnownSpelling(`${subject}.${name}`, fields);
   };
-  const customer = { name: "Customer", fields: fields.filter(isCustomerField).map((expression) => ({ expression })) };
+  const groups = groupFields(fields, known.values);
+  const isOfSubject = ({ name }: FieldGroup) => name === (subject === "customer" ? "Customer" : "Signal");
   return (
-    <>
-      {signalFields.length > 0 && subject === "customer" && (
-        <FieldSelect
-          className={style.menu}
-          label="Choose a field"
-          groups={[...signalFields, customer]}
-          insert={commit}
-        />
-      )}
-      <CommittingInput
-        code={!titles.has(field)}
-        whole
-        className={style.lead}
-        aria-label={label}
-        placeholder={subject !== "customer" ? "Signal property" : variables ? "Attribute or other field" : "Attribute"}
-        suggestions={[...fields, ...titles.values()]}
-        value={titles.get(field) ?? field}
-        validate={(name) =>
-          name === "" || isField(qualifyFieldName(name))
-            ? undefined
-            : "Enter only the field’s name, using letters, digits, underscores and dots."
-        }
-        commit={(name) => commit(qualifyFieldName(name))}
-      />
-    </>
+    <Combobox
+      className={`${controlClass} ${style.lead}`}
+      aria-label={label}
+      placeholder="Search for a field"
+      value={field}
+      choices={fieldChoices([...signalFields, ...groups.filter(isOfSubject), ...groups])}
+      toValue={qualifyFieldName}
+      validate={(name) =>
+        name === "" || isField(name)
+          ? undefined
+          : "Enter only the field’s name, using letters, digits, underscores and dots."
+      }
+      choose={commit}
+    />
   );
 }
 
@@ -250,16 +237,16 @@ interface SignalInputProps {
   commit: (signal: string) => void;
 }
 
-const SignalInput = ({ label, known, ...input }: SignalInputProps) => (
-  <CommittingInput
-    {...input}
-    code
-    whole
-    className={style.lead}
+const SignalInput = ({ label, value, known, commit }: SignalInputProps) => (
+  <Combobox
+    className={`${controlClass} ${style.lead}`}
     aria-label={label}
     placeholder={SIGNAL_PLACEHOLDER}
-    suggestions={known.signals}
+    value={value}
+    choices={known.signals}
+    toValue={String}
     validate={validateSignalType}
+    choose={commit}
   />
 );
 

@@ -18,7 +18,14 @@ import { humaniseId } from "../ids";
 import { type CompletionCondition, toCompletionCondition } from "../results";
 import { parseSubscriberCondition } from "../subscriber-tests";
 import { readSelection } from "./events";
-import { BLANK_PLACEHOLDER, describeAmount, describeField, findMeantField, meantFieldName } from "./fields";
+import {
+  BLANK_PLACEHOLDER,
+  describeAmount,
+  describeField,
+  findMeantField,
+  meantFieldName,
+  withMeantAliases,
+} from "./fields";
 import { splitComparison } from "./logic";
 import { describeEvent, describeType, quotedSignal } from "./signals";
 import { type RuleWording, type Wording, capitalise } from "./vocabulary";
@@ -249,7 +256,9 @@ export const conditionQuestion = (source: string, wording: RuleWording) =>
 
 /** Several conditions that must all be true, as one clause. Empty ones are left out. */
 export function allConditionsClause(sources: readonly string[], wording: RuleWording, isAwaited = false): string {
-  const groups = sources.filter((source) => source.trim() !== "").map(parseCondition);
+  const groups = sources
+    .filter((source) => source.trim() !== "")
+    .map((source) => parseCondition(withMeantAliases(source, wording.events ?? [])));
   const items = groups.flatMap((group) => (group.match === "all" || groups.length === 1 ? group.items : [group]));
   if (items.length === 0) return "";
 

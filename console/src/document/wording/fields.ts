@@ -1,4 +1,5 @@
 /** Names the fields that conditions and waits read: "the checkout's total". */
+import { isField } from "../condition";
 import { humaniseId } from "../ids";
 import { textOf, toStringList, valueAt } from "../values";
 import { termKey, valueForType } from "./logic";
@@ -47,7 +48,37 @@ export function findMeantField(
   return undefined;
 }
 
+/** In a filter, the name that stands for a computed field of the rule's event, so that a condition row can test it. */
+const MEANT_PREFIX = "meant.";
+
+const computedFields = (events: readonly BusinessEvent[]) =>
+  events.length === 1 ? Object.entries(events[0]?.fields ?? {}).filter(([, source]) => !isField(source)) : [];
+
+/** The name under which a filter's rows know a field of its event. */
+export const meantFieldAlias = (name: string, source: string) => (isField(source) ? source : MEANT_PREFIX + name);
+
+/** Replaces each computed field of the event, which a filter has in parentheses, with its alias. */
+export const withMeantAliases = (filter: string, events: readonly BusinessEvent[]) =>
+  computedFields(events).reduce(
+    (text, [name, source]) =>
+      text
+        .split(`(${source})`)
+        .reduce((before, after) => before + (/\w$/.test(before) ? `(${source})` : MEANT_PREFIX + name) + after),
+    filter,
+  );
+
+/** The reverse of `withMeantAliases`. */
+export function withoutMeantAliases(filter: string, events: readonly BusinessEvent[]): string {
+  const sources = new Map(computedFields(events));
+  return filter.replaceAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?<![\w.])meant\.(\w+)/g, (text, name?: string) =>
+    name !== undefined && sources.has(name) ? `(${sources.get(name)})` : text,
+  );
+}
+
 function meaningOf(field: string, { vocabulary, root, signals = [], events }: RuleWording): MeantField | undefined {
+  const aliased = field.startsWith(MEANT_PREFIX) && events?.[0]?.fields[field.slice(MEANT_PREFIX.length)];
+  if (aliased) return findMeantField(aliased, signals, vocabulary, events);
+
   const name = /^vars\.(\w+)$/.exec(field)?.[1];
   if (name === undefined) return findMeantField(field, signals, vocabulary, events?.length ? events : undefined);
 

@@ -82,8 +82,20 @@ function asSingleRow(source: string): string | undefined {
   return others.length === 0 && (only?.kind === "row" || only?.kind === "history") ? only.source : undefined;
 }
 
+/** Every render compares each rule with the conditions of the workspace's events, which rarely change. */
+const decided = new Map<string, Term>();
+const MAX_DECIDED = 2_000;
+
 /** A condition, with its tests of `signal.type` decided for `type`. An empty condition is true. */
 export function conditionForType(condition: string, type: string): Term {
+  const key = `${type} ${condition}`;
+  const term = decided.get(key) ?? decideTypeTests(condition, type);
+  if (decided.size >= MAX_DECIDED) decided.clear();
+  decided.set(key, term);
+  return term;
+}
+
+function decideTypeTests(condition: string, type: string): Term {
   const source = unwrap(condition);
   if (source === "" || source === "true" || source === "false") return source !== "false";
   const outline = maskNestedParts(source);
@@ -91,7 +103,7 @@ export function conditionForType(condition: string, type: string): Term {
 
   const test = parseTypeTest(source);
   if (test) return test.types.includes(type) !== test.negated;
-  const row = asSingleRow(condition);
+  const row = source.includes("signal.type") ? undefined : asSingleRow(condition);
   if (row !== undefined) return row;
 
   const choice = splitChoice(source);

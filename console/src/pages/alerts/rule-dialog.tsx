@@ -1,6 +1,8 @@
 // Adds or changes the rule for one kind of alert.
 import { create } from "@bufbuild/protobuf";
-import { useId, useState } from "react";
+import { useState } from "react";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { ComboboxField } from "../../components/combobox-field";
 import { Checkbox, SelectField, TextField } from "../../components";
 import { Journeys, useRead } from "../../api";
 import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/journeys/alerts";
@@ -74,7 +76,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   const [threshold, setThreshold] = useState(saved?.threshold ? String(saved.threshold) : "");
   const [period, setPeriod] = useState(toDurationDraft(Number(saved?.periodSeconds) || undefined));
   const subjects = useAlertTargetNames(props, kind);
-  const list = useId();
+  const titles = useSignalTitles(props.workspace);
   const words = labelsByKind.get(kind);
   const inherited = subject === "" ? "Leave empty for the default" : "Leave empty to follow the general rule";
   const rule = () =>
@@ -107,19 +109,15 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
                 </option>
               ))}
           </SelectField>
-          <TextField
+          <ComboboxField
             label="Applies to"
             hint={words?.subject}
             required
-            list={list}
             value={subject}
-            onChange={({ target }) => setSubject(target.value)}
+            choices={subjects.map((value) => ({ value, title: kind === AlertKind.SILENCE ? titles.of(value) : value }))}
+            toValue={String}
+            choose={setSubject}
           />
-          <datalist id={list}>
-            {subjects.map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </datalist>
         </>
       )}
       <Checkbox label="Alert is on" checked={enabled} onChange={({ target }) => setEnabled(target.checked)} />

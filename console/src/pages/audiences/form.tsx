@@ -4,6 +4,7 @@ import { Journeys, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
+import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
 import { supportsTags, useTagSuggestions } from "../../api/customers/tags";
 import { useTopics } from "../../api/messaging/topics";
 import { fieldTypes } from "../../api/signals/field-types";
@@ -18,8 +19,6 @@ import { firstUnusedId, isDerivedId, slugify } from "../../document/ids";
 import { FilteredLinkSelect } from "../../email/link-select";
 import { journeyTitle, humaniseId } from "../../format/states";
 import style from "./audiences.module.css";
-
-const emailSignals = ["email.sent", "email.opened", "email.clicked"];
 
 /** The broadcasts, templates and journeys whose emails a condition can ask about. */
 function useEmails(workspace: string): ConditionVocabulary["emails"] {
@@ -39,6 +38,7 @@ function useEmails(workspace: string): ConditionVocabulary["emails"] {
 
 function useVocabulary(workspace: string): ConditionVocabulary {
   const catalogue = useCatalogue(workspace).data;
+  const signals = useSignalChoices(workspace);
   return useMemo(() => {
     const attributes = customerFields(catalogue);
     const types = (catalogue?.types ?? []).map(({ type, data }) => ({
@@ -50,11 +50,11 @@ function useVocabulary(workspace: string): ConditionVocabulary {
       measures: true,
       typeOf: fieldTypes(catalogue, { lenient: true }),
       fields: attributes.map(({ expression }) => expression),
-      signals: [...new Set([...types.map(({ type }) => type), ...emailSignals])].toSorted(),
+      signals: onlyTypes(signals),
       properties: new Map(types.map(({ type, fields }) => [type, fields.map(({ expression }) => expression)])),
       values: new Map(all.map(({ expression, example }) => [expression, example === "" ? [] : [example]])),
     };
-  }, [catalogue]);
+  }, [catalogue, signals]);
 }
 
 const setOrRemoveKey = (text: string, key: string, value: string | undefined) =>

@@ -4,7 +4,7 @@ import { allActionPaths, actionKindOf, isTagAction } from "../../document/action
 import { hasBlankSubscriberCondition } from "../../document/subscriber-tests";
 import { parseCondition } from "../../document/condition";
 import { attributeToSet, customerChangeOf } from "../../document/customer-changes";
-import { missingRowInput, flattenRows } from "../../document/condition-edit";
+import { lacksOperand, missingRowInput, flattenRows } from "../../document/condition-edit";
 import { Problem_Code } from "../../api";
 import { triggerKindOf } from "./gestures";
 
@@ -58,9 +58,9 @@ export function checkJourney(root: Value): ValidationFinding[] {
     const parsed = parseCondition(textOf(valueAt(root, path)));
     if (hasBlankSubscriberCondition(parsed))
       findings.push({ path, message: "Enter a tag.", warning: false, blank: true });
-    const part = flattenRows(parsed)
-      .map(missingRowInput)
-      .find((missing) => missing !== undefined);
+    const [part = lacksOperand(textOf(valueAt(root, path))) && "value"] = flattenRows(parsed).flatMap(
+      (row) => missingRowInput(row) ?? [],
+    );
     if (/\bin_audience\(\s*\)/.test(textOf(valueAt(root, path))))
       findings.push({ path, message: "Choose an audience.", warning: false, blank: true });
     for (const name of unknownStagesIn(textOf(valueAt(root, path)), root))

@@ -8,5 +8,5 @@ import { type SignalDataContext, withSignalFieldsKept } from "./signal-data/sync
 export function withDerivedParts(edit: Edit, publishedStages: readonly string[], context: SignalDataContext): Edit {
   const withFilters = withEmailFiltersUpdated(edit, publishedStages);
   const withFields = withSignalFieldsKept(withFilters, context);
-  return withRecordKeyUpdated(withFields, context.received, publishedStages.length > 0);
+  return withRecordKeyUpdated(withFields, context, publishedStages.length > 0);
 }

@@ -1,11 +1,13 @@
 // The steps that a test can take next, as buttons.
-import { type FormEvent, useId, useState } from "react";
+import { type FormEvent, useState } from "react";
 import { type Journey, type Value, type ValueMap, isMap, humaniseId } from "../../document";
 import { spellOutDuration, durationUnits } from "../../document/duration";
 import { Button, Icon, type IconName } from "../../components";
+import { type Choice, Combobox } from "../../components/combobox";
+import { validateSignalType } from "../../document/signal-type";
 import type { NextSignal, TriedNext } from "../../api";
 import { stageTitle } from "../../api/journeys/journey";
-import { Suggestions } from "./forms/input";
+import { SIGNAL_PLACEHOLDER } from "./forms/input";
 import { type JourneyTestStep, formatJourneyDuration } from "./trial";
 import { actionAt } from "./try-step";
 import style from "./try.module.css";
@@ -14,7 +16,7 @@ import style from "./try.module.css";
 export type CompleteData = (type: string, data: ValueMap) => ValueMap;
 
 /** A step that sends the signal with the data its conditions ask for. */
-function signalStep(signal: NextSignal, complete: CompleteData): JourneyTestStep {
+function signalStep(signal: Pick<NextSignal, "type"> & Partial<NextSignal>, complete: CompleteData): JourneyTestStep {
   const step: JourneyTestStep = { signal: signal.type };
   for (const key of ["data", "attributes"] as const) {
     const asked = JSON.parse(signal[key] || "null") as Value;
@@ -29,14 +31,14 @@ interface NextStepsProps {
   /** The test's virtual time. */
   clock: bigint;
   journey: Journey;
-  known: readonly string[];
+  choices: readonly Choice[];
   signalTitle: (type: string) => string;
   complete: CompleteData;
   add: (step: JourneyTestStep) => void;
 }
 
-export function NextSteps({ next, clock, journey, known, signalTitle, complete, add }: NextStepsProps) {
-  const id = useId();
+export function NextSteps({ next, clock, journey, choices, signalTitle, complete, add }: NextStepsProps) {
+  const [other, setOther] = useState("");
   const [custom, setCustom] = useState(false);
   const option = (icon: IconName, words: string, step: JourneyTestStep) => (
     <li key={`${words} ${JSON.stringify(step)}`}>
@@ -78,17 +80,17 @@ export function NextSteps({ next, clock, journey, known, signalTitle, complete, 
       {custom && (
         <>
           <li>
-            <form onSubmit={submit((field) => ({ signal: field("signal") }))}>
-              <input
+            <form onSubmit={submit(() => signalStep({ type: other }, complete))}>
+              <Combobox
                 required
-                name="signal"
                 aria-label="Signal to send"
-                placeholder="Signal name"
-                list={id}
-                autoComplete="off"
-                spellCheck={false}
+                placeholder={SIGNAL_PLACEHOLDER}
+                value={other}
+                choices={choices}
+                toValue={String}
+                validate={validateSignalType}
+                choose={setOther}
               />
-              <Suggestions id={id} values={known} />
               <Button small type="submit">
                 Send
               </Button>

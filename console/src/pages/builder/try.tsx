@@ -3,6 +3,9 @@ import { useEffect, useRef, useState } from "react";
 import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, ScreenReaderText, TextArea } from "../../components";
 import { useSignalTitles } from "../../api/signals/signal-titles";
+import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
+import { useWording } from "../../api/signals/wording";
+import { signalTitle } from "../../document/wording/sentences";
 import { summariseExecution } from "../../api/executions/why";
 import { InlineCode } from "../../components/inline-code";
 import {
@@ -67,6 +70,9 @@ export default function TestPanel({
 }: TestPanelProps) {
   const [asCode, setAsCode] = useState(false);
   const titles = useSignalTitles(workspace);
+  const wording = useWording(workspace, value);
+  const titleOf = (type: string) => signalTitle(type, wording);
+  const choices = useSignalChoices(workspace, known);
   const trials = parseJourneyTests(tests);
   const index = Math.min(Math.max(at, 1), Math.max(1, trials?.length ?? 1)) - 1;
   const trial = asCode ? undefined : trials?.[index];
@@ -163,7 +169,7 @@ export default function TestPanel({
                   step={step}
                   tried={found?.steps[number]}
                   start={found?.start ?? 0n}
-                  signalTitle={titles.of}
+                  signalTitle={titleOf}
                   journey={journey}
                   change={(key, next) => change(withStepValue(tests, index, number, key, next))}
                   remove={number === steps.length - 1 ? () => change(withoutStep(tests, index, number)) : undefined}
@@ -202,9 +208,9 @@ export default function TestPanel({
           next={found?.next}
           clock={clock}
           journey={journey}
-          known={known}
-          signalTitle={titles.of}
-          complete={(type, data) => withSampleData({ journey, value }, received, type, data)}
+          choices={onlyTypes(choices)}
+          signalTitle={titleOf}
+          complete={(type, data) => withSampleData({ journey, value }, received, type, data, wording.vocabulary)}
           add={(step) => change(withStep(tests, index, step))}
         />
       )}

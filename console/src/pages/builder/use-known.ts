@@ -20,6 +20,7 @@ import { Templates } from "../../api/messaging/templates";
 import { unsavedStarterEmails } from "./starters/unsaved-emails";
 import type { FieldsBySignal, ReceivedField } from "./signal-data/received";
 import { readOwnVariables, readVariables } from "./variable-signals";
+import { emailSignalTitles } from "../../document/wording/signals";
 import { useTopics } from "../../api/messaging/topics";
 
 export interface WorkspaceVocabulary extends KnownNames {
@@ -41,18 +42,6 @@ export interface WorkspaceVocabulary extends KnownNames {
   values: ReadonlyMap<string, readonly string[]>;
 }
 
-const emailSignals = [
-  "email.sent",
-  "email.opened",
-  "email.clicked",
-  "email.bounced",
-  "email.complained",
-  "email.unsubscribed",
-  "email.preferences.changed",
-  "email.tracking.agreed",
-  "email.tracking.declined",
-  "email.subscription.confirmed",
-];
 const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
 
@@ -137,7 +126,9 @@ export function useWorkspaceVocabulary(
             ...unsavedStarterEmails(value, templates),
           ]
         : [],
-      signals: sortedUnique([...named, ...received.properties.keys(), ...emailSignals]).filter((type) => type !== ""),
+      signals: sortedUnique([...named, ...received.properties.keys(), ...emailSignalTitles.keys()]).filter(
+        (type) => type !== "",
+      ),
       fields: sortedUnique([
         ...builtInFields,
         ...mentioned,

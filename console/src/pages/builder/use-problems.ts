@@ -178,7 +178,7 @@ function ownFindings(text: string, properties: PropertiesBySignal, signalData: S
     own.push(...checkMissedConversions(reading.journey), ...checkMistimedConditions(reading.journey));
   if ("journey" in reading) {
     const { journey, value } = reading;
-    own.push(...checkSignalFields(journey, value, signalData), ...checkRecordKey(journey, value, signalData.received));
+    own.push(...checkSignalFields(journey, value, signalData), ...checkRecordKey(journey, value, signalData));
     own.push(...checkEarlyUnsubscribes(journey, value));
   }
   return own;

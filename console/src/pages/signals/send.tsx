@@ -8,6 +8,8 @@ import { OperationError, fieldErrors } from "../../format/api-error";
 import { callWrite, type Fate, parseIdentifier, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
 import { useTitleLookup } from "../../api/journeys/titles";
 import { useCan } from "../../api/access/can";
+import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
+import { ComboboxField } from "../../components/combobox-field";
 import style from "./signals.module.css";
 
 export function describeSignalResult(fate: Fate | undefined, titleOf: (stage: string) => string): string {
@@ -83,6 +85,13 @@ export const SendSignal = (props: SendSignalProps) => (useCan("signals.send") ? 
 
 function SendForm({ workspace, type: first, data: example = "{}", types }: SendSignalProps) {
   const [type, setType] = useState(first);
+  // This form is for developers, so it shows the type itself.
+  const choices = onlyTypes(useSignalChoices(workspace, types)).map(({ value, title, group }) => ({
+    value,
+    title: value,
+    detail: title === value ? undefined : title,
+    group,
+  }));
   const [customer, setCustomer] = useState("");
   const [data, setData] = useState(example);
   const [attributes, setAttributes] = useState("");
@@ -129,19 +138,18 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendS
   return (
     <Panel title="Send a signal">
       <form className={style.send} onSubmit={submit} onChange={handleEdit}>
-        <TextField
+        <ComboboxField
           label="Type"
-          list="signal-types"
           required
           value={type}
           error={errors.type}
-          onChange={(event) => setType(event.target.value)}
+          choices={choices}
+          toValue={String}
+          choose={(next) => {
+            handleEdit();
+            setType(next);
+          }}
         />
-        <datalist id="signal-types">
-          {types.map((one) => (
-            <option key={one} value={one} />
-          ))}
-        </datalist>
         <TextField
           label="Customer"
           hint="An email address, or name=value"

@@ -5,7 +5,10 @@ import { Customers, useRead } from "../../../api";
 import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
 import { useCatalogue } from "../../../api/signals/catalogue";
 import { fieldTypes } from "../../../api/signals/field-types";
+import { onlyTypes } from "../../../api/signals/signal-choices";
 import { Button } from "../../../components";
+import { Combobox } from "../../../components/combobox";
+import { fieldChoices, groupFields } from "../../../components/field-picker";
 import { ConditionRows, type ConditionRowsProps } from "../../../components/conditions/rows";
 import { type Path, type Value, textOf, toStringList, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
@@ -13,13 +16,16 @@ import { suggestDailyLimit } from "../../../document/ceilings";
 import { requiredLink, withRequiredLink } from "../../../document/email-links";
 import { LinkSelect } from "../../../email/link-select";
 import type { FieldType } from "../../../document/field-types";
+import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
+import { filterFieldGroups } from "../signal-data/offers";
 import { useForm, useValue } from "./context";
 import { ChipsField, CountField, Field, DropdownField, TextValueField, ZoneField, checkId } from "./fields";
 import style from "./forms.module.css";
-import { Select } from "./input";
+import { Select, controlClass } from "./input";
 import { OffsetField } from "./offset";
+import { useFormSignalChoices } from "./signal-fields";
 import { enclosingSignalTypes, useAvailableFields, useSignalFields } from "./use-fields";
 
 const variableTypes: Partial<Record<string, FieldType>> = {
@@ -48,27 +54,32 @@ function ClickedLinkField({ source, change }: Pick<ConditionRowsProps, "source" 
 export function JourneyConditionRows({
   path,
   timeless,
+  events,
   ...rows
-}: { path: Path; timeless?: boolean } & Omit<ConditionRowsProps, "known">) {
-  const { known, value } = useForm();
+}: { path: Path; timeless?: boolean; events: readonly BusinessEvent[] } & Omit<ConditionRowsProps, "known">) {
+  const { known, value, signalData } = useForm();
+  const signals = onlyTypes(useFormSignalChoices());
   const { workspace } = useRoute();
   const audiences = useAudienceOptions(workspace);
   const received = fieldTypes(useCatalogue(workspace).data);
-  const signalFields = useSignalFields(path);
+  const signalFields = [...filterFieldGroups(events, signalData), ...useSignalFields(path)];
   const ofSignals = new Map(signalFields.flatMap((group) => group.fields.map((field) => [field.expression, field])));
   const examples = [...ofSignals].map(([field, { example }]): [string, string[]] => [field, example ? [example] : []]);
   const values = new Map([...known.values, ...examples]);
   const typeOf = (field: string) =>
-    field.startsWith("vars.")
-      ? (ofSignals.get(field)?.type ??
-        variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))])
-      : received(field, enclosingSignalTypes(value, path));
+    ofSignals.get(field)?.type ??
+    (field.startsWith("vars.")
+      ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
+      : received(field, enclosingSignalTypes(value, path)));
   const fields = useAvailableFields(path);
   const filtersClicks = rows.subject === "signal.data" && enclosingSignalTypes(value, path).join() === "email.clicked";
   return (
     <>
       {filtersClicks && <ClickedLinkField source={rows.source} change={rows.change} />}
-      <ConditionRows {...rows} known={{ ...known, fields, signalFields, values, audiences, typeOf, timeless }} />
+      <ConditionRows
+        {...rows}
+        known={{ ...known, fields, signals, signalFields, values, audiences, typeOf, timeless }}
+      />
     </>
   );
 }
@@ -202,7 +213,8 @@ function useCustomerCount(): number {
 
 export function DateEntry({ path }: { path: Path }) {
   const keyPath = (name: string) => [...path, name];
-  const fields = useForm().known.fields.filter((field) => /^customer\b/.test(field));
+  const { known } = useForm();
+  const attributes = groupFields(known.fields, known.values).slice(0, 1);
   const date = textOf(useValue(keyPath("date"))[0]);
   const every = textOf(useValue(keyPath("every"))[0]);
   const customers = useCustomerCount();
@@ -211,16 +223,23 @@ export function DateEntry({ path }: { path: Path }) {
   const set = useSetKeyAndDailyLimit(path, proposed);
   return (
     <>
-      <TextValueField
-        code
-        whole
+      <Field
         path={keyPath("date")}
         label="Date attribute"
-        placeholder="customer.birthday"
-        suggestions={fields}
         hint="Only future dates count. Customers without a date never enter."
-        commit={(text) => set(keyPath("date"), /^\w+$/.test(text) ? `customer.${text}` : text, proposed)}
-      />
+      >
+        {(control) => (
+          <Combobox
+            {...control}
+            className={controlClass}
+            placeholder="Such as birthday"
+            value={date}
+            choices={fieldChoices(attributes)}
+            toValue={(text) => (/^\w+$/.test(text) ? `customer.${text}` : text)}
+            choose={(field) => set(keyPath("date"), field, proposed)}
+          />
+        )}
+      </Field>
       <DropdownField
         path={keyPath("every")}
         label="Repeat"

@@ -2,9 +2,12 @@
 import { useState } from "react";
 import { textOf } from "../../../document";
 import { blankRow, printCondition } from "../../../document/condition-edit";
+import { printSelection } from "../../../document/wording/events";
+import { withMeantAliases, withoutMeantAliases } from "../../../document/wording/fields";
 import { Button } from "../../../components";
 import type { FieldScope } from "../../../components/conditions/rows";
-import { useValue } from "./context";
+import { selectionFilteredAt } from "../selection";
+import { useForm, useValue } from "./context";
 import { type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { CommittingInput } from "./input";
@@ -23,8 +26,15 @@ export function ConditionsField({ path, label, hint, subject, required, commit }
   const [asExpression, setAsExpression] = useState(false);
   const problems = useProblemsAt(path, true);
   const source = textOf(value);
+  const { value: root, signalData } = useForm();
+  const selection = selectionFilteredAt(root, path, signalData.meanings);
+  const events = selection?.events ?? [];
   const write = (text: string, join?: boolean) =>
     (commit ?? setValue)(text || (required ? printCondition(blankRow) : undefined), join);
+  // The rows leave out the condition that is part of a business event. The expression has it all.
+  const rows = selection ? withMeantAliases(selection.filter, events) : source;
+  const writeRows = (text: string, join?: boolean) =>
+    write(selection ? printSelection({ ...selection, filter: withoutMeantAliases(text, events) }).where : text, join);
   return (
     <div
       className={style.field}
@@ -39,13 +49,20 @@ export function ConditionsField({ path, label, hint, subject, required, commit }
           {asExpression ? "Edit as rows" : "Edit as expression"}
         </Button>
       </div>
-      {hint && source === "" && <p className={style.hint}>{hint}</p>}
+      {hint && rows === "" && <p className={style.hint}>{hint}</p>}
       {asExpression ? (
         <div className={style.line}>
           <CommittingInput code rows={3} aria-label="Expression" value={source} commit={write} />
         </div>
       ) : (
-        <JourneyConditionRows path={path} timeless={required} subject={subject} source={source} change={write} />
+        <JourneyConditionRows
+          path={path}
+          timeless={required}
+          subject={subject}
+          events={events}
+          source={rows}
+          change={writeRows}
+        />
       )}
       <ProblemMessages problems={problems} />
     </div>

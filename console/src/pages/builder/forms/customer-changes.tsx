@@ -1,11 +1,13 @@
 // The forms of the steps "Set attribute" and "Unsubscribe".
 import { type Path, type Value, renameKey } from "../../../document";
 import { attributeToSet } from "../../../document/customer-changes";
+import { Combobox } from "../../../components/combobox";
+import { pathTitle } from "../../../document/field-paths";
 import { setOrRemove } from "../edits";
 import { useForm, useValue } from "./context";
 import { Field, PersonalisedText, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { CommittingInput } from "./input";
+import { controlClass } from "./input";
 import { formatValue, parseValue } from "./pairs";
 
 const SINGLE_FIELD_PATTERN = /^\{\{\s*((?:(?!\{\{).)+?)(?:\s*\|\s*json)?\s*\}\}$/s;
@@ -38,13 +40,18 @@ export function SetAttributeFields({ path }: { path: Path }) {
     <>
       <Field path={attributes} problems={useProblemsAt(attributes, false)} label="Attribute">
         {(control) => (
-          <CommittingInput
+          <Combobox
             {...control}
-            whole
-            suggestions={names}
+            className={controlClass}
             value={name ?? ""}
+            choices={names.map((value) => ({
+              value,
+              title: pathTitle(value),
+              detail: known.values.get(`customer.${value}`)?.[0],
+            }))}
+            toValue={String}
             validate={checkAttributeName}
-            commit={setName}
+            choose={setName}
           />
         )}
       </Field>

@@ -54,7 +54,6 @@ export default function DateTrigger({ transition }: { transition: Path }) {
           path={path}
           label="Date field"
           beside={picker}
-          placeholder="customer.renews_on"
           hint={!hasOwnZone && `A time without a zone is read in ${zone}.`}
         />
       )}

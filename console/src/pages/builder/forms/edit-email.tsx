@@ -1,6 +1,7 @@
 // Opens an email action's template, or a new one, on top of the builder.
 import { useState } from "react";
 import { Button, Icon, MutedText, announce } from "../../../components";
+import { findField } from "../../../components/field-picker";
 import { type Path, applyChanges, textOf, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
@@ -17,10 +18,10 @@ import { useSignalFields } from "./use-fields";
 /** Returns a function that gives the journey's emails their fields, from their templates as they are saved now. */
 export function usePassFields() {
   const { workspace } = useRoute();
-  const { value, known, act } = useForm();
+  const { value, signalData, act } = useForm();
   return (template: string) =>
     void loadTemplateTexts(workspace, [...new Set([template, ...listSentTemplates(value)])]).then(
-      (texts) => act(passFieldsToEmails({ received: known.received, templates: new Map(texts) }), true),
+      (texts) => act(passFieldsToEmails({ ...signalData, templates: new Map(texts) }), true),
       () => announce("The email’s fields could not be read. Choose its template again."),
     );
 }
@@ -57,11 +58,13 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
   const takenNames = known.templates.map(({ name }) => name);
   const freeName = firstUnusedId(slugify(`${journey.name} email`, "email"), takenNames);
   const senders = allActionPaths(value).filter((path) => valueAt(value, [...path, "email", "template"]) === template);
-  const variables = readOwnVariables(value).map(({ name }) => ({ expression: `vars.${name}` }));
+  const variables = readOwnVariables(value)
+    .map(({ name }) => ({ expression: `vars.${name}` }))
+    .filter(({ expression }) => !findField(signalFields, expression));
   const passFieldsOf = (name: string, text: string) => {
     const otherLanguages = signalData.templates.get(name)?.slice(1) ?? [];
     const templates = new Map(signalData.templates).set(name, [text, ...otherLanguages]);
-    return passFieldsToEmails({ received: known.received, templates });
+    return passFieldsToEmails({ ...signalData, templates });
   };
   // An email gets its fields when it is saved, but its preview needs them before that.
   const draftWithTemplate = (name: string, text: string) => {

@@ -5,17 +5,11 @@ import { ID_FORMAT_HINT, isId, slugify } from "../../../document/ids";
 import { usualOutcomes } from "../../../document/outcomes";
 import { humaniseId } from "../../../document/labels";
 import { validateSignalType } from "../../../document/signal-type";
-import { Button, Checkbox, Icon, ScreenReaderText } from "../../../components";
-import {
-  FieldPicker,
-  FieldSelect,
-  type TextControl,
-  fieldTitles,
-  findTitledField,
-} from "../../../components/field-picker";
-import { InlineCode } from "../../../components/inline-code";
-import type { LocatedProblem } from "../use-problems";
+import { Checkbox } from "../../../components";
+import { Combobox } from "../../../components/combobox";
+import { FieldPicker, type TextControl, fieldChoices, groupFields } from "../../../components/field-picker";
 import { useForm, useValue } from "./context";
+import { Field, type FieldProps, ProblemMessages, RemovableChip, useProblemsAt } from "./field";
 import style from "./forms.module.css";
 import {
   CommittingInput,
@@ -27,82 +21,8 @@ import {
 } from "./input";
 import { useAvailableFields, useSignalFields } from "./use-fields";
 
-/** The problems at a path. `deep` includes those of values inside it. */
-export function useProblemsAt(path: Path, deep: boolean): LocatedProblem[] {
-  return useForm().problems.filter((p) => isWithinPath(p.path, path) && (deep || p.path.length === path.length));
-}
-
-export function ProblemMessages({ id, problems }: { id?: string; problems: readonly LocatedProblem[] }) {
-  const { showProblem } = useForm();
-  if (problems.length === 0) return null;
-  return (
-    <div id={id} className={style.messages}>
-      {problems.map((problem) => (
-        <p key={problem.key} className={style.message} data-mild={problem.warning || problem.blank}>
-          <InlineCode>
-            {[problem.message, problem.help]
-              .filter(Boolean)
-              .join("; ")
-              .replace(/^[a-z]/, (c) => c.toUpperCase())}
-          </InlineCode>{" "}
-          {problem.inCode && (
-            <Button small look="quiet" onClick={() => showProblem(problem)}>
-              Show in code
-            </Button>
-          )}
-        </p>
-      ))}
-    </div>
-  );
-}
-
-export interface FieldProps {
-  path: Path;
-  label: string;
-  hint?: ReactNode;
-}
-
-/** The attributes that tie a control to its label and messages. */
-export interface ControlAttributes {
-  id: string;
-  "aria-describedby": string | undefined;
-  "aria-invalid": boolean;
-}
-
-interface FieldFrameProps extends FieldProps {
-  /** Shown at the end of the label's line. */
-  beside?: ReactNode;
-  /** Replaces the problems at the path, if those are shown elsewhere. */
-  problems?: readonly LocatedProblem[];
-  children: (control: ControlAttributes) => ReactNode;
-}
-
-export function Field({ path, label, hint, beside, problems: given, children }: FieldFrameProps) {
-  const id = useId();
-  const found = useProblemsAt(path, true);
-  const problems = given ?? found;
-  return (
-    <div className={style.field} data-path={path.join(".")} data-blank={problems.some((p) => p.blank) || undefined}>
-      <div className={style.label}>
-        <label htmlFor={id}>{label}</label>
-        {beside}
-      </div>
-      <div className={style.line}>
-        {children({
-          id,
-          "aria-describedby": problems.length > 0 ? `${id}-problems` : hint ? `${id}-hint` : undefined,
-          "aria-invalid": problems.some((p) => !p.warning && !p.blank),
-        })}
-      </div>
-      <ProblemMessages id={`${id}-problems`} problems={problems} />
-      {hint && (
-        <p id={`${id}-hint`} className={style.hint}>
-          {hint}
-        </p>
-      )}
-    </div>
-  );
-}
+export { type ControlAttributes, Field, type FieldProps, ProblemMessages, useProblemsAt } from "./field";
+export { SignalField, SignalsField } from "./signal-fields";
 
 interface TextProps extends FieldProps, Partial<CommittingInputProps> {
   /** Clearing the field leaves the key in the journey, with a blank value. */
@@ -126,32 +46,17 @@ export function TextValueField({ path, label, hint, keep, beside, ...input }: Te
   );
 }
 
-const fieldGroups = {
-  Customer: /^customer\b/,
-  Variables: /^vars\./,
-  Signal: /^signal\./,
-  Other: /^(?:round$|action\.|execution\.)/,
-};
-
 /** A text that can contain {{ … }}, with a menu of the fields to insert. */
 export function PersonalisedText({ unformatted, ...props }: TextProps & { unformatted?: boolean }) {
   const id = useId();
-  const { values } = useForm().known;
-  const fields = useAvailableFields(props.path).map((expression) => ({
-    expression,
-    example: values.get(expression)?.[0],
-  }));
+  const [customer, ...others] = groupFields(useAvailableFields(props.path), useForm().known.values);
   const ofSignals = useSignalFields(props.path).map(({ name, fields: own }) => ({
     name,
     fields: own
       .filter(({ items }) => !items)
       .map((field) => (unformatted ? Object.assign({}, field, { format: "" }) : field)),
   }));
-  const others = Object.entries(fieldGroups).map(([name, pattern]) => ({
-    name,
-    fields: fields.filter(({ expression }) => pattern.test(expression)),
-  }));
-  const groups = [...others.slice(0, 1), ...ofSignals, ...others.slice(1)];
+  const groups = [...(customer ? [customer] : []), ...ofSignals, ...others];
   const target = () => document.querySelector<TextControl>(`[name="${id}"]`);
   return (
     <TextValueField
@@ -301,13 +206,12 @@ export function ChipsField({ suggestions = [], placeholder, validate, one, keep,
         <>
           <div className={`${controlClass} ${style.chips}`}>
             {values.map((text, index) => (
-              <span key={`${index} ${text}`} className={style.chip}>
-                {text}
-                <button type="button" onClick={() => write(values.filter((_, other) => other !== index))}>
-                  <Icon name="close" size={12} />
-                  <ScreenReaderText>Remove {text}</ScreenReaderText>
-                </button>
-              </span>
+              <RemovableChip
+                isCode
+                key={`${index} ${text}`}
+                text={text}
+                remove={() => write(values.filter((_, other) => other !== index))}
+              />
             ))}
             <input
               {...control}
@@ -343,68 +247,38 @@ export function ChipsField({ suggestions = [], placeholder, validate, one, keep,
 
 export { SIGNAL_PLACEHOLDER, validateSignalType };
 
-export function SignalsField({ hint, ...props }: FieldProps & { one?: boolean }) {
-  const { known } = useForm();
-  // The hint takes the place of "Enter a signal", so that the form doesn't shift under the click that leaves the field.
-  const blank = useProblemsAt(props.path, true).some((problem) => problem.blank);
-  return (
-    <ChipsField
-      {...props}
-      hint={!blank && hint}
-      keep
-      suggestions={known.signals}
-      placeholder={SIGNAL_PLACEHOLDER}
-      validate={validateSignalType}
-    />
-  );
-}
-
-export function SignalField(props: FieldProps & { keep?: boolean }) {
-  const { known } = useForm();
-  return (
-    <TextValueField
-      {...props}
-      code
-      whole
-      suggestions={known.signals}
-      placeholder={SIGNAL_PLACEHOLDER}
-      validate={validateSignalType}
-    />
-  );
+interface ExpressionFieldProps extends FieldProps {
+  placeholder?: string;
+  /** Clearing the field leaves the key in the journey, with a blank value. */
+  keep?: boolean;
+  beside?: ReactNode;
+  isDate?: boolean;
+  /** Overrides the default handler, which writes the expression to `path`. */
+  commit?: (expression: string) => void;
 }
 
 /** An expression that yields a value, usually just a field. */
-export function ExpressionField({ isDate, ...props }: TextProps & { isDate?: boolean }) {
-  const [value, setValue] = useValue(props.path);
-  const suggestions = useAvailableFields(props.path);
-  const all = useSignalFields(props.path);
-  const titles = fieldTitles(all);
-  const groups = all
-    .map(({ name, fields }) => ({
-      name,
-      fields: fields.filter(({ type, isList }) => !isList && (!isDate || (type ?? "date") === "date")),
-    }))
-    .filter(({ fields }) => fields.length > 0);
-  const title = titles.get(textOf(value));
-  const menu = groups.length > 0 && (
-    <FieldSelect className={style.picker} label="Choose a field" groups={groups} insert={setValue} />
-  );
+export function ExpressionField({ isDate, keep, commit, placeholder, ...field }: ExpressionFieldProps) {
+  const [value, setValue] = useValue(field.path);
+  const ofSignals = useSignalFields(field.path).map(({ name, fields }) => ({
+    name,
+    fields: fields.filter(({ type, isList }) => !isList && (!isDate || (type ?? "date") === "date")),
+  }));
+  const others = groupFields(useAvailableFields(field.path), useForm().known.values);
   return (
-    <TextValueField
-      code={title === undefined}
-      suggestions={suggestions}
-      value={title ?? textOf(value)}
-      commit={(text, join) =>
-        setValue(findTitledField(titles, text) ?? (text === "" && !props.keep ? undefined : text), join)
-      }
-      {...props}
-      beside={
-        <>
-          {menu}
-          {props.beside}
-        </>
-      }
-    />
+    <Field {...field}>
+      {(control) => (
+        <Combobox
+          {...control}
+          className={controlClass}
+          placeholder={placeholder ?? "Search for a field"}
+          value={textOf(value)}
+          choices={fieldChoices([...ofSignals, ...others])}
+          toValue={String}
+          choose={commit ?? ((text) => setValue(text === "" && !keep ? undefined : text))}
+        />
+      )}
+    </Field>
   );
 }
 

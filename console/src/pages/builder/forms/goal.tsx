@@ -1,26 +1,35 @@
 // Asks what counts as the journey's success: a signal, a stage or the outcome.
-import { useState } from "react";
-import { Button, Checkbox } from "../../../components";
-import { textOf } from "../../../document";
+import { eventChoiceValue } from "../../../api/signals/signal-choices";
+import { Checkbox } from "../../../components";
+import { Combobox } from "../../../components/combobox";
+import { fieldChoices, groupFields } from "../../../components/field-picker";
+import { textOf, valueAt } from "../../../document";
 import { SIGNAL_GOAL_FEATURE_LEVEL } from "../../../document/feature-levels";
-import { fieldLabel } from "../../../document/labels";
 import { isStripeSignal } from "../../../document/minor-units";
 import { listTriggerSignals } from "../../../document/model";
 import { canConvert, type GoalAmount, parseAmount, printAmount } from "../../../document/success";
+import { capitalise, isInUse, noMeanings, recordOf } from "../../../document/wording/vocabulary";
 import { setOrRemove } from "../edits";
-import { chooseSignalGoal, chooseStageGoal, removeGoalAmount } from "../goal";
+import { chooseSignalGoal, chooseStageGoal, isPurchase, removeGoalAmount, revenueOf } from "../goal";
+import { selectionAt } from "../selection";
+import { meantFieldsOf, printMeantField } from "../signal-data/meant-fields";
 import { readRecordKey, recordName } from "../signal-data/record-key";
 import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
 import { AdvancedFields, DropdownField, Field, type FieldProps, SignalsField, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { CommittingInput, Select } from "./input";
+import { Select, controlClass } from "./input";
 import { RecordFieldsOf } from "./once-per";
 import { DurationField, WaitField } from "./wait";
 
 /** The choice of a signal, which cannot be mistaken for a stage's ID. */
 const SIGNAL_CHOICE = "@signal";
 const STRIPE_CURRENCY_FIELD = "signal.data.currency";
+
+function useGoalSelection() {
+  const { value, signalData } = useForm();
+  return selectionAt(value, ["goal", "on"], signalData.meanings ?? noMeanings);
+}
 
 interface GoalPropertyProps extends FieldProps {
   /** The label of the empty choice. */
@@ -29,42 +38,36 @@ interface GoalPropertyProps extends FieldProps {
   set: (expression: string, join?: boolean) => void;
 }
 
-/** One of the properties that the goal's signals have arrived with, or else an expression. */
+/** A field of the goal's business events, one that its signals have arrived with, or else an expression. */
 function PropertySelect({ none, value, set, ...field }: GoalPropertyProps) {
-  const { journey, known } = useForm();
-  const [prefersTyping, setPrefersTyping] = useState(false);
-  const properties = [...new Set(journey.goalSignals?.flatMap((type) => known.properties.get(type) ?? []))];
-  const canChoose = properties.length > 0 && (value === "" || properties.includes(value));
-  const isTyping = prefersTyping || !canChoose;
-
-  const options = properties.map((property) => {
-    const example = known.values.get(property)?.[0];
-    return [property, example ? `${fieldLabel(property)} (${example})` : fieldLabel(property)] as const;
-  });
-  const toggle = canChoose && (
-    <Button small look="quiet" onClick={() => setPrefersTyping(!prefersTyping)}>
-      {isTyping ? "Choose a field" : "Edit as expression"}
-    </Button>
-  );
+  const { journey, known, signalData } = useForm();
+  const { events } = useGoalSelection();
+  const types = journey.goalSignals ?? [];
+  const [first] = events;
+  const meant = meantFieldsOf(events, signalData.meanings)
+    .filter(({ kind }) => kind !== "items")
+    .map(({ name, title }) => ({
+      title,
+      expression: printMeantField(events, types, ({ fields }) => fields[name]) ?? "",
+    }));
+  const properties = [...new Set(types.flatMap((type) => known.properties.get(type) ?? []))];
+  const groups = [
+    ...(first ? [{ name: capitalise(recordOf(signalData.meanings ?? noMeanings, first)), fields: meant }] : []),
+    ...groupFields(properties, known.values),
+  ];
   return (
-    <Field {...field} beside={toggle}>
-      {(control) =>
-        isTyping ? (
-          <CommittingInput
-            {...control}
-            code
-            placeholder="signal.data.…"
-            value={value}
-            commit={(text, join) => {
-              // The input must not turn into a drop-down while someone is typing.
-              setPrefersTyping(true);
-              set(text, join);
-            }}
-          />
-        ) : (
-          <Select {...control} value={value} options={[["", none], ...options]} choose={set} />
-        )
-      }
+    <Field {...field}>
+      {(control) => (
+        <Combobox
+          {...control}
+          className={controlClass}
+          placeholder={none}
+          value={value}
+          choices={[...(value === "" ? [] : [{ value: "", title: none }]), ...fieldChoices(groups)]}
+          toValue={(text) => (/^\w+$/.test(text) ? `signal.data.${text}` : text)}
+          choose={set}
+        />
+      )}
     </Field>
   );
 }
@@ -78,7 +81,9 @@ function AmountFields() {
   const { journey, act } = useForm();
   const path = ["goal", "amount"];
   const [value, setValue] = useValue(path);
-  const amount = parseAmount(textOf(value));
+  const revenue = revenueOf(useGoalSelection());
+  const isMeant = value !== undefined && value === revenue.amount;
+  const amount = isMeant ? { field: textOf(value), inCents: false } : parseAmount(textOf(value));
   const isFromStripe = journey.goalSignals?.some(isStripeSignal) ?? false;
   const change = (part: Partial<GoalAmount>, join?: boolean) => {
     const source = printAmount({ ...amount, ...part }, isFromStripe ? STRIPE_CURRENCY_FIELD : undefined);
@@ -91,11 +96,15 @@ function AmountFields() {
         path={path}
         label="Revenue"
         none="No revenue"
-        hint="The field with the amount, such as an order’s total."
+        hint={
+          isMeant
+            ? "Before refunds. Each purchase counts once."
+            : "The field with the amount, such as an order’s total."
+        }
         value={amount.field}
         set={(field, join) => change({ field }, join)}
       />
-      {amount.field !== "" && !amount.field.includes("(") && (
+      {!isMeant && amount.field !== "" && !amount.field.includes("(") && (
         <Checkbox
           label={isFromStripe ? "The amount is in the currency’s smallest unit" : "The amount is in cents"}
           hint={isFromStripe ? "Stripe sends $12.50 and ¥1,250 as 1250." : "For example, 12.50 is sent as 1250."}
@@ -109,14 +118,14 @@ function AmountFields() {
 
 /** In a journey that runs once per record, says whether the signal must be about that record. */
 function SameRecordField() {
-  const { journey, value, known } = useForm();
+  const { journey, value, signalData } = useForm();
   const path = ["goal", "same_instance"];
   const [instanceKey] = useValue(["instance_key"]);
   const [chosen, setChosen] = useValue(path);
   if (instanceKey === undefined && chosen === undefined) return null;
 
   const recordKey = readRecordKey(journey, value);
-  const record = recordKey ? recordName(journey, recordKey, known.received) : "record";
+  const record = recordKey ? recordName(journey, recordKey, signalData) : "record";
   const awaited = listTriggerSignals({ ...journey, entry: [] });
   const isImplied = journey.goalSignals?.some((type) => awaited.includes(type));
   return (
@@ -140,6 +149,14 @@ function SameRecordField() {
 function SignalGoalFields() {
   const [amount] = useValue(["goal", "amount"]);
   const [currency] = useValue(["goal", "currency"]);
+  const [goal] = useValue(["goal"]);
+  const selection = useGoalSelection();
+  const revenue = revenueOf(selection);
+  // The keys that came with a business event are no reason to expand the rarely needed fields.
+  const ownKeys = [
+    ...(selection.filter === "" ? [] : ["where"]),
+    ...(["once_per", "currency"] as const).filter((key) => valueAt(goal, [key]) !== revenue[key] || !revenue[key]),
+  ];
   return (
     <>
       <SignalsField
@@ -155,7 +172,7 @@ function SignalGoalFields() {
       />
       <AmountFields />
       <SameRecordField />
-      <AdvancedFields path={["goal"]} keys={["where", "once_per", "currency"]}>
+      <AdvancedFields path={["goal"]} keys={ownKeys}>
         <ConditionsField
           path={["goal", "where"]}
           subject="signal.data"
@@ -182,17 +199,21 @@ function SignalGoalFields() {
 }
 
 export function GoalFields() {
-  const { journey, known, act } = useForm();
+  const { journey, known, signalData, act } = useForm();
+  const { meanings = noMeanings } = signalData;
   const { goal, goalSignals, stages } = journey;
   const offersSignal = goalSignals !== undefined || known.featureLevel >= SIGNAL_GOAL_FEATURE_LEVEL;
+  const purchases = offersSignal && !goalSignals ? meanings.events.filter(isPurchase).filter(isInUse) : [];
   const options = [
     ["", canConvert(journey) ? "Ending as converted" : "Nothing, so show no rate"] as const,
+    ...purchases.map((event) => [eventChoiceValue(event), event.sentence] as const),
     ...(offersSignal ? [[SIGNAL_CHOICE, "The customer does something, like ordering"] as const] : []),
     ...stages.map(({ name, title }) => [name, `Reaching “${title}”`] as const),
   ];
   const choose = (choice: string) => {
+    const purchase = purchases.find((event) => eventChoiceValue(event) === choice);
     if (choice === "") act(setOrRemove(["goal"], undefined));
-    else act(choice === SIGNAL_CHOICE ? chooseSignalGoal : chooseStageGoal(choice));
+    else act(purchase || choice === SIGNAL_CHOICE ? chooseSignalGoal(meanings, purchase) : chooseStageGoal(choice));
   };
   const problems = [...useProblemsAt(["goal"], false), ...useProblemsAt(["goal", "stage"], true)];
   return (

@@ -23,7 +23,6 @@ export function OwnerFields() {
         <ExpressionField
           path={["owner"]}
           label="Owner"
-          placeholder="customer.owner_email"
           hint="The colleague who looks after the customer. Emails and tasks can go to them."
         />
         {owner !== undefined && actions === undefined && (

@@ -3,6 +3,7 @@ import { useState } from "react";
 import { type Path, type Value, type ValueMap, isMap, renameKey, textOf, isWithinPath } from "../../../document";
 import { isNumber } from "../../../document/condition";
 import { Button, Checkbox, Icon, IconButton } from "../../../components";
+import { type FieldGroup, FieldSelect, groupFields } from "../../../components/field-picker";
 import { setOrRemove } from "../edits";
 import { useForm, useValue } from "./context";
 import { type FieldProps, ProblemMessages, TextValueField } from "./fields";
@@ -50,10 +51,11 @@ interface PairRowsProps {
   /** Values are expressions, which are always text. */
   expressions?: boolean;
   path?: Path;
-  suggestions?: readonly string[];
+  /** The fields that an empty value offers. */
+  fields?: readonly FieldGroup[];
 }
 
-export function PairRows({ entries, set, rename, noun, checkName, expressions, path, suggestions }: PairRowsProps) {
+export function PairRows({ entries, set, rename, noun, checkName, expressions, path, fields }: PairRowsProps) {
   // A new row is not in the map until it has a name.
   const [adding, setAdding] = useState(false);
   const rows: [string, Value | undefined][] = Object.entries(entries);
@@ -95,8 +97,10 @@ export function PairRows({ entries, set, rename, noun, checkName, expressions, p
               readOnly={value === undefined}
               value={value === undefined ? "" : expressions ? textOf(value) : formatValue(value)}
               commit={(text, join) => set(name, expressions ? text : parseValue(text), join)}
-              suggestions={suggestions}
             />
+            {fields && value === "" && (
+              <FieldSelect groups={fields} insert={(field) => set(name, expressions ? field : `{{ ${field} }}`)} />
+            )}
             {path && !expressions && <KeepTypeOption value={value} set={(next) => set(name, next)} />}
           </div>
           <IconButton
@@ -130,10 +134,9 @@ export function KeyValueFields({
   checkName,
   expressions,
 }: KeyValueFieldsProps) {
-  const { act, problems } = useForm();
+  const { act, known, problems } = useForm();
   const [value, setValue] = useValue(path);
-  const ofSignals = useSignalFields(path).flatMap((group) => group.fields.map(({ expression }) => expression));
-  const fields = [...useAvailableFields(path), ...ofSignals];
+  const fields = [...useSignalFields(path), ...groupFields(useAvailableFields(path), known.values)];
   if (value !== undefined && !isMap(value))
     return (
       <TextValueField
@@ -156,7 +159,7 @@ export function KeyValueFields({
         entries={entries}
         noun={noun}
         expressions={expressions}
-        suggestions={expressions ? fields : fields.map((field) => `{{ ${field} }}`)}
+        fields={fields}
         checkName={(name) => (except?.includes(name) ? "This name has its own field in this form." : checkName?.(name))}
         set={(name, next, join) => act(setOrRemove([...path, name], next), join)}
         rename={(from, to) => act((text) => ({ changes: renameKey(text, [...path, from], to) }))}

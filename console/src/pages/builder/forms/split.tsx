@@ -13,16 +13,22 @@ import { appendAndOpenItem } from "../edits";
 import { newTransition } from "../gestures";
 import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
-import { CheckboxField, DropdownField, SignalsField, TextValueField, checkId, useStageOptions } from "./fields";
+import {
+  CheckboxField,
+  DropdownField,
+  ExpressionField,
+  SignalsField,
+  TextValueField,
+  checkId,
+  useStageOptions,
+} from "./fields";
 import style from "./forms.module.css";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { setTargetStage, newStageOptions } from "./next-stage";
-import { useAvailableFields } from "./use-fields";
 import { DurationField } from "./wait";
 
 function MetricFields({ path }: { path: Path }) {
   const keyPath = (name: string) => [...path, name];
-  const amounts = useAvailableFields(keyPath("sum")).filter((field) => field.startsWith("signal.data."));
   return (
     <>
       <TextValueField keep path={keyPath("title")} label="Metric name" placeholder="Revenue" />
@@ -32,12 +38,10 @@ function MetricFields({ path }: { path: Path }) {
         label="Signals to count"
         hint="They also count after the customer has left."
       />
-      <TextValueField
-        code
+      <ExpressionField
         path={keyPath("sum")}
         label="Amount"
-        suggestions={amounts}
-        hint="A property such as signal.data.amount. Leave it empty to count the signals."
+        hint="A field such as the order’s total. Leave it empty to count the signals."
       />
       <ConditionsField
         path={keyPath("where")}

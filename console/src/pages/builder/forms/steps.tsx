@@ -1,7 +1,10 @@
 // The signals of `all` and `sequence`, each with a filter of its own.
 import { type Path, type Value, isMap, listOf, stepSignal } from "../../../document";
 import { IconButton } from "../../../components";
+import { type SignalChoice, eventChoiceValue } from "../../../api/signals/signal-choices";
+import { printSelection } from "../../../document/wording/events";
 import { moveItem, setOrRemove } from "../edits";
+import { selectionFilteredAt } from "../selection";
 import { ConditionsField } from "./conditions";
 import { useForm, useValue } from "./context";
 import {
@@ -13,8 +16,18 @@ import {
   useProblemsAt,
 } from "./fields";
 import style from "./forms.module.css";
-import { CommittingInput } from "./input";
 import { AddAudienceStep, AudienceField } from "./on-demand";
+import { SignalInput, useFormSignalChoices } from "./signal-fields";
+
+/** A step has one type, so an event with several cannot be a step. */
+const useStepChoices = () => useFormSignalChoices().filter(({ event }) => !event || event.on.length === 1);
+
+function toStep(value: string, choices: readonly SignalChoice[], filter = ""): Value {
+  const event = choices.find((choice) => choice.value === value)?.event;
+  const { on, where } = printSelection({ events: event ? [event] : [], types: event ? [] : [value], filter });
+  const [type = ""] = on;
+  return where === "" ? type : { on: type, where };
+}
 
 interface SignalStepFieldsProps {
   path: Path;
@@ -25,7 +38,10 @@ interface SignalStepFieldsProps {
 }
 
 function SignalStepFields({ path, step, number, ordered, remove }: SignalStepFieldsProps) {
-  const { act, known } = useForm();
+  const { act, value: root, signalData } = useForm();
+  const choices = useStepChoices();
+  const selection = selectionFilteredAt(root, [...path, "where"], signalData.meanings);
+  const [event] = selection?.events ?? [];
   const on = stepSignal(step);
   const problems = [...useProblemsAt(path, false), ...useProblemsAt([...path, "on"], true)];
   const filter = (where: string | undefined, join?: boolean) =>
@@ -56,14 +72,12 @@ function SignalStepFields({ path, step, number, ordered, remove }: SignalStepFie
       <Field path={[...path, "on"]} label={`Signal ${number}`} problems={problems}>
         {(control) => (
           <>
-            <CommittingInput
+            <SignalInput
               {...control}
-              code
-              whole
-              suggestions={known.signals}
-              value={on}
+              choices={choices}
+              value={event ? eventChoiceValue(event) : on}
               validate={(type) => (type === "" ? "Enter a signal, or remove this one." : validateSignalType(type))}
-              commit={(type) => act(setOrRemove(isMap(step) ? [...path, "on"] : path, type))}
+              choose={(value) => act(setOrRemove(path, toStep(value, choices, selection?.filter)))}
             />
             {buttons}
           </>
@@ -80,7 +94,7 @@ function SignalStepFields({ path, step, number, ordered, remove }: SignalStepFie
 }
 
 export function SignalStepsField({ path, label, hint, ordered = false }: FieldProps & { ordered?: boolean }) {
-  const { known } = useForm();
+  const choices = useStepChoices();
   const [value, setValue] = useValue(path);
   const steps = listOf(value);
   const problems = useProblemsAt(path, false);
@@ -106,15 +120,12 @@ export function SignalStepsField({ path, label, hint, ordered = false }: FieldPr
         />
       ))}
       <div className={style.line}>
-        <CommittingInput
-          code
-          whole
+        <SignalInput
           aria-label="Add a signal"
           placeholder={steps.length === 0 ? SIGNAL_PLACEHOLDER : "Add another signal"}
-          suggestions={known.signals}
+          choices={choices}
           value=""
-          validate={validateSignalType}
-          commit={(type) => setValue([...steps, type])}
+          choose={(value) => setValue([...steps, toStep(value, choices)])}
         />
         <AddAudienceStep add={(step) => setValue([...steps, step])} />
       </div>

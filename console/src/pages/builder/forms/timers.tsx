@@ -125,7 +125,6 @@ export function RemindersSection({ path }: { path: Path }) {
             keep
             path={[...item, "before"]}
             label="Date field"
-            placeholder="customer.renews_on"
             hint="Reminders follow the date when it changes. Those already past are skipped."
           />
           <LeadTimes path={[...item, "by"]} />

@@ -45,12 +45,13 @@ export function useAvailableFields(path: Path): string[] {
 
 /** The fields of the trigger, and of the signals that earlier steps waited for. */
 export function useSignalFields(path: Path): SignalFieldGroup[] {
-  const { journey, value, known } = useForm();
+  const { journey, value, known, signalData } = useForm();
   const { received, featureLevel } = known;
+  const { meanings } = signalData;
   const titles = useSignalTitles(useRoute().workspace);
   const offered = useMemo(
-    () => (featureLevel < VARIABLE_SIGNALS_FEATURE_LEVEL ? [] : listOfferedFields(journey, value, received)),
-    [journey, value, received, featureLevel],
+    () => (featureLevel < VARIABLE_SIGNALS_FEATURE_LEVEL ? [] : listOfferedFields(journey, value, received, meanings)),
+    [journey, value, received, meanings, featureLevel],
   );
   return signalFieldGroups(journey, offered, path, titles.of);
 }

@@ -14,8 +14,9 @@ import {
 import { readKeptFields } from "../signal-data/kept-fields";
 import { receivedFieldTitle } from "../signal-data/received";
 import { useForm } from "./context";
-import { ChipsField, ExpressionField, ProblemMessages, validateSignalType } from "./fields";
+import { ExpressionField, ProblemMessages } from "./fields";
 import style from "./forms.module.css";
+import { SignalTypesField } from "./signal-fields";
 import { enclosingSignalTypes } from "./use-fields";
 
 export function VariableSourceFields({ variable }: { variable: Variable }) {
@@ -27,21 +28,16 @@ export function VariableSourceFields({ variable }: { variable: Variable }) {
   return (
     <>
       <ExpressionField
-        whole
         path={["variables", name, "from"]}
         label="Value from"
-        placeholder="signal.data.…"
         hint={`Use it elsewhere as vars.${name}.`}
         commit={setSource}
       />
       {(canNameSignals || on.length > 0) && (
-        <ChipsField
-          one
+        <SignalTypesField
           path={["variables", name, "on"]}
           label="Updated by"
           placeholder="Any signal"
-          suggestions={known.signals}
-          validate={validateSignalType}
           hint="If you name none, any signal can overwrite the value, even a click in an email."
         />
       )}
@@ -80,10 +76,12 @@ export function VariableUpdateOffer({ path }: { path: Path }) {
 export function FieldUpdateOffer({ path }: { path: Path }) {
   const { value, known, act } = useForm();
   const types = enclosingSignalTypes(value, path).filter((type) => !type.startsWith("email."));
-  const offers = readKeptFields(value).flatMap(({ name, path: field, source }) => {
+  const offers = readKeptFields(value).flatMap(({ name, path: field, source, value: meant }) => {
     const suppliers = types.filter((type) => known.received.get(type)?.some((one) => one.path === field));
     const on = [...new Set([...source.types, ...suppliers])];
-    return source.isTrigger && on.length > source.types.length ? { name, on, title: receivedFieldTitle(field) } : [];
+    return source.isTrigger && meant === undefined && on.length > source.types.length
+      ? { name, on, title: receivedFieldTitle(field) }
+      : [];
   });
   if (offers.length === 0) return null;
 

@@ -69,7 +69,7 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
       {kind === "date" && <DateField keep path={keyPath("date")} label="Date" />}
       {kind === "field" && (
         <>
-          <ExpressionField keep isDate path={keyPath("field")} label="Date field" placeholder="customer.renews_on" />
+          <ExpressionField keep isDate path={keyPath("field")} label="Date field" />
           <OffsetField path={keyPath("offset")} />
         </>
       )}

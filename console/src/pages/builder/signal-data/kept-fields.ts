@@ -3,6 +3,8 @@
 import { type Value, type ValueMap, isMap, textOf, toStringList, valueAt } from "../../../document";
 import { maskNestedParts } from "../../../document/condition";
 import { groupBy } from "../../../document/group-by";
+import { NO_VALUE } from "../../../document/wording/logic";
+import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { STEPS_PATTERN, joinPath, keysOfPath, wordsOf } from "./received";
 import type { SignalSource } from "./sources";
 
@@ -12,7 +14,10 @@ export type ItemFields = ReadonlyMap<string, { isOptional: boolean }>;
 export interface KeptField {
   name: string;
   source: SignalSource;
+  /** A path in the signal's data, or the name of a meaning's field. */
   path: string;
+  /** The expression of a meaning's field. */
+  value?: string;
   /** The text is converted to a number. */
   isAmount: boolean;
   /** A value has at most 4 KiB, so a list keeps only the fields that are shown. Without them, it is kept whole. */
@@ -23,8 +28,8 @@ export interface KeptField {
 
 const MAX_NAME_LENGTH = 32;
 const MAX_SIGNAL_WORD_LENGTH = 10;
-/** An expression without a value, which leaves a variable as it is. */
-const NO_VALUE = "{}.unchanged";
+/** A field of the data never has two underscores straight after its prefix. */
+const MEANT_NAME_PATTERN = /^(?:trigger|on_\w+?)__([a-z]\w*)$/;
 
 const toNamePart = (text: string) =>
   wordsOf(text.normalize("NFKD").replaceAll(/\p{M}/gu, ""))
@@ -49,6 +54,14 @@ export function namesFor({ isTrigger, types: [type = ""] }: SignalSource, path: 
   return plain.length <= MAX_NAME_LENGTH && !parts.includes("") ? [plain, unique] : [unique];
 }
 
+/** The names that a meaning's field can have, best first. Without an `awaited` event, it is the trigger's. */
+export function meantNamesFor(field: string, awaited?: BusinessEvent): string[] {
+  if (!awaited) return [`trigger__${field}`];
+
+  const prefixes = [toNamePart(awaited.meaning), shortHash(`${awaited.meaning} ${awaited.source}`)];
+  return prefixes.map((prefix) => `on_${prefix}__${field}`).filter((name) => name.length <= MAX_NAME_LENGTH);
+}
+
 function printItem(items: ItemFields, depth = 0): string {
   const byKey = groupBy(items, ([path]) => keysOfPath(path)[depth] ?? "");
   const entries = [...byKey].map(([key, fields]) => {
@@ -61,10 +74,12 @@ function printItem(items: ItemFields, depth = 0): string {
   return `{${entries.join(", ")}}`;
 }
 
-function printExpression({ path, isAmount, items, filter }: KeptField): string {
-  const read = joinPath("signal.data", path);
+function printExpression({ path, value: meant, isAmount, items, filter }: KeptField): string {
+  const read = meant === undefined ? joinPath("signal.data", path) : `(${meant})`;
   const value = items ? `${read}.map(item, ${printItem(items)})` : isAmount ? `double(${read})` : read;
-  const guard = [filter, value !== read && `${read} != null`].filter(Boolean).join(" && ");
+  // A condition fails on a null, but waits for a value that is missing.
+  const canBeNull = meant === undefined ? value !== read : !meant.includes(".map(") && /\bnull\b/.test(meant);
+  const guard = [filter, canBeNull && `${read} != null`].filter(Boolean).join(" && ");
   return guard === "" ? value : `${guard} ? ${value} : ${NO_VALUE}`;
 }
 
@@ -84,6 +99,26 @@ const VALUE_PATTERN = new RegExp(
   String.raw`^(double\()?signal\.data(${STEPS_PATTERN}+?)(?:\)|\.map\(item, (\{.*\})\))?$`,
 );
 
+type KeptValue = Pick<KeptField, "path" | "value" | "isAmount" | "items"> & { read: string };
+
+function parseDataValue(source: string): KeptValue | undefined {
+  const [, conversion, steps, item] = VALUE_PATTERN.exec(source) ?? [];
+  if (steps === undefined) return undefined;
+
+  const items = item === undefined ? {} : { items: parseItem(item) };
+  return { read: `signal.data${steps}`, path: relativePath(steps), isAmount: conversion !== undefined, ...items };
+}
+
+function parseMeantValue(name: string, source: string): KeptValue | undefined {
+  const path = MEANT_NAME_PATTERN.exec(name)?.[1];
+  const length = /^\(_+\)/.exec(maskNestedParts(source) ?? "")?.[0].length;
+  if (path === undefined || length === undefined) return undefined;
+
+  const read = source.slice(0, length);
+  const items = source.length === length ? {} : { items: parseItem(source.slice(length)) };
+  return { read, path, value: read.slice(1, -1), isAmount: false, ...items };
+}
+
 function parseKeptField(name: string, body: Value): KeptField | undefined {
   const types = toStringList(valueAt(body, ["on"]));
   if (!isMap(body) || Object.keys(body).length !== 2 || types.length === 0) return undefined;
@@ -91,21 +126,21 @@ function parseKeptField(name: string, body: Value): KeptField | undefined {
   const from = textOf(body["from"]);
   const isGuarded = from.endsWith(` : ${NO_VALUE}`);
   const guardEnd = isGuarded ? (maskNestedParts(from)?.indexOf(" ? ") ?? -1) : -1;
-  const value = guardEnd < 0 ? from : from.slice(guardEnd + " ? ".length, -` : ${NO_VALUE}`.length);
-  const [, conversion, steps, item] = VALUE_PATTERN.exec(value) ?? [];
-  if (steps === undefined) return undefined;
+  const source = guardEnd < 0 ? from : from.slice(guardEnd + " ? ".length, -` : ${NO_VALUE}`.length);
+  const parsed = parseDataValue(source) ?? parseMeantValue(name, source);
+  if (!parsed) return undefined;
 
+  const { read, ...value } = parsed;
   const guard = from.slice(0, Math.max(0, guardEnd));
-  const nullTest = `signal.data${steps} != null`;
+  const nullTest = `${read} != null`;
   const field: KeptField = {
     name,
     source: { isTrigger: name.startsWith("trigger_"), types },
-    path: relativePath(steps),
-    isAmount: conversion !== undefined,
-    ...(item !== undefined && { items: parseItem(item) }),
+    ...value,
     filter: guard.endsWith(nullTest) ? guard.slice(0, -nullTest.length).replace(/ && $/, "") : guard,
   };
-  return namesFor(field.source, field.path).includes(name) && printExpression(field) === from ? field : undefined;
+  const hasItsName = field.value !== undefined || namesFor(field.source, field.path).includes(name);
+  return hasItsName && printExpression(field) === from ? field : undefined;
 }
 
 export function readKeptFields(root: Value): KeptField[] {

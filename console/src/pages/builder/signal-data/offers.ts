@@ -4,7 +4,11 @@ import type { FieldType } from "../../../document/field-types";
 import { groupBy } from "../../../document/group-by";
 import { isStripeSignal, printDivision } from "../../../document/minor-units";
 import type { FieldGroup, FieldOption } from "../../../components/field-picker";
+import { meantFieldAlias } from "../../../document/wording/fields";
+import { type BusinessEvent, capitalise, noMeanings, recordOf } from "../../../document/wording/vocabulary";
 import { namesFor, readKeptFields } from "./kept-fields";
+import { type SignalKnowledge, meantExample, meantFieldsOf } from "./meant-fields";
+import { type MeantOffer, listMeantOffers, meantFieldGroups, meantFieldTypes } from "./meant-offers";
 import {
   type FieldsBySignal,
   type ReceivedField,
@@ -22,6 +26,8 @@ export interface OfferedField {
   name: string;
   source: SignalSource;
   field: ReceivedField;
+  /** Set for a field of the source's meaning, whose name is then `field.path`. */
+  meant?: MeantOffer;
 }
 
 const isSameSource = (a: SignalSource, b: SignalSource) =>
@@ -36,11 +42,19 @@ function fieldsOfSource({ types }: SignalSource, received: FieldsBySignal): Rece
 }
 
 /** Every field that some step of the journey could use. */
-export function listOfferedFields(journey: Journey, root: Value, received: FieldsBySignal): OfferedField[] {
+export function listOfferedFields(
+  journey: Journey,
+  root: Value,
+  received: FieldsBySignal,
+  meanings = noMeanings,
+): OfferedField[] {
   const variables = valueAt(root, ["variables"]);
   const taken = new Set(Object.keys(isMap(variables) ? variables : {}));
-  const kept = readKeptFields(root);
-  return allSources(journey).flatMap((source) =>
+  const kept = readKeptFields(root).filter(({ value }) => value === undefined);
+  const meant = listMeantOffers(journey, root, { received, meanings });
+  for (const { name } of meant) taken.add(name);
+
+  const ofData = allSources(journey).flatMap((source) =>
     fieldsOfSource(source, received).flatMap((field) => {
       const existing = kept.find((one) => one.path === field.path && isSameSource(one.source, source));
       const name = existing?.name ?? namesFor(source, field.path).find((one) => !taken.has(one));
@@ -49,6 +63,7 @@ export function listOfferedFields(journey: Journey, root: Value, received: Field
       return { name, source, field };
     }),
   );
+  return [...meant, ...ofData];
 }
 
 export interface SignalFieldOption extends FieldOption {
@@ -102,10 +117,27 @@ export function signalFieldGroups(
   path: Path,
   titleOf: (type: string) => string = String,
 ): SignalFieldGroup[] {
-  return sourcesAt(journey, path)
-    .map((source) => ({
-      name: source.isTrigger ? "Trigger" : source.types.map(titleOf).join(),
-      fields: offered.filter((one) => isSameSource(one.source, source)).map((one, _, all) => toOption(one, all)),
-    }))
-    .filter(({ fields }) => fields.length > 0);
+  const ofData = sourcesAt(journey, path).map((source) => ({
+    name: source.isTrigger ? "Trigger" : source.types.map(titleOf).join(),
+    fields: offered
+      .filter((one) => !one.meant && isSameSource(one.source, source))
+      .map((one, _, all) => toOption(one, all)),
+  }));
+  return [...meantFieldGroups(journey, offered, path), ...ofData].filter(({ fields }) => fields.length > 0);
+}
+
+/** The fields of a rule's business event, for the rows of its filter. */
+export function filterFieldGroups(events: readonly BusinessEvent[], known: SignalKnowledge): SignalFieldGroup[] {
+  const [event, ...others] = events;
+  const { received, meanings = noMeanings } = known;
+  if (!event || others.length > 0) return [];
+
+  const fields = meantFieldsOf(events, meanings)
+    .filter(({ kind }) => kind !== "items")
+    .map(({ name, title, kind }) => {
+      const source = event.fields[name] ?? "";
+      const example = meantExample(source, event.on, received);
+      return { expression: meantFieldAlias(name, source), title, example, type: meantFieldTypes[kind] ?? "text" };
+    });
+  return [{ name: capitalise(recordOf(meanings, event)), fields }];
 }

@@ -1,6 +1,6 @@
 // What the fields of received signals hold, judged by their names and examples.
 import { type FieldType, typeOfSample } from "../../../document/field-types";
-import { humaniseId } from "../../../document/labels";
+import { STEPS_PATTERN, keysOfPath, pathTitle, wordsOf } from "../../../document/field-paths";
 
 export interface ReceivedField {
   /** Relative to the signal's data, or to an item of a list: `total`, `cart.size`, `["Due date"]`. */
@@ -14,32 +14,10 @@ export interface ReceivedField {
 
 export type FieldsBySignal = ReadonlyMap<string, readonly ReceivedField[]>;
 
-const STRING_PATTERN = String.raw`"(?:[^"\\]|\\.)*"`;
-/** The steps after a root name, as in `.cart["Due date"]`. */
-export const STEPS_PATTERN = String.raw`(?:\.[A-Za-z_]\w*|\[${STRING_PATTERN}\])`;
+export { STEPS_PATTERN, keysOfPath, wordsOf };
+export const receivedFieldTitle = pathTitle;
 
 export const joinPath = (root: string, path: string) => (path.startsWith("[") ? root + path : `${root}.${path}`);
-
-export const keysOfPath = (path: string): string[] =>
-  (path.match(new RegExp(String.raw`${STRING_PATTERN}|\w+`, "g")) ?? []).map((key) =>
-    key.startsWith('"') ? (JSON.parse(key) as string) : key,
-  );
-
-/** `orderId`, `order_id` and `Order ID` all have the words "order" and "id". */
-export const wordsOf = (name: string): string[] =>
-  name
-    .replaceAll(/(?<=\p{Ll})(?=\p{Lu})/gu, " ")
-    .toLowerCase()
-    .match(/[\p{L}\d]+/gu) ?? [];
-
-/** `shipping_address.zip` as "Shipping address › zip". */
-export const receivedFieldTitle = (path: string) =>
-  humaniseId(
-    keysOfPath(path)
-      .map((key) => wordsOf(key).join(" ") || key)
-      .join(" › ")
-      .replaceAll(/\b(?:id|url|sku)\b/g, (word) => word.toUpperCase()),
-  );
 
 export const depthOf = ({ path }: ReceivedField) => keysOfPath(path).length;
 

@@ -33,10 +33,10 @@ const keyOf = (text: string) => valueAt(parsePlainValue(text), ["instance_key"])
 function problemsOf(text: string) {
   const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
-  return checkRecordKey(reading.journey, reading.value, received).map(({ message, warning }) => [message, warning]);
+  return checkRecordKey(reading.journey, reading.value, { received }).map(({ message, warning }) => [message, warning]);
 }
 
-const perOrder = apply(journey, runOncePerRecord("id", received));
+const perOrder = apply(journey, runOncePerRecord("id", { received }));
 const REFUND_KEY =
   'signal.type == "shop.orders.fulfilled" ? signal.data.id : signal.type == "shop.refunds.create" ? signal.data.order_id : null';
 
@@ -64,7 +64,7 @@ test.each<[string, Record<string, string | number>, string | undefined]>([
 
 test("the key covers each signal under its own name, whichever is chosen first", () => {
   expect(keyOf(apply(perOrder, exitOn("shop.refunds.create")))).toBe(REFUND_KEY);
-  expect(keyOf(apply(apply(journey, exitOn("shop.refunds.create")), runOncePerRecord("id", received)))).toBe(
+  expect(keyOf(apply(apply(journey, exitOn("shop.refunds.create")), runOncePerRecord("id", { received })))).toBe(
     REFUND_KEY,
   );
   expect(valueAt(parsePlainValue(perOrder), ["reentry", "mode"])).toBe("never");
@@ -76,7 +76,7 @@ test.each(["shop.account.closed", "never.received"])("%s prevents publishing unt
   const asked = apply(perOrder, exitOn(type));
   expect(problemsOf(asked)).toEqual([[`Choose the field of \`${type}\` that identifies the order.`, false]]);
   for (const answer of [null, '["Our ref"]'])
-    expect(problemsOf(apply(asked, setRecordField(type, answer, received)))).toEqual([]);
+    expect(problemsOf(apply(asked, setRecordField(type, answer, { received })))).toEqual([]);
 });
 
 test("removing a signal changes the key only until the journey is published", () => {
@@ -89,7 +89,7 @@ test("a handwritten key stays as it is, with a warning if it reads a refund's ow
   const plain = apply(`instance_key: signal.data.id\n${journey}`, exitOn("shop.refunds.create"));
   expect(keyOf(plain)).toBe("signal.data.id");
   expect(problemsOf(plain)).toEqual([["In `shop.refunds.create`, the order seems to be `order_id`, not `id`.", true]]);
-  expect(keyOf(apply(plain, setRecordField("shop.refunds.create", "order_id", received)))).toBe(REFUND_KEY);
+  expect(keyOf(apply(plain, setRecordField("shop.refunds.create", "order_id", { received })))).toBe(REFUND_KEY);
 
   const computed = apply(`instance_key: string(signal.data.id)\n${journey}`, exitOn("shop.refunds.create"));
   expect(keyOf(computed)).toBe("string(signal.data.id)");
@@ -108,7 +108,7 @@ test("a failed payment of an invoice is about the invoice", () => {
 
 test("a signal about all orders needs a field once it becomes the trigger", () => {
   const type = "shop.account.closed";
-  const answered = apply(apply(perOrder, exitOn(type)), setRecordField(type, null, received));
+  const answered = apply(apply(perOrder, exitOn(type)), setRecordField(type, null, { received }));
   const moved = apply(answered, setOrRemove(["entry", 0, "on"], type));
   expect(problemsOf(moved)).toEqual([[`Choose the field of \`${type}\` that identifies the record.`, false]]);
 });

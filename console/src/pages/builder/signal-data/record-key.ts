@@ -2,15 +2,22 @@
 import { type Journey, type Value, parseJourney, textOf, toStringList, valueAt } from "../../../document";
 import { listTriggerSignals } from "../../../document/model";
 import { groupBy } from "../../../document/group-by";
+import { dataPathOf } from "../../../document/field-paths";
+import { parseTypeTest, printTypeTest, splitChoice, unwrap } from "../../../document/wording/logic";
+import { keyFieldOf, noMeanings } from "../../../document/wording/vocabulary";
 import type { ValidationFinding } from "../checks";
 import { type Edit, combineEdits, planJourneyEdit, setOrRemove } from "../edits";
 import { readVariables } from "../variable-signals";
 import { listFactSignals } from "./fact-signals";
-import { type FieldsBySignal, STEPS_PATTERN, joinPath } from "./received";
+import { type SignalKnowledge, meantRecordField, toRecordField } from "./meant-fields";
+import { joinPath } from "./received";
 import { type RecordId, findSameRecord, listRecordIds } from "./record-ids";
 import { entrySignals } from "./sources";
 
-/** For each signal type, the path of its field, or null if it concerns all of a customer's records. */
+/**
+ * For each signal type, the path of its field, or an expression in parentheses. It is null if the type concerns all of a
+ * customer's records.
+ */
 export type RecordFields = ReadonlyMap<string, string | null>;
 
 export interface RecordKey {
@@ -37,79 +44,112 @@ function listNamedSignals(journey: Journey, root: Value): string[] {
 /** Other types get no key, because their `id` would be mistaken for the record's. */
 function printRecordKey(fields: RecordFields): string {
   const clauses = [...groupBy(fields, ([, path]) => path)].map(([path, entries]) => {
-    const types = entries.map(([type]) => JSON.stringify(type)).join(", ");
-    const test = entries.length > 1 ? `signal.type in [${types}]` : `signal.type == ${types}`;
-    return `${test} ? ${path === null ? "null" : joinPath("signal.data", path)} : `;
+    const value = path === null ? "null" : path.startsWith("(") ? path : joinPath("signal.data", path);
+    return `${printTypeTest(entries.map(([type]) => type))} ? ${value} : `;
   });
   return `${clauses.join("")}null`;
 }
 
-const FIELD_PATTERN = String.raw`signal\.data(${STEPS_PATTERN}+)`;
-const CLAUSE_PATTERN = new RegExp(
-  String.raw`signal\.type (?:== ("[^"\\]+")|in (\["[^"\\]+"(?:, "[^"\\]+")*\])) \? (?:null|${FIELD_PATTERN}) : `,
-  "g",
-);
+/** Undefined for anything but tests of the signal's type that end in `null`. */
+function parseRecordKey(source: string): RecordFields | undefined {
+  if (unwrap(source) === "null") return new Map();
+
+  const choice = splitChoice(unwrap(source));
+  const test = choice && parseTypeTest(unwrap(choice.test));
+  const later = choice && parseRecordKey(choice.other);
+  if (!choice || !test || test.negated || !later) return undefined;
+
+  const field = choice.chosen === "null" ? null : toRecordField(unwrap(choice.chosen));
+  const others = [...later].filter(([type]) => !test.types.includes(type));
+  return new Map([...test.types.map((type) => [type, field] as const), ...others]);
+}
 
 /** Undefined if the journey has no key, or an expression of its own. */
 export function readRecordKey(journey: Journey, root: Value): RecordKey | undefined {
   const source = textOf(valueAt(root, KEY_PATH)).trim();
-  const uniform = new RegExp(`^${FIELD_PATTERN}$`).exec(source)?.[1]?.replace(/^\./, "");
+  const uniform = dataPathOf(source);
   if (uniform !== undefined)
     return { fields: new Map(listNamedSignals(journey, root).map((type) => [type, uniform])), isUniform: true };
 
-  const entries = [...source.matchAll(CLAUSE_PATTERN)].flatMap(([, one, several, steps]) => {
-    const types = JSON.parse(several ?? `[${one}]`) as string[];
-    return types.map((type) => [type, steps?.replace(/^\./, "") ?? null] as const);
-  });
-  const fields = new Map(entries);
-  return printRecordKey(fields) === source ? { fields, isUniform: false } : undefined;
+  const fields = parseRecordKey(source);
+  return fields && { fields, isUniform: false };
 }
 
 /** The signal types that need a field. Without one, an update to one order would set the facts of every order's run. */
-export function listKeyedSignals(journey: Journey, root: Value, received: FieldsBySignal): string[] {
+export function listKeyedSignals(journey: Journey, root: Value, known: SignalKnowledge): string[] {
   const named = listNamedSignals(journey, root);
   if (readRecordKey(journey, root)?.isUniform) return named;
 
-  return [...new Set([...named, ...listFactSignals(root, [...received.keys()]).filter(needsKey)])];
+  return [...new Set([...named, ...listFactSignals(root, [...known.received.keys()]).filter(needsKey)])];
 }
 
 /** The fields of the key that are known to identify a record, starting with the triggers'. */
-function listKnownIds(journey: Journey, fields: RecordFields, received: FieldsBySignal): RecordId[] {
+function listKnownIds(journey: Journey, fields: RecordFields, known: SignalKnowledge): RecordId[] {
   return [...new Set([...entrySignals(journey), ...fields.keys()])].flatMap(
-    (type) => listRecordIds(type, received).find(({ field }) => field.path === fields.get(type)) ?? [],
+    (type) => listRecordIds(type, known.received).find(({ field }) => field.path === fields.get(type)) ?? [],
   );
 }
 
-/** What the key counts, such as "order". */
-export const recordName = (journey: Journey, { fields }: RecordKey, received: FieldsBySignal) =>
-  listKnownIds(journey, fields, received)[0]?.record ?? "record";
-
-function guessField(journey: Journey, fields: RecordFields, type: string, received: FieldsBySignal) {
-  return listKnownIds(journey, fields, received).flatMap((known) => findSameRecord(known, type, received) ?? [])[0];
+/** The record that a type is about by its meaning, such as "order", and the field that identifies it. */
+export function meantRecordOf(type: string, { meanings = noMeanings }: SignalKnowledge) {
+  const [record] = meanings.events.flatMap(
+    (event) => (event.on.includes(type) && keyFieldOf(meanings, event)?.name) || [],
+  );
+  const field = record === undefined ? undefined : meantRecordField(type, record, meanings);
+  return record === undefined || field === undefined ? undefined : { record, field };
 }
 
-function withGuesses(journey: Journey, types: string[], fields: RecordFields, received: FieldsBySignal): RecordFields {
+/** What the key counts, if one of its fields is the key of a meaning. */
+function meantRecordName(journey: Journey, fields: RecordFields, known: SignalKnowledge): string | undefined {
+  return [...new Set([...entrySignals(journey), ...fields.keys()])].flatMap((type) => {
+    const meant = meantRecordOf(type, known);
+    return meant && meant.field === fields.get(type) ? meant.record : [];
+  })[0];
+}
+
+/** What the key counts, such as "order". */
+export const recordName = (journey: Journey, { fields }: RecordKey, known: SignalKnowledge) =>
+  meantRecordName(journey, fields, known) ?? listKnownIds(journey, fields, known)[0]?.record ?? "record";
+
+const sourcesOf = (type: string, { meanings = noMeanings }: SignalKnowledge) =>
+  meanings.events.filter(({ on }) => on.includes(type)).map(({ source }) => source);
+
+/** The field of `type` that names the key's record by its meaning. Another application has its own IDs, so it has none. */
+export function meantKeyField(journey: Journey, fields: RecordFields, type: string, known: SignalKnowledge) {
+  const record = meantRecordName(journey, fields, known);
+  const keyedSources = [...fields].flatMap(([other, field]) => (field === null ? [] : sourcesOf(other, known)));
+  const isRelated =
+    entrySignals(journey).includes(type) || sourcesOf(type, known).some((source) => keyedSources.includes(source));
+  return record !== undefined && isRelated ? meantRecordField(type, record, known.meanings) : undefined;
+}
+
+/** Names and examples are consulted only where no meaning answers. */
+function guessField(journey: Journey, fields: RecordFields, type: string, known: SignalKnowledge) {
+  if (meantRecordName(journey, fields, known) !== undefined && sourcesOf(type, known).length > 0)
+    return meantKeyField(journey, fields, type, known);
+
+  return listKnownIds(journey, fields, known).flatMap((id) => findSameRecord(id, type, known.received) ?? [])[0];
+}
+
+function withGuesses(journey: Journey, types: string[], fields: RecordFields, known: SignalKnowledge): RecordFields {
   const guesses = types
     .filter((type) => !fields.has(type))
     .flatMap((type) => {
-      const path = guessField(journey, fields, type, received);
+      const path = guessField(journey, fields, type, known);
       return path === undefined ? [] : [[type, path] as const];
     });
   return new Map([...fields, ...guesses]);
 }
 
-const writeRecordKey = (journey: Journey, root: Value, fields: RecordFields, received: FieldsBySignal): Edit =>
-  setOrRemove(
-    KEY_PATH,
-    printRecordKey(withGuesses(journey, listKeyedSignals(journey, root, received), fields, received)),
-  );
+const writeRecordKey = (journey: Journey, root: Value, fields: RecordFields, known: SignalKnowledge): Edit =>
+  setOrRemove(KEY_PATH, printRecordKey(withGuesses(journey, listKeyedSignals(journey, root, known), fields, known)));
 
 /** Runs the journey once for each value of a field of its trigger. Without a field, the builder asks for one. */
-export const runOncePerRecord = (path: string | undefined, received: FieldsBySignal): Edit =>
+export const runOncePerRecord = (path: string | undefined, known: SignalKnowledge): Edit =>
   planJourneyEdit((journey, root) => {
     const [trigger] = entrySignals(journey);
     const fields = new Map(trigger === undefined || path === undefined ? [] : [[trigger, path]]);
-    return combineEdits(writeRecordKey(journey, root, fields, received), setOrRemove(["reentry"], { mode: "never" }));
+    return combineEdits(writeRecordKey(journey, root, fields, known), setOrRemove(["reentry"], { mode: "never" }));
   });
 
 export const runOncePerCustomer = (mayReturn: boolean): Edit =>
@@ -120,16 +160,16 @@ export const runOncePerCustomer = (mayReturn: boolean): Edit =>
   });
 
 /** Answers which field of one signal type identifies the record. */
-export const setRecordField = (type: string, path: string | null, received: FieldsBySignal): Edit =>
+export const setRecordField = (type: string, path: string | null, known: SignalKnowledge): Edit =>
   planJourneyEdit((journey, root) => {
     const key = readRecordKey(journey, root);
     if (!key) return undefined;
 
     // A uniform key has no value for a signal that lacks its field, which is not an answer for that signal.
     const lacksField = ([other, own]: [string, string | null]) =>
-      key.isUniform && received.get(other)?.some((field) => field.path === own) === false;
+      key.isUniform && known.received.get(other)?.some((field) => field.path === own) === false;
     const answered = [...key.fields].filter((entry) => !lacksField(entry));
-    return writeRecordKey(journey, root, new Map(answered).set(type, path), received);
+    return writeRecordKey(journey, root, new Map(answered).set(type, path), known);
   });
 
 /**
@@ -137,7 +177,7 @@ export const setRecordField = (type: string, path: string | null, received: Fiel
  * removes, because customers can only be migrated between versions with the same key.
  */
 export const withRecordKeyUpdated =
-  (edit: Edit, received: FieldsBySignal, isPublished: boolean): Edit =>
+  (edit: Edit, known: SignalKnowledge, isPublished: boolean): Edit =>
   (text) => {
     const gesture = edit(text);
     const before = parseJourney(text);
@@ -145,23 +185,25 @@ export const withRecordKeyUpdated =
 
     const updateKey = planJourneyEdit((journey, root) => {
       const key = readRecordKey(journey, root);
-      const types = listKeyedSignals(journey, root, received);
-      const isUnchanged = types.join() === listKeyedSignals(before.journey, before.value, received).join();
+      const types = listKeyedSignals(journey, root, known);
+      const isUnchanged = types.join() === listKeyedSignals(before.journey, before.value, known).join();
       if (!key || key.isUniform || isUnchanged) return undefined;
 
-      const fields = withGuesses(journey, types, key.fields, received);
+      const fields = withGuesses(journey, types, key.fields, known);
       const needed = [...fields].filter(([type]) => isPublished || types.includes(type));
-      return setOrRemove(KEY_PATH, printRecordKey(new Map(needed)));
+      const updated = printRecordKey(new Map(needed));
+      // The key may be spelt differently, as a ready journey's is.
+      return updated === printRecordKey(key.fields) ? undefined : setOrRemove(KEY_PATH, updated);
     });
     return combineEdits(() => gesture, updateKey)(text);
   };
 
-export function checkRecordKey(journey: Journey, root: Value, received: FieldsBySignal): ValidationFinding[] {
+export function checkRecordKey(journey: Journey, root: Value, known: SignalKnowledge): ValidationFinding[] {
   const key = readRecordKey(journey, root);
   if (!key) return [];
 
-  const record = recordName(journey, key, received);
-  return listKeyedSignals(journey, root, received).flatMap((type): ValidationFinding[] => {
+  const record = recordName(journey, key, known);
+  return listKeyedSignals(journey, root, known).flatMap((type): ValidationFinding[] => {
     const path = [...KEY_PATH, type];
     const chosen = key.fields.get(type);
     // A trigger without a key would start nothing.
@@ -169,10 +211,10 @@ export function checkRecordKey(journey: Journey, root: Value, received: FieldsBy
       const message = `Choose the field of \`${type}\` that identifies the ${record}.`;
       return [{ path, message, warning: false, blank: false }];
     }
-    if (!key.isUniform || !received.get(type)?.length) return [];
+    if (!key.isUniform || !known.received.get(type)?.length) return [];
 
     const others = new Map([...key.fields].filter(([other]) => other !== type));
-    const better = entrySignals(journey).includes(type) ? undefined : guessField(journey, others, type, received);
+    const better = entrySignals(journey).includes(type) ? undefined : guessField(journey, others, type, known);
     if (better === undefined || better === chosen) return [];
     const message = `In \`${type}\`, the ${record} seems to be \`${better}\`, not \`${chosen}\`.`;
     return [{ path, message, warning: true, blank: false }];

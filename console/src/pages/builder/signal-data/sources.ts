@@ -11,12 +11,12 @@ import {
   valueAt,
 } from "../../../document";
 import { maskNestedParts, parseCondition } from "../../../document/condition";
-import { flattenRows, missingRowInput } from "../../../document/condition-edit";
+import { flattenRows, lacksOperand, missingRowInput } from "../../../document/condition-edit";
 import { incomingTransitions } from "../steps/flow";
 
 export interface SignalSource {
   isTrigger: boolean;
-  /** The entry signals, or the one type that a step waits for. */
+  /** The entry signals, or the type or business event that a step waits for. */
   types: string[];
 }
 
@@ -51,23 +51,29 @@ function toSources(journey: Journey, awaited: readonly string[]): SignalSource[]
 
 export const allSources = (journey: Journey) => toSources(journey, allAwaitedSignals(journey));
 
-/** The sources that can have arrived when the part of the journey at `path` is evaluated. */
-export function sourcesAt(journey: Journey, path: Path): SignalSource[] {
-  if (["exit", "deadline", "on_move", "owner"].includes(String(path[0]))) return toSources(journey, []);
+/** The transitions that can have fired when the part of the journey at `path` is evaluated. Undefined before the entry. */
+export function transitionsBefore(journey: Journey, path: Path): Transition[] | undefined {
+  if (["exit", "deadline", "on_move", "owner"].includes(String(path[0]))) return [];
 
   const stage = path[0] === "stages" ? journey.stages.find((one) => one.path[1] === path[1]) : undefined;
-  if (!stage || path[2] === "split") return [];
+  if (!stage || path[2] === "split") return undefined;
 
   const isTransitionAction = path[2] === "transitions" && path[4] === "do";
   const own = isTransitionAction ? stage.ways.filter((way) => !way.deadline && way.path[3] === path[3]) : [];
-  return toSources(journey, [...own, ...earlierTransitions(journey, stage)].flatMap(awaitedSignals));
+  return [...own, ...earlierTransitions(journey, stage)];
+}
+
+/** The sources that can have arrived when the part of the journey at `path` is evaluated. */
+export function sourcesAt(journey: Journey, path: Path): SignalSource[] {
+  const transitions = transitionsBefore(journey, path);
+  return transitions ? toSources(journey, transitions.flatMap(awaitedSignals)) : [];
 }
 
 /** A filter that is still being written must not spread its error, and one with a comment cannot be embedded. */
 const finishedFilter = (rule: Value | undefined, key = "where"): string[] => {
   const filter = textOf(valueAt(rule, [key])).trim();
   const isFinished = flattenRows(parseCondition(filter)).every((row) => missingRowInput(row) === undefined);
-  return filter !== "" && isFinished && maskNestedParts(filter) !== undefined ? [filter] : [];
+  return filter !== "" && isFinished && !lacksOperand(filter) && maskNestedParts(filter) !== undefined ? [filter] : [];
 };
 
 const SIGNAL_ONLY_NAMES = new Set("signal true false null in has size int double string bool".split(" "));

@@ -13,16 +13,17 @@ import { allActionPaths } from "../../../document/actions";
 import type { ValidationFinding } from "../checks";
 import { type Edit, combineEdits, planJourneyEdit, setOrRemove } from "../edits";
 import { type ItemFields, type KeptField, printKeptField, readKeptFields } from "./kept-fields";
+import { type SignalKnowledge, printMeantField } from "./meant-fields";
+import { triggerEvents } from "./meant-offers";
 import { type OfferedField, listOfferedFields } from "./offers";
 import { type VariableUse, findVariableUses } from "./reads";
-import { type FieldsBySignal, isAmountInText, receivedFieldTitle } from "./received";
+import { isAmountInText, receivedFieldTitle } from "./received";
 import { allAwaitedSignals, entrySignals, sourceFilter } from "./sources";
 
 /** The text of each template, followed by those of its other languages. */
 export type TemplateTexts = ReadonlyMap<string, readonly string[]>;
 
-export interface SignalDataContext {
-  received: FieldsBySignal;
+export interface SignalDataContext extends SignalKnowledge {
   templates: TemplateTexts;
 }
 
@@ -81,13 +82,14 @@ function itemsToKeep(use: VariableUse | undefined, isListOfObjects: boolean): It
 }
 
 function newKeptField(journey: Journey, root: Value, offered: OfferedField, use: VariableUse | undefined): KeptField {
-  const { name, source, field } = offered;
+  const { name, source, field, meant } = offered;
   return {
     name,
     source,
     path: field.path,
+    ...(meant && { value: meant.expression }),
     isAmount: isAmountInText(field),
-    items: itemsToKeep(use, field.example.startsWith("[{")),
+    items: itemsToKeep(use, meant ? meant.kind === "items" : field.example.startsWith("[{")),
     filter: sourceFilter(journey, root, source),
   };
 }
@@ -119,10 +121,25 @@ function followEdit(field: KeptField, before: JourneyReading, after: JourneyRead
   };
 }
 
+/** A meaning's field takes the expression of the trigger's new event, so that an email survives a change of application. */
+function followTriggerEvents(field: KeptField, before: JourneyReading, after: JourneyReading, known: SignalKnowledge) {
+  if (field.value === undefined || !field.source.isTrigger) return field;
+
+  const expressionIn = ({ journey, value }: JourneyReading) =>
+    printMeantField(
+      triggerEvents(journey, value, known.meanings),
+      entrySignals(journey),
+      ({ fields }) => fields[field.path],
+    );
+  const value = expressionIn(after);
+  return value === undefined || value === expressionIn(before) ? field : { ...field, value };
+}
+
 /** Wraps any edit. A field that it starts to read is kept, and one whose last reader it removes is dropped. */
 export const withSignalFieldsKept =
-  (edit: Edit, { received, templates }: SignalDataContext): Edit =>
+  (edit: Edit, context: SignalDataContext): Edit =>
   (text) => {
+    const { received, meanings, templates } = context;
     const gesture = edit(text);
     const before = parseJourney(text);
     if (gesture.changes.length === 0 || !("journey" in before)) return gesture;
@@ -136,11 +153,13 @@ export const withSignalFieldsKept =
         const { name } = field;
         const isDropped = usedBefore.has(name) && !usedAfter.has(name) && !templateUses.has(name);
         if (isDropped) return setOrRemove(variablePath(name), undefined);
-        return writeKeptField(root, followEdit(field, before, { journey, value: root }, uses.get(name)));
+        const after = { journey, value: root };
+        const followed = followEdit(field, before, after, uses.get(name));
+        return writeKeptField(root, followTriggerEvents(followed, before, after, context));
       });
 
       const added = [...usedAfter].filter((name) => valueAt(root, variablePath(name)) === undefined);
-      const offered = added.length > 0 ? listOfferedFields(journey, root, received) : [];
+      const offered = added.length > 0 ? listOfferedFields(journey, root, received, meanings) : [];
       const declared = offered
         .filter(({ name }) => added.includes(name))
         .flatMap((one) => writeKeptField(root, newKeptField(journey, root, one, uses.get(one.name))));
@@ -161,9 +180,13 @@ function passValuesToEmail(root: Value, email: Path, uses: Map<string, VariableU
   return [...written, ...removed];
 }
 
-function planTemplateEdits(journey: Journey, root: Value, { received, templates }: SignalDataContext): Edit[] {
+function planTemplateEdits(
+  journey: Journey,
+  root: Value,
+  { received, meanings, templates }: SignalDataContext,
+): Edit[] {
   const kept = readKeptFields(root);
-  const offered = listOfferedFields(journey, root, received);
+  const offered = listOfferedFields(journey, root, received, meanings).filter(({ meant }) => !meant?.isOwn);
   const names = new Set([...kept, ...offered].map(({ name }) => name));
   const known = listEmailPaths(root).filter((email) => templates.has(templateAt(root, email)));
   const unknown = listEmailPaths(root).filter((email) => !templates.has(templateAt(root, email)));
@@ -197,7 +220,7 @@ export function lacksFields(journey: Journey, root: Value, email: Path, context:
   const kept = readKeptFields(root);
   return [...uses].some(([name, { items }]) => {
     if (valueAt(root, variablePath(name)) === undefined)
-      return listOfferedFields(journey, root, context.received).some((one) => one.name === name);
+      return listOfferedFields(journey, root, context.received, context.meanings).some((one) => one.name === name);
     const keptItems = kept.find((field) => field.name === name)?.items;
     return keptItems !== undefined && (!items || [...items.keys()].some((path) => !keptItems.has(path)));
   });
@@ -206,7 +229,16 @@ export function lacksFields(journey: Journey, root: Value, email: Path, context:
 const warningAt = (path: Path, message: string): ValidationFinding => ({ path, message, warning: true, blank: false });
 
 export function checkSignalFields(journey: Journey, root: Value, context: SignalDataContext): ValidationFinding[] {
-  const orphans = readKeptFields(root).flatMap(({ name, path, source: { isTrigger, types } }) => {
+  const events = triggerEvents(journey, root, context.meanings);
+  const orphans = readKeptFields(root).flatMap(({ name, path, value, source: { isTrigger, types } }) => {
+    // Until the meanings have loaded, no trigger has any fields.
+    const canBeLost = value !== undefined && isTrigger && !!context.meanings?.kinds.length;
+    if (canBeLost && !events.some(({ fields }) => path in fields))
+      return warningAt(
+        variablePath(name),
+        `A step uses “${receivedFieldTitle(path)}”, which the trigger no longer has.`,
+      );
+
     const available = isTrigger ? entrySignals(journey) : allAwaitedSignals(journey);
     if (types.some((type) => available.includes(type))) return [];
     const reason = isTrigger ? "which does not start this journey" : "which no step waits for";

@@ -1,7 +1,8 @@
-// Loads what the builder needs to keep signal fields: the texts of the templates that the journey sends.
+// Loads what the builder needs to keep signal fields: the meanings, and the texts of the templates that the journey sends.
 import { useMemo } from "react";
 import { call, useApiQuery } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
+import { useVocabulary } from "../../../api/signals/wording";
 import type { Value } from "../../../document";
 import type { FieldsBySignal } from "./received";
 import { type SignalDataContext, listEmailPaths, templateAt } from "./sync";
@@ -25,10 +26,11 @@ export async function loadTemplateTexts(workspace: string, names: readonly strin
 
 export function useSignalData(workspace: string, root: Value, received: FieldsBySignal): SignalDataContext {
   const names = listSentTemplates(root);
+  const meanings = useVocabulary(workspace);
   const { data } = useApiQuery(
     ["texts of templates", workspace, ...names],
     (signal) => loadTemplateTexts(workspace, names, signal),
     { every: 60_000, keep: 2 },
   );
-  return useMemo(() => ({ received, templates: new Map(data) }), [received, data]);
+  return useMemo(() => ({ received, meanings, templates: new Map(data) }), [received, meanings, data]);
 }

@@ -1,7 +1,11 @@
 // The form for a path definition: its stages, touchpoints, goal, ends and variables.
-import { useId, useState } from "react";
+import { useState } from "react";
 import { fieldExpression, useCatalogue } from "../../../api/signals/catalogue";
+import { onlyTypes, useSignalChoices } from "../../../api/signals/signal-choices";
 import { Button, Checkbox, Chip, IconButton, Panel, MutedText, SelectField, TextField } from "../../../components";
+import type { Choice } from "../../../components/combobox";
+import { ComboboxField } from "../../../components/combobox-field";
+import { fieldChoices } from "../../../components/field-picker";
 import style from "./definitions.module.css";
 import * as model from "./model";
 
@@ -14,39 +18,35 @@ interface SignalsFieldProps {
   label: string;
   hint?: string;
   signals: readonly string[];
-  /** The ID of a list of known signal types. */
-  known: string;
+  known: readonly Choice[];
   /** A sequence may name a type more than once. */
   repeatable?: boolean;
   set: (signals: string[]) => void;
 }
 
 function SignalsField({ label, hint, signals, known, repeatable, set }: SignalsFieldProps) {
-  const [typed, setTyped] = useState("");
-  const add = () => {
+  const add = (typed: string) => {
     const all = [...signals, ...typed.split(/[\s,]+/).filter((type) => type !== "")];
     if (all.length > signals.length) set(repeatable ? all : [...new Set(all)]);
-    setTyped("");
   };
+  const titleOf = (type: string) => known.find(({ value }) => value === type)?.title ?? type;
   return (
     <div className={style.signals}>
-      <TextField
+      <ComboboxField
         label={label}
         hint={hint}
-        code
-        list={known}
-        placeholder="Type a signal, then press Enter"
-        value={typed}
-        onChange={({ target }) => setTyped(target.value)}
-        onKeyDown={({ key }) => key === "Enter" && add()}
-        onBlur={add}
+        placeholder="Search, or enter a name"
+        value=""
+        choices={known}
+        toValue={String}
+        choose={add}
       />
       {signals.length > 0 && (
         <div className={style.chips}>
           {signals.map((type, at) => (
             // oxlint-disable-next-line react/no-array-index-key
             <Chip key={at} description={type} remove={() => set(signals.filter((_, other) => other !== at))}>
-              <code>{type}</code>
+              {titleOf(type) === type ? <code>{type}</code> : titleOf(type)}
             </Chip>
           ))}
         </div>
@@ -67,7 +67,7 @@ function StageFields({
   stage,
   index,
   known,
-}: Props & { stage: model.Stage; index: number; known: string }) {
+}: Props & { stage: model.Stage; index: number; known: readonly Choice[] }) {
   const title = stage.name || `stage ${index + 1}`;
   const isLast = index === definition.stages.length - 1;
   const move = (to: number) => edit(model.moveStage(index, to));
@@ -195,7 +195,7 @@ function OutcomeFields({ definition, edit }: Props) {
   );
 }
 
-function VariableFields({ definition: { variables }, edit, known }: Props & { known: string }) {
+function VariableFields({ definition: { variables }, edit, known }: Props & { known: readonly Choice[] }) {
   const [typed, setTyped] = useState("");
   const name = typed.trim();
   const isTaken = variables.some((variable) => variable.name === name);
@@ -204,12 +204,12 @@ function VariableFields({ definition: { variables }, edit, known }: Props & { kn
       <MutedText>Reports can split paths by a variable, such as a plan, or sum it, such as revenue.</MutedText>
       {variables.map((variable) => (
         <div key={variable.name} className={style.variable}>
-          <TextField
+          <ComboboxField
             label={variable.name}
-            code
-            list={known}
             value={variable.from}
-            onChange={({ target }) => edit(model.setVariable(variable.name, target.value))}
+            choices={known}
+            toValue={String}
+            choose={(from) => edit(model.setVariable(variable.name, from))}
           />
           <IconButton
             icon="close"
@@ -248,8 +248,11 @@ function unusedName(stages: readonly model.Stage[]): string {
 
 export function DefinitionForm({ workspace, definition, edit }: Props & { workspace: string }) {
   const types = useCatalogue(workspace).data?.types ?? [];
-  const fields = new Set(types.flatMap(({ data }) => data.map(({ path }) => fieldExpression("signal.data", path))));
-  const [typeList, fieldList] = [useId(), useId()];
+  const fields = types.flatMap(({ data }) =>
+    data.map(({ path, example }) => ({ expression: fieldExpression("signal.data", path), example })),
+  );
+  const typeList = onlyTypes(useSignalChoices(workspace));
+  const fieldList = fieldChoices([{ name: "Fields of signals", fields }]);
   return (
     <>
       <Panel title="General">
@@ -287,16 +290,6 @@ export function DefinitionForm({ workspace, definition, edit }: Props & { worksp
       <Panel title="Variables">
         <VariableFields definition={definition} edit={edit} known={fieldList} />
       </Panel>
-      <datalist id={typeList}>
-        {types.map(({ type }) => (
-          <option key={type} value={type} />
-        ))}
-      </datalist>
-      <datalist id={fieldList}>
-        {[...fields].map((field) => (
-          <option key={field} value={field} />
-        ))}
-      </datalist>
     </>
   );
 }

@@ -1,0 +1,64 @@
+// The choices of the signal picker: what customers do in each application, and then every signal type.
+import { useMemo } from "react";
+import { emailSignalTitles, signalTitle } from "../../document/wording/signals";
+import { type BusinessEvent, isInUse } from "../../document/wording/vocabulary";
+import { useRead } from "../core/read";
+import { Integrations } from "../integrations/integrations";
+import { useCatalogue } from "./catalogue";
+import { OWN_SOURCE, useMeanings } from "./meanings";
+import { useVocabulary } from "./wording";
+
+export interface SignalChoice {
+  /** A signal type, or the result of `eventChoiceValue`. */
+  value: string;
+  title: string;
+  detail?: string;
+  group: string;
+  event?: BusinessEvent;
+}
+
+const NOT_RECEIVED = "not received yet";
+
+/** It contains a space, so it cannot be mistaken for a type. */
+export const eventChoiceValue = ({ meaning, source }: BusinessEvent) => `${meaning} ${source}`;
+
+/** The choices that stand for a single type. A form that cannot write a condition offers only these. */
+export const onlyTypes = (choices: readonly SignalChoice[]) => choices.filter(({ event }) => !event);
+
+/** `named` are more types to offer, such as those that a draft uses. */
+export function useSignalChoices(workspace: string, named: readonly string[] = []): SignalChoice[] {
+  const vocabulary = useVocabulary(workspace);
+  const sources = useMeanings(workspace).data?.sources;
+  const received = useCatalogue(workspace).data?.types;
+  const integrations = useRead(Integrations.method.list, { workspace }, { every: 30_000 }).data?.integrations;
+  const namedTypes = named.join(" ");
+
+  return useMemo(() => {
+    const sourceTitle = (name: string) =>
+      name === OWN_SOURCE ? "Your own signals" : (sources?.find((source) => source.name === name)?.title ?? "Sojourn");
+    const events = vocabulary.events.filter(isInUse).map((event) => ({
+      value: eventChoiceValue(event),
+      title: event.sentence,
+      detail: event.received ? undefined : NOT_RECEIVED,
+      group: sourceTitle(event.source),
+      event,
+    }));
+
+    const presets = (integrations ?? []).flatMap(({ incoming, preset }) => (incoming && preset ? [preset] : []));
+    const groups = new Map([
+      ...presets.flatMap(({ title, signals }) => signals.map(({ type }) => [type, `All signals of ${title}`] as const)),
+      ...[...emailSignalTitles.keys()].map((type) => [type, "Emails"] as const),
+    ]);
+    const arrived = new Set(received?.filter(({ lastSeen }) => lastSeen !== undefined).map(({ type }) => type));
+    const others = [...(received ?? []).map(({ type }) => type), ...namedTypes.split(" ")]
+      .filter((type) => type !== "" && !groups.has(type))
+      .toSorted();
+    const types = [...new Set([...others, ...groups.keys()])].map((type) => ({
+      value: type,
+      title: signalTitle(type, { vocabulary }),
+      detail: arrived.has(type) || emailSignalTitles.has(type) || !received ? undefined : NOT_RECEIVED,
+      group: groups.get(type) ?? (events.length > 0 || presets.length > 0 ? "Other signals" : "Signals"),
+    }));
+    return [...events, ...types];
+  }, [vocabulary, sources, received, integrations, namedTypes]);
+}
