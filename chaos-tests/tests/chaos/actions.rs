@@ -1,6 +1,7 @@
 //! Outgoing webhooks, integrations, event streams, tasks and workers.
 
 mod after_commit;
+mod connecting;
 mod endpoint_trials;
 mod endpoints;
 mod event_streams;
