@@ -28,6 +28,7 @@ const EDITS: &[(&str, &str)] = &[
     ("hook delete form", "deleted hook form"),
     ("stream delete outcomes", "deleted stream outcomes"),
     ("signal title put web.signup Joined", "changed titles web.signup"),
+    ("signal meaning delete web.order", "deleted meanings "),
     ("dashboard delete growth", "deleted dashboard growth"),
     ("view put mine /paths", "saved view mine"),
     ("alert recipient delete --email ops@example.org", "changed alerts "),

@@ -146,6 +146,7 @@ pub(crate) async fn fold<S: Send + 'static>(
         journey: journey.name.clone(),
         goal: goal.clone(),
         sends_messages: sends_messages(paths, space, journey),
+        has_blocking_entries: has_blocking_entries(journey),
         email_window: DEFAULT_PURCHASE_WINDOW_SPAN,
     };
     // With `once_per`, a signal of any age can show that a later one is only a repeat.
@@ -168,6 +169,19 @@ pub(crate) fn history_warnings(
     // The goal's own types have been recorded since it was published, so there is nothing to advise.
     let discarded = discarded.map(|(message, _)| message);
     discarded.into_iter().chain(expiry_warning(api, space, start, false)).collect()
+}
+
+/// Whether the live version has an entry rule that leads straight to an end without actions,
+/// besides its ordinary ones. Such a rule keeps a late failure from reopening a paid invoice.
+fn has_blocking_entries(journey: &JourneyView) -> bool {
+    let Some(live) = journey.live().and_then(|version| version.compiled.as_deref().ok()) else {
+        return false;
+    };
+    let is_blocking = |stage: usize| {
+        live.stages.get(stage).is_some_and(|stage| stage.end.is_some() && stage.enter.is_empty())
+    };
+    live.entry.iter().any(|rule| is_blocking(rule.stage))
+        && !live.entry.iter().all(|rule| is_blocking(rule.stage))
 }
 
 fn first_publication(journey: &JourneyView) -> i64 {

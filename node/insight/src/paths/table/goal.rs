@@ -43,6 +43,9 @@ pub(crate) struct GoalSource {
     pub goal: SignalGoal,
     /// Whether any version of the journey sends its customers messages.
     pub sends_messages: bool,
+    /// Whether an entry rule starts executions only to end them, so that they cannot start later.
+    /// Those are not entries.
+    pub has_blocking_entries: bool,
     /// How long after an email a signal counts for it.
     pub email_window: Span,
 }
@@ -153,6 +156,12 @@ pub(super) fn write_goal_cases(
         let facts = reader.read(customer);
         let mut cases = CaseWriter { writer: &mut *writer, customer, count: 0 };
         for found in source.goal.results(&facts.runs, &facts.signals, source.sends_messages) {
+            let run = &facts.runs[found.run];
+            let ended_at_once = run.ended_at == run.entry.arrival && run.first_message.is_none();
+            if source.has_blocking_entries && ended_at_once {
+                continue;
+            }
+
             let activity = match found.result {
                 GoalResult::InTime => REACHED_ACTIVITY,
                 GoalResult::BeforeMessage => BEFORE_MESSAGE_ACTIVITY,
