@@ -18,6 +18,12 @@ test("each web link in an email is found once, and a personalised link is identi
   ]);
 });
 
+test("a button's label has neither Outlook's padding nor entities", () => {
+  const padding = "<!--[if mso]><i hidden>&emsp;&#8203;</i><![endif]-->";
+  const [link] = findLinks(`<a href="https://a.org/">${padding}<span>See what&rsquo;s new &rarr;</span>${padding}</a>`);
+  expect(link?.label).toBe("See what’s new →");
+});
+
 test("clicks on all variants of a personalised link are summed", () => {
   const links = findLinks('<a href="https://a.org/{{ vars.id }}">Order</a><a href="https://a.org/help">Help</a>');
   const clicked = ["help", "1", "2"].map((path) => ({ url: `https://a.org/${path}`, clicks: 1 }));

@@ -10,7 +10,12 @@ export interface EmailLink {
   label: string;
 }
 
-const namedEntities: Partial<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: " " };
+// prettier-ignore
+const namedEntities: Partial<Record<string, string>> = {
+  amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: " ", ensp: " ", emsp: " ", thinsp: " ", zwnj: "", shy: "",
+  lsquo: "‘", rsquo: "’", ldquo: "“", rdquo: "”", laquo: "«", raquo: "»", lsaquo: "‹", rsaquo: "›", larr: "←", rarr: "→",
+  ndash: "–", mdash: "—", hellip: "…", bull: "•", middot: "·", euro: "€", pound: "£", copy: "©", reg: "®", trade: "™",
+};
 
 const decodeEntities = (html: string) =>
   html.replaceAll(/&(?:#(x[\da-f]{1,5}|\d{1,6})|([a-z]+));/gi, (whole, code?: string, name?: string) =>
@@ -23,8 +28,12 @@ const LIQUID_START_PATTERN = /\{[{%]|%7B%/i;
 const UNSUBSCRIBE_PATH = "/mail/preview";
 
 function labelOf(content: string): string {
-  const text = content.replaceAll(/<[^>]*>/g, "").trim() || /\salt="([^"]*)"/.exec(content)?.[1];
-  return decodeEntities(text ?? "").replaceAll(/\s+/g, " ");
+  // A button has comments with padding that only Outlook shows.
+  const visible = content.replaceAll(/<!--.*?-->/gs, "");
+  const text = visible.replaceAll(/<[^>]*>/g, "").trim() || /\salt="([^"]*)"/.exec(visible)?.[1];
+  return decodeEntities(text ?? "")
+    .replaceAll(/\s+/g, " ")
+    .trim();
 }
 
 /** The web links in HTML whose values have not been filled in, each once. */
