@@ -5,6 +5,7 @@ import { ScreenReaderText } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { isGeneratedJourney } from "../../format/states";
 import type { JourneyInfo } from "../../api";
+import type { GoalSummary } from "../../api/analytics/goal-periods";
 import style from "./home.module.css";
 
 export const inProgressFilter: Filter = { status: ["active", "held"] };
@@ -39,6 +40,17 @@ export function recordsForMeasure(span: string, measure: Measure, journeys: stri
     [order]: [span],
   };
   return { page: "executions", filter, order, newest: order !== "due" || undefined };
+}
+
+/** Where a count of conversions leads if it includes signal goals, whose records cannot be listed. */
+export function routeOfGoalCount(
+  goals: GoalSummary | undefined,
+  measure: Measure,
+  journey?: string,
+): Route | undefined {
+  if (measure !== "converted" || !goals) return undefined;
+  if (journey === undefined) return goals.journeys.length > 0 ? { page: "journeys" } : undefined;
+  return goals.journeys.includes(journey) ? { page: "journey", name: journey } : undefined;
 }
 
 /** A count that links to its records. `what` describes it for screen readers. */

@@ -15,6 +15,7 @@ import {
   importedMessageSummary,
   isPeriodFullyCounted,
 } from "../../api/analytics/daily";
+import type { WithGoals } from "../../api/analytics/goal-periods";
 import {
   RelativeChange,
   type LinkedCount,
@@ -23,8 +24,10 @@ import {
   HeadlineMetric,
   InProgressMetric,
   recordsForMeasure,
+  routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
+import { RevenueMetric } from "./revenue";
 
 const measures = [
   { measure: "entered", name: "Entered", colour: "var(--in-progress)" },
@@ -41,12 +44,12 @@ type Measure = (typeof measures)[number]["measure"];
 const isMidnight = (at: bigint) => parseDay(dayKey(at))?.getTime() === toDate(at).getTime();
 
 function linkedPeriodCount(
-  all: DailyCountsResponse,
+  all: WithGoals<DailyCountsResponse>,
   period: DailyPeriod | undefined,
   measure: Measure,
   journey?: string,
 ): LinkedCount | undefined {
-  if (!period) return undefined;
+  if (!period || (measure === "converted" && !all.goals)) return undefined;
   const { from, to } = period;
   const span =
     isMidnight(from) && isMidnight(to)
@@ -54,7 +57,9 @@ function linkedPeriodCount(
       : `${toDate(from).toISOString()}..${toDate(to).toISOString()}`;
   return {
     value: periodCount(period, measure, journey),
-    to: recordsForMeasure(span, measure, journeyFilterForCount([all.current, all.previous], journey)),
+    to:
+      routeOfGoalCount(all.goals, measure, journey) ??
+      recordsForMeasure(span, measure, journeyFilterForCount([all.current, all.previous], journey)),
     atLeast: !isPeriodFullyCounted(all, period),
   };
 }
@@ -73,7 +78,7 @@ export function DayMetrics({
   all,
   journeys,
 }: {
-  all: DailyCountsResponse | undefined;
+  all: WithGoals<DailyCountsResponse> | undefined;
   journeys: readonly JourneyInfo[];
 }) {
   return (
@@ -87,7 +92,7 @@ export function DayMetrics({
             count={all && linkedPeriodCount(all, all.current, measure)}
             chart={all && <Sparkline values={dailySeries(all, measure)} colour={colour} />}
           >
-            {all && isPeriodFullyCounted(all, all.previous) && (
+            {all && isPeriodFullyCounted(all, all.previous) && (measure !== "converted" || all.goals) && (
               <>
                 <RelativeChange
                   now={periodCount(all.current, measure)}
@@ -104,6 +109,7 @@ export function DayMetrics({
             )}
           </HeadlineMetric>
         ))}
+        <RevenueMetric title="Revenue from journeys" goals={all?.goals} />
       </div>
       {all && !isPeriodFullyCounted(all, all.current) && (
         <Notice tone="warn">
@@ -193,7 +199,7 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
   );
 }
 
-export const dayColumns = (all: DailyCountsResponse | undefined): Column<JourneyInfo>[] => [
+export const dayColumns = (all: WithGoals<DailyCountsResponse> | undefined): Column<JourneyInfo>[] => [
   {
     key: "entered",
     title: "Entered",

@@ -20,12 +20,14 @@ import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, JourneyState, type JourneyReports, useRead, useReports } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useDailyCounts } from "../../api/analytics/daily";
+import { useDaysWithGoals, useWeeksWithGoals } from "../../api/analytics/goal-periods";
 import { type SuccessRate, useSuccessRates } from "../../api/analytics/goals";
 import { useIsSample } from "../../api/journeys/sample";
 import { inProgressFilter } from "./counts";
 import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
 import { EmailPanel, useEmailDeliveryMode } from "./email";
 import style from "./home.module.css";
+import { GoalProblems, revenueColumns } from "./revenue";
 import { COMPARISON_LABEL, useWeeklyCounts, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
@@ -115,12 +117,13 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
   const seesReports = useCan("reports.read");
   const seesRecords = useCan("executions.read");
   const chosen = place.period ?? "30d";
-  const daily = useDailyCounts(workspace, chosen === "week" ? 30 : Number.parseInt(chosen), chosen !== "week");
+  const dayCount = chosen === "week" ? 30 : Number.parseInt(chosen);
+  const daily = useDaysWithGoals(workspace, useDailyCounts(workspace, dayCount, chosen !== "week"));
   // A cluster whose upgrade is not finished has no daily counts.
   const lacksDays = !seesReports || (daily.data === undefined && daily.error?.passing === false);
   const byWeek = seesRecords && (chosen === "week" || (lacksDays && place.period === undefined));
   const byDay = seesReports && !byWeek;
-  const weeks = useWeeklyCounts(workspace, byWeek);
+  const weeks = useWeeksWithGoals(workspace, useWeeklyCounts(workspace, byWeek));
   const counts = byWeek ? weeks : daily;
   const isSample = useIsSample(workspace);
   const delivery = useEmailDeliveryMode(workspace, journeys);
@@ -132,11 +135,8 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       <AttentionPanel workspace={workspace} delivery={delivery} />
     </Suspense>
   );
-  const columns = journeyColumns(
-    byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [],
-    reports,
-    rateOf,
-  );
+  const periodColumns = byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [];
+  const columns = journeyColumns([...periodColumns, ...revenueColumns(counts.data?.goals)], reports, rateOf);
 
   return (
     <Page
@@ -177,6 +177,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       {hasNumbers && (byWeek || byDay) && !counts.data && counts.error && (
         <ErrorBox error={counts.error} again={counts.again} />
       )}
+      {hasNumbers && <GoalProblems goals={counts.data?.goals} error={counts.goalError} />}
       {hasNumbers && byDay ? (
         <div className={style.overview}>
           <DayTrend all={daily.data} />

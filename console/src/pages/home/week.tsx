@@ -4,6 +4,7 @@ import { pluralise } from "../../format/numbers";
 import { formatDate, dayKey, toDate, zoneName } from "../../format/times";
 import { call, Executions, type JourneyInfo, useApiQuery, useCount } from "../../api";
 import { journeyTotal } from "../../api/analytics/daily";
+import type { WithGoals } from "../../api/analytics/goal-periods";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
   RelativeChange,
@@ -15,8 +16,10 @@ import {
   inProgressFilter,
   type Measure,
   recordsForMeasure,
+  routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
+import { RevenueMetric } from "./revenue";
 
 export function useWeeklyCounts(workspace: string, when: boolean) {
   const timeZone = zoneName();
@@ -29,7 +32,7 @@ export function useWeeklyCounts(workspace: string, when: boolean) {
 
 /** The count of one period, in one journey or in all. */
 export function linkedPeriodCount(
-  all: CountByWeekResponse,
+  all: WithGoals<CountByWeekResponse>,
   period: PeriodCounts,
   measure: Measure,
   journey?: string,
@@ -40,15 +43,17 @@ export function linkedPeriodCount(
       : `${dayKey(period.from)}..${dayKey(period.to - 1n)}`;
   return {
     value: journey === undefined ? journeyTotal(period.journeys, measure) : (period.journeys[journey]?.[measure] ?? 0n),
-    to: recordsForMeasure(span, measure, journeyFilterForCount([period, ...all.weeks], journey)),
+    to:
+      routeOfGoalCount(all.goals, measure, journey) ??
+      recordsForMeasure(span, measure, journeyFilterForCount([period, ...all.weeks], journey)),
     atLeast: all.atLeast,
   };
 }
 
 /** This week's count, and last week's up to the same moment. */
-export function weekComparisonOf(all: CountByWeekResponse | undefined, measure: Measure, journey?: string) {
+export function weekComparisonOf(all: WithGoals<CountByWeekResponse> | undefined, measure: Measure, journey?: string) {
   const [week, before] = [all?.weeks.at(-1), all?.previousToDate];
-  if (!all || !week || !before) return undefined;
+  if (!all || !week || !before || (measure === "converted" && !all.goals)) return undefined;
   return {
     now: linkedPeriodCount(all, week, measure, journey),
     before: linkedPeriodCount(all, before, measure, journey),
@@ -108,7 +113,7 @@ export function weekLabel(all: CountByWeekResponse | undefined): string | undefi
 
 interface WeekMetricsProps {
   workspace: string;
-  all: CountByWeekResponse | undefined;
+  all: WithGoals<CountByWeekResponse> | undefined;
   journeys: readonly JourneyInfo[];
 }
 
@@ -139,6 +144,7 @@ export function WeekMetrics({ workspace, all, journeys }: WeekMetricsProps) {
         {renderComparison("entered", "Entered")}
         {renderComparison("exited", "Exited")}
         {renderComparison("converted", "Converted")}
+        <RevenueMetric title="Revenue this week" goals={all?.goals} />
         <HeadlineMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
           <CountLink count={overdue} what="overdue" /> overdue,{" "}
           <CountLink count={all?.nextWeek && linkedPeriodCount(all, all.nextWeek, "due")} what="deadlines next week" />{" "}
