@@ -32,7 +32,7 @@ export function adjustUnitForStripe(keys: CurrencyKeys, purchase = ""): Currency
 /** The values of a purchase's currency property, most frequent first. They are `undefined` until they are known. */
 export function useCurrencies(
   workspace: string,
-  purchase = "",
+  { activity = "", purchase }: Pick<Card, "purchase"> & { activity: string | undefined },
   property: string | undefined,
   period: string | undefined,
 ) {
@@ -40,7 +40,8 @@ export function useCurrencies(
     title: "Currencies",
     type: "bar",
     metric: "events",
-    activities: [purchase],
+    purchase,
+    activities: [activity],
     by: property,
     where: { [property ?? ""]: { not: null } },
   };

@@ -3,6 +3,7 @@ import type { PropertyConditions } from "../../routing/conditions";
 import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";
 import { type ApiQueryOptions, queryClient, useRead } from "../core/read";
 import { useLongReport } from "./long-reports";
+import type { PurchaseRule } from "./purchase";
 
 export * from "../generated/sojourn/v1/dashboards_pb";
 
@@ -54,6 +55,7 @@ export interface Card extends MeasureTerm {
   filter?: readonly unknown[];
   goals?: readonly string[];
   variables?: Readonly<Record<string, string>>;
+  purchase?: PurchaseRule;
   period?: string;
   period_of?: "starts" | "events";
   compare?: ComparisonPeriod;

@@ -1,18 +1,31 @@
-// The state of a form that chooses the signals for a ready-made report. The browser remembers the choices for each workspace.
+// The state of a form that chooses the signals for a ready-made report. The workspace's purchase fills in the purchase and
+// its amount. The browser remembers the other choices for each workspace.
+import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
-import { useCatalogue } from "../signals/catalogue";
+import { type SignalType, SignalTypeSchema, useCatalogue } from "../signals/catalogue";
+import { amountOf, type BusinessEvent, usePurchaseChoice } from "../signals/meanings";
 import { useSignalTitles } from "../signals/signal-titles";
 import { currencyKeys, findCurrencyProperty, useCurrencies, adjustUnitForStripe } from "./currencies";
+import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, purchaseRuleOf } from "./purchase";
 import {
   completeChoices,
   propertiesOfSignal,
   type RoleChoices,
+  type RoleOption,
   roleOptions,
   type SignalRole,
   signalRoles,
 } from "./signal-roles";
 
 type StoredChoices = RoleChoices & { currency?: string };
+
+interface ChoiceSelect {
+  label: string;
+  hint?: string;
+  value: string | undefined;
+  options: RoleOption[];
+  set: (value: string) => void;
+}
 
 const storageKey = (workspace: string) => `signal choices ${workspace}`;
 
@@ -32,6 +45,21 @@ function storeChoices(workspace: string, choices: StoredChoices) {
   }
 }
 
+/** Describes a card's purchases like a signal type. They have their signals' fields, an amount and perhaps a currency. */
+function purchaseAsSignalType(event: BusinessEvent, types: readonly SignalType[]): SignalType {
+  const received = types.filter(({ type }) => event.on.includes(type)).flatMap(({ data }) => data);
+  const added = event.fields["currency"] ? ["purchase.amount", "purchase.currency"] : ["purchase.amount"];
+  const paths = new Set(received.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => path));
+  return create(SignalTypeSchema, {
+    type: PURCHASE_ACTIVITY,
+    lastSeen: 0n,
+    data: [...added, ...paths].map((path) => ({ path, kind: "text" })),
+  });
+}
+
+const isAboutPurchase = (role: SignalRole) => role === "purchase" || role === "amount";
+const isAddedByPurchase = ({ value }: RoleOption) => value === PURCHASE_ACTIVITY || value.startsWith("event.purchase.");
+
 /** If the purchases in `period` have several currencies, the form also asks for one. */
 export function useSignalChoices(workspace: string, roles: readonly SignalRole[], period?: string) {
   const [chosen, setChosen] = useState(() => loadChoices(workspace));
@@ -42,18 +70,30 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
 
   const catalogue = useCatalogue(workspace);
   const titles = useSignalTitles(workspace);
-  const types = catalogue.data?.types ?? [];
-  const choices = completeChoices(roles, types, chosen);
-  const selects = roles.map((role) => ({
+  const known = usePurchaseChoice(workspace);
+  const event = known.purchase && (amountOf(known.purchase) || !roles.includes("amount")) ? known.purchase : undefined;
+  const purchase = event && purchaseRuleOf(event);
+  const needsSource = known.isUndecided && !known.purchase;
+
+  const received = catalogue.data?.types ?? [];
+  const types = event ? [purchaseAsSignalType(event, received), ...received] : received;
+  const given = event ? { ...chosen, purchase: PURCHASE_ACTIVITY, amount: PURCHASE_AMOUNT } : chosen;
+  const choices: RoleChoices = needsSource || !known.isLoaded ? {} : completeChoices(roles, types, given);
+
+  const asked = needsSource ? [] : roles.filter((role) => !event || !isAboutPurchase(role));
+  const selects = asked.map((role): ChoiceSelect => ({
     label: signalRoles[role].label,
     hint: signalRoles[role].hint,
     value: choices[role],
-    options: roleOptions(role, types, choices).map(({ value, label }) => ({ value, label: titles.of(label) })),
-    set: (value: string) => choose({ [role]: value }),
+    options: roleOptions(role, types, choices)
+      .filter((option) => !event || !isAddedByPurchase(option))
+      .map(({ value, label }) => ({ value, label: titles.of(label) })),
+    set: (value) => choose({ [role]: value }),
   }));
+  if (known.isUndecided) selects.unshift(known.select);
 
   const property = choices.amount && findCurrencyProperty(choices.amount, propertiesOfSignal(types, choices.purchase));
-  const { currencies, error } = useCurrencies(workspace, choices.purchase, property, period);
+  const { currencies, error } = useCurrencies(workspace, { activity: choices.purchase, purchase }, property, period);
   const currency = currencies?.find((code) => code === chosen.currency) ?? currencies?.[0];
   const hasSeveral = currencies !== undefined && currencies.length > 1;
   if (hasSeveral) {
@@ -68,12 +108,15 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
   }
 
   return {
-    selects,
+    selects: known.isLoaded ? selects : [],
     choices,
+    /** The card's `purchase`, if the choices come from the workspace's meanings. */
+    purchase,
+    needsSource,
     inCurrency:
       currency && property ? adjustUnitForStripe(currencyKeys(currency, property, !hasSeveral), choices.purchase) : {},
-    isLoaded: catalogue.data !== undefined && currencies !== undefined,
+    isLoaded: known.isLoaded && catalogue.data !== undefined && currencies !== undefined,
     isComplete: roles.every((role) => choices[role] !== undefined),
-    error: catalogue.error ?? error,
+    error: catalogue.error ?? known.error ?? error,
   };
 }

@@ -1,7 +1,19 @@
 // What the workspace's signal types mean, such as "an order was placed". Pages use a meaning only to write an ordinary
 // journey, goal or card.
-import { type BusinessEvent, type ListMeaningsResponse, Meanings } from "../generated/sojourn/v1/meanings_pb";
-import { type ReadState, useRead } from "../core/read";
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { useState } from "react";
+import { type ApiError, OperationError } from "../../format/api-error";
+import { currentUserName } from "../../format/me";
+import { useCan } from "../access/can";
+import { callWrite } from "../core/client";
+import { toApiError } from "../core/errors";
+import { queryClient, type ReadState, useRead } from "../core/read";
+import {
+  type BusinessEvent,
+  type ListMeaningsResponse,
+  Meanings,
+  PutMeaningsRequestSchema,
+} from "../generated/sojourn/v1/meanings_pb";
 
 export * from "../generated/sojourn/v1/meanings_pb";
 
@@ -28,3 +40,49 @@ export const keyOf = ({ fields }: Pick<BusinessEvent, "fields">) =>
 /** The expression for the event's amount, in the currency's main unit. */
 export const amountOf = ({ fields }: Pick<BusinessEvent, "fields">): string | undefined =>
   fields["total"] ?? fields["amount"];
+
+/** Changes the workspace's own meanings or its choice of purchases, and reloads them. */
+export async function saveMeanings(workspace: string, change: MessageInitShape<typeof PutMeaningsRequestSchema>) {
+  const request = create(PutMeaningsRequestSchema, change);
+  const saved = await callWrite(Meanings.method.put, { ...request, workspace, actor: currentUserName() });
+  await queryClient.invalidateQueries({ queryKey: [Meanings.typeName] });
+  return saved;
+}
+
+/**
+ * The workspace's purchase, and a select that asks for it if several applications report purchases. The answer is saved for
+ * everyone. If the user may not do that, it lasts as long as their form.
+ */
+export function usePurchaseChoice(workspace: string) {
+  const read = useMeanings(workspace);
+  const { purchase, purchaseChoices = [], sources = [] } = read.data ?? {};
+  const maySave = useCan("signals.define");
+  const [picked, setPicked] = useState<string>();
+  const [error, setError] = useState<ApiError>();
+
+  const choose = (source: string) => {
+    setPicked(source);
+    setError(undefined);
+    if (!maySave) return;
+    saveMeanings(workspace, { purchases: source }).catch((thrown: unknown) => setError(toWriteError(thrown)));
+  };
+
+  const current = purchaseChoices.find(({ source }) => source === picked) ?? purchase;
+  const titleOf = (source: string) => sources.find(({ name }) => name === source)?.title ?? source;
+  return {
+    purchase: current,
+    isLoaded: read.data !== undefined || read.error !== undefined,
+    /** Whether the workspace had not chosen when the form opened. */
+    isUndecided: purchaseChoices.length > 1 && (purchase === undefined || picked !== undefined),
+    select: {
+      label: "Count purchases from",
+      hint: "Several applications report purchases. Choose one, so that no sale is added twice.",
+      value: current?.source,
+      options: purchaseChoices.map(({ source }) => ({ value: source, label: titleOf(source) })),
+      set: choose,
+    },
+    error,
+  };
+}
+
+const toWriteError = (thrown: unknown) => (thrown instanceof OperationError ? thrown.apiError : toApiError(thrown));

@@ -4,6 +4,7 @@ import { useSignalChoices } from "../../api/analytics/use-signal-choices";
 import type { Broadcast } from "../../api/audiences/audiences";
 import { decodeWarnings } from "../../api/core/legacy";
 import { ErrorBox, LoadingSkeleton, MutedText, Notice, Panel, ReadResult } from "../../components";
+import { MeaningHint } from "../../components/meaning-hint";
 import { RequiredSelect } from "../../components/required-select";
 import { formatFixed, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
@@ -50,7 +51,7 @@ function RevenueFigures({ result }: { result: CardResult }) {
       </dl>
       <MutedText>
         A purchase counts if it came within {WINDOW_DAYS} days of this email, and before the customer’s next marketing
-        email.
+        email. Revenue is before refunds.
       </MutedText>
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
@@ -78,7 +79,7 @@ function ComputedRevenue({ workspace, card }: { workspace: string; card: Card })
 
 export function RevenuePanel({ workspace, broadcast }: { workspace: string; broadcast: Broadcast }) {
   const period = periodSinceCreation(broadcast);
-  const { selects, choices, inCurrency, isLoaded, isComplete, error } = useSignalChoices(
+  const { selects, choices, purchase, needsSource, inCurrency, isLoaded, isComplete, error } = useSignalChoices(
     workspace,
     ["purchase", "amount"],
     period,
@@ -87,6 +88,7 @@ export function RevenuePanel({ workspace, broadcast }: { workspace: string; broa
     title: "Revenue",
     type: "emails",
     period,
+    purchase,
     activities: [choices.purchase ?? ""],
     variable: choices.amount,
     window: `${WINDOW_DAYS}d`,
@@ -98,12 +100,15 @@ export function RevenuePanel({ workspace, broadcast }: { workspace: string; broa
       <div className={style.stack}>
         {error ? <ErrorBox error={error} /> : !isLoaded && <LoadingSkeleton lines={2} />}
         {isLoaded && isComplete && <ComputedRevenue workspace={workspace} card={card} />}
-        {isLoaded && !isComplete && <MutedText>Choose the signal that records a purchase, and its amount.</MutedText>}
+        {isLoaded && !isComplete && !needsSource && (
+          <MutedText>Choose the signal that records a purchase, and its amount.</MutedText>
+        )}
         <div className={style.pair}>
           {selects.map((select) => (
             <RequiredSelect key={select.label} {...select} />
           ))}
         </div>
+        {isLoaded && !purchase && !needsSource && <MeaningHint />}
       </div>
     </Panel>
   );

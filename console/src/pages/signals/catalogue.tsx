@@ -28,8 +28,10 @@ import {
   type SignalType,
   useCatalogue,
 } from "../../api/signals/catalogue";
+import { useMeanings } from "../../api/signals/meanings";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitleLookup } from "../../api/journeys/titles";
+import { MeaningPanel, meaningTitles, PurchasesPanel } from "./meanings/panel";
 import { SendSignal } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
@@ -99,6 +101,7 @@ const IncompleteNotice = ({ catalogue: { incomplete, missingNodes } }: { catalog
 function SignalTypeList({ workspace, catalogue }: { workspace: string; catalogue: ListSignalTypesResponse }) {
   const [search, setSearch] = useState("");
   const titles = useSignalTitles(workspace);
+  const meanings = useMeanings(workspace).data;
   const matchesSearch = (text: string) => text.toLowerCase().includes(search.trim().toLowerCase());
   const types = catalogue.types.filter(
     ({ type, data, itemFields }) =>
@@ -121,6 +124,7 @@ function SignalTypeList({ workspace, catalogue }: { workspace: string; catalogue
         </span>
       ),
     },
+    { key: "meaning", title: "Meaning", render: ({ type }) => meaningTitles(meanings, type).join(", ") },
     { key: "source", title: "Source", render: ({ source }) => source },
     {
       key: "fields",
@@ -222,6 +226,7 @@ function SignalTypeDetails({ workspace, type }: { workspace: string; type: strin
                     </dd>
                   </dl>
                 </Panel>
+                {seen && <MeaningPanel workspace={workspace} type={seen} title={title} />}
                 {seen?.incomplete && <Notice tone="warn">This type has more fields than the catalogue keeps.</Notice>}
                 <FieldTable title="Data fields" rows={toFieldRows("signal.data", seen?.data ?? [])} />
                 <FieldTable title="Fields inside lists" rows={toFieldRows("signal.data", seen?.itemFields ?? [])} />
@@ -255,6 +260,7 @@ function AllTypes({ workspace }: { workspace: string }) {
       }
     >
       <SignalTabs current="catalogue" />
+      <PurchasesPanel workspace={workspace} />
       <ReadResult read={read} lines={8}>
         {(catalogue) => <SignalTypeList workspace={workspace} catalogue={catalogue} />}
       </ReadResult>

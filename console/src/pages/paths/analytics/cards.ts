@@ -9,6 +9,7 @@ import type {
   Unit,
   PropertyConditions,
 } from "../../../api/analytics/dashboards";
+import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT } from "../../../api/analytics/purchase";
 
 type LabelledOptions<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
@@ -276,6 +277,10 @@ function pickTypeKeys(card: Card): Partial<Card> {
   }
 }
 
+/** Whether a card names the purchase anywhere: as an activity, in a step, in a term or in a filter. */
+export const namesPurchase = (card: Partial<Card>) =>
+  JSON.stringify({ ...card, title: "", purchase: undefined }).includes(JSON.stringify(PURCHASE_ACTIVITY));
+
 /** A draft as it is saved: without the keys and variables that its type doesn't use. `kept` are properties that its dashboard needs. */
 export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   const { title, type, wide, paths, stages_of, signals_of, messages, version, details, where } = draft;
@@ -286,11 +291,13 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   // A filter names a variable without its prefix under `vars`, and with it under `where`.
   const isFiltered = (name: string) => JSON.stringify(filter ?? []).includes(JSON.stringify(name));
   const isUsed = (name: string) => used.includes(`vars.${name}`) || [name, `vars.${name}`].some(isFiltered);
+  const usesPurchase = namesPurchase({ ...card, goals, hide, filter }) || used.includes(PURCHASE_AMOUNT);
   return withoutUnset({
     ...card,
     unit: effectiveUnit({ ...card, unit: draft.unit }),
     ...(type !== "emails" && { goals, hide, filter }),
     variables: Object.fromEntries(Object.entries(draft.variables ?? {}).filter(([name]) => isUsed(name))),
+    purchase: usesPurchase ? draft.purchase : undefined,
     period,
     period_of: type === "emails" ? undefined : draft.period_of,
     compare: type === "cohort" ? undefined : draft.compare,

@@ -32,6 +32,7 @@ import {
 import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourceVocabulary } from "./fields";
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
+import { useCardPurchase } from "./purchase";
 import { QuestionDialog, QuestionList } from "./question-dialog";
 import type { Question } from "./questions";
 import { TypeFields } from "./type-fields";
@@ -157,12 +158,12 @@ export function CardEditor({ settings, initial, isNew, filtered, save, close }: 
   const [question, setQuestion] = useState<Question>();
   const [draft, setDraft] = useState(initial);
   const card = normaliseCard(draft, filtered);
-  const known = useSourceVocabulary(workspace, card);
+  const { known, complete } = useCardPurchase(workspace, card, useSourceVocabulary(workspace, card));
   const change = (next: Partial<Card>) =>
     setDraft({
       ...card,
       variables: withRequiredVariables(card, referencedProperties(next), known.properties),
-      ...next,
+      ...complete(next),
     });
   const needs = missingChoices(card);
   const form = { card, known, change };

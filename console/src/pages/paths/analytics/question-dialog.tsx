@@ -3,11 +3,13 @@ import { useState } from "react";
 import { useCan } from "../../../routing";
 import type { Card } from "../../../api/analytics/dashboards";
 import { useSignalChoices } from "../../../api/analytics/use-signal-choices";
+import { useBusinessEvents } from "../../../api/signals/meanings";
 import { ConfirmDialog, ErrorBox, LoadingSkeleton, Panel } from "../../../components";
+import { MeaningHint } from "../../../components/meaning-hint";
 import { RequiredSelect } from "../../../components/required-select";
 import style from "./analytics.module.css";
 import { CardPreview, type DashboardSettings } from "./card-preview";
-import { cardForQuestion, type Question, questions } from "./questions";
+import { cardForQuestion, type Question, questions, withKnownCheckouts } from "./questions";
 
 export const QuestionList = ({ choose }: { choose: (question: Question) => void }) => (
   <ul className={style.questions} aria-label="Questions">
@@ -27,13 +29,19 @@ interface NewCardProps {
 }
 
 export function QuestionDialog({
-  question,
+  question: asked,
   settings,
   save,
   close,
 }: NewCardProps & { question: Question; close: () => void }) {
-  const { selects, choices, inCurrency, isLoaded, error } = useSignalChoices(settings.workspace, question.roles);
-  const card = isLoaded ? cardForQuestion(question, choices, inCurrency) : undefined;
+  const checkouts = useBusinessEvents(settings.workspace).filter(({ meaning }) => meaning === "checkout.updated");
+  const question = withKnownCheckouts(asked, checkouts.length > 0 ? checkouts.flatMap(({ on }) => on) : undefined);
+
+  const { selects, choices, purchase, needsSource, inCurrency, isLoaded, error } = useSignalChoices(
+    settings.workspace,
+    question.roles,
+  );
+  const card = isLoaded ? cardForQuestion(question, choices, inCurrency, purchase) : undefined;
   return (
     <ConfirmDialog
       wide
@@ -51,12 +59,15 @@ export function QuestionDialog({
           <RequiredSelect key={select.label} {...select} />
         ))}
       </div>
+      {isLoaded && !purchase && !needsSource && <MeaningHint />}
       {error && <ErrorBox error={error} />}
       <Panel flush title="Preview">
         {!isLoaded && !error && <LoadingSkeleton />}
         {isLoaded && !card && (
           <p className={style.nothing}>
-            Choose the signals and fields to see the answer. They are listed once you have sent or imported them.
+            {needsSource
+              ? "Choose an application to see the answer."
+              : "Choose the signals and fields to see the answer. They are listed once you have sent or imported them."}
           </p>
         )}
         {card && <CardPreview card={card} settings={settings} />}

@@ -1,6 +1,7 @@
 // The questions that a card can start from. chaos-tests/python/shop/offered.py compares their answers with SQL.
 import type { CurrencyKeys } from "../../../api/analytics/currencies";
 import type { Card, PropertyConditions } from "../../../api/analytics/dashboards";
+import type { PurchaseRule } from "../../../api/analytics/purchase";
 import { SOJOURN_EMAILS_CHOICE, type RoleChoices, type SignalRole } from "../../../api/analytics/signal-roles";
 import { FIRST_TIME_PROPERTY, normaliseCard, toShortestStep } from "./cards";
 
@@ -137,8 +138,24 @@ export const questions: readonly Question[] = [
   },
 ];
 
+/** Uses the shop's checkouts, if their signal types are known. A checkout does not name its order, so any order counts. */
+export function withKnownCheckouts(question: Question, checkouts: readonly string[] | undefined): Question {
+  if (!checkouts || !question.roles.includes("checkout")) return question;
+  return {
+    title: question.title,
+    detail: "They must place an order within 7 days of starting a checkout.",
+    roles: ["purchase"],
+    card: ({ purchase }) => ({ type: "funnel", steps: [toShortestStep({ is: checkouts }), purchase], window: "7d" }),
+  };
+}
+
 /** The card that answers a question, once all of its roles have a choice. */
-export function cardForQuestion(question: Question, choices: RoleChoices, inCurrency: CurrencyKeys): Card | undefined {
+export function cardForQuestion(
+  question: Question,
+  choices: RoleChoices,
+  inCurrency: CurrencyKeys,
+  purchase?: PurchaseRule,
+): Card | undefined {
   if (question.roles.some((role) => choices[role] === undefined)) return undefined;
-  return normaliseCard({ title: question.title, ...question.card(choices as Choices, inCurrency) });
+  return normaliseCard({ title: question.title, purchase, ...question.card(choices as Choices, inCurrency) });
 }

@@ -16,6 +16,7 @@ import {
   useActorFields,
 } from "../../../components";
 import { InlineCode } from "../../../components/inline-code";
+import { useBusinessEvents } from "../../../api/signals/meanings";
 import { ConsentQuestion } from "../../../consent/question";
 import { Link } from "../../../routing";
 import { credentialLabel } from "../credentials";
@@ -95,8 +96,12 @@ function ProfilesOffer({ workspace, name, checklist }: { workspace: string; name
 }
 
 /** A shop reports orders, and so brings in buyers who may never have been asked for consent. */
-const isShop = (integration?: Integration) =>
-  integration?.preset?.signals.some(({ type }) => /\borders?\b/i.test(type)) ?? false;
+function useIsShop(workspace: string, integration: Integration | undefined): boolean {
+  const types = integration?.preset?.signals.map(({ type }) => type) ?? [];
+  return useBusinessEvents(workspace).some(
+    ({ meaning, on }) => meaning === "order.placed" && on.some((type) => types.includes(type)),
+  );
+}
 
 function NextSteps({ checklist, hasOrders }: { checklist: Checklist; hasOrders: boolean }) {
   const { title, exports, ownReminders } = checklist;
@@ -154,6 +159,7 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
   const preset = integration?.preset;
   const title = preset?.title ?? "Segment";
   const isIncoming = integration?.incoming ?? true;
+  const isShop = useIsShop(workspace, integration);
   const showsChecklist = useCan("signals.define") && isIncoming;
   const read = useRead(
     Integrations.method.getChecklist,
@@ -172,7 +178,7 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
       ))}
       <SetupSteps workspace={workspace} name={name} checklist={checklist} warn={warn} generated={outcome?.secret} />
       <EventsPanel workspace={workspace} name={name} checklist={checklist} />
-      {checklist.guided && <NextSteps checklist={checklist} hasOrders={isShop(integration)} />}
+      {checklist.guided && <NextSteps checklist={checklist} hasOrders={isShop} />}
     </>
   );
   return (
@@ -190,7 +196,7 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
       ))}
       {integration && <MissingSecrets workspace={workspace} integration={integration} />}
       {showsChecklist && <ReadResult read={read}>{renderChecklist}</ReadResult>}
-      {isIncoming && isShop(integration) && <ConsentQuestion workspace={workspace} />}
+      {isIncoming && isShop && <ConsentQuestion workspace={workspace} />}
       {integration?.outgoing && preset && <OperationsPanel integration={integration} preset={preset} />}
       {isIncoming && preset && <SignalsDetails preset={preset} />}
       <CliEquivalent>{`sojourn integration show ${name}`}</CliEquivalent>
