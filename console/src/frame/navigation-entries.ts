@@ -35,7 +35,7 @@ export const workspaceEntries: NavigationEntry[] = [
     to: { page: "customers" },
     label: "Customers",
     icon: "customers",
-    also: ["customer", "customer-import", "enrol"],
+    also: ["customer", "customer-import", "order-import", "enrol"],
     nested: [
       { to: { page: "forms" }, label: "Sign-up forms", icon: "form" },
       { to: { page: "suppressions" }, label: "Suppression list", icon: "blocked" },

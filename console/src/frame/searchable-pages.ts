@@ -49,6 +49,7 @@ const searchablePages: readonly SearchablePage[] = [
   ["Alerts", { page: "alerts" }, "bell", "notifications, monitoring"],
   ["Path Finder", { page: "paths" }, "paths", "paths, funnels, drop-offs, Sankey, process mining"],
   ["Path definitions", { page: "definitions" }, "paths"],
+  ["Import past orders", { page: "order-import" }, "customers", "upload Shopify, WooCommerce, export, revenue, CSV"],
   ["Import an event log", { page: "log-import" }, "paths", "upload events, orders, purchases, CSV, Excel"],
   ["Records", { page: "executions", filter: {} }, "executions", "executions, runs, enrolments, enrollments"],
   ["Records in paths", { page: "records" }, "executions"],

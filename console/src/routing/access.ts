@@ -39,6 +39,7 @@ const pagePermissions: Partial<Record<Route["page"], string>> = {
   "customer-import": "executions.act",
   enrol: "executions.act",
   "log-import": "paths.publish",
+  "order-import": "paths.publish",
   tasks: "executions.read",
   catalogue: "signals.read",
   feed: "signals.read",

@@ -41,6 +41,7 @@ const routes: WorkspaceRoute[] = [
   { page: "customers", workspace },
   { page: "customers", search: "city=Paris müller", workspace },
   { page: "log-import", workspace },
+  { page: "order-import", workspace },
   { page: "customer-import", workspace },
   { page: "enrol", journey: "webinar", workspace },
   { page: "catalogue", type: "shop.order.paid", workspace },

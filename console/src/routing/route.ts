@@ -200,6 +200,7 @@ export type Route =
   | { page: "customer-import" }
   | { page: "enrol"; journey?: string }
   | { page: "log-import" }
+  | { page: "order-import" }
   | { page: "customer"; customer: Identifier; kinds?: TimelineFilter; source?: string; journey?: string }
   // `mine` shows only the current user's tasks.
   | { page: "tasks"; queue?: string; mine?: boolean }
@@ -302,6 +303,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return ["/customers", paramsToPairs({ [CUSTOMER_SEARCH_KEY]: place.search })];
     case "log-import":
       return ["/paths/import", []];
+    case "order-import":
+      return ["/orders/import", []];
     case "customer-import":
       return ["/customers/import", []];
     case "enrol":
@@ -535,6 +538,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
     };
   }
   if (first === "paths" && second === "import") return { page: "log-import" };
+  if (first === "orders" && second === "import") return { page: "order-import" };
   if (first === "customers" && second === "import") return { page: "customer-import" };
   if (first === "customers" && second === "enrol") return { page: "enrol", journey: taker.text("journey") };
   if (first === "signals" && second === "types") return { page: "catalogue", type: taker.text("type") };

@@ -96,6 +96,7 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
     dashboard: "main svg text",
     "paths/definitions/home_buyers": ':text("Most frequent paths")',
     "paths/import": "input[type=file]",
+    "orders/import": "input[type=file]",
     "paths#view=flow": ':text("Step 1")',
   };
   for (const [address, ready] of Object.entries(pages)) await expectNoSmallText(user, address, ready);

@@ -107,6 +107,9 @@ function CustomerList({ place }: { place: CustomersRoute }) {
           <Link to={{ page: "enrol" }} className={buttonClass()}>
             Enrol from CSV
           </Link>
+          <Link to={{ page: "order-import" }} className={buttonClass()}>
+            Import orders
+          </Link>
           <Link to={{ page: "customer-import" }} className={buttonClass({ look: "primary" })}>
             Import customers
           </Link>

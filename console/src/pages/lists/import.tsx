@@ -32,7 +32,11 @@ export default function ImportPage({ place }: { place: Extract<WorkspaceRoute, {
             <Button look="primary" disabled={!reading.isReady} onClick={() => setReviewing(true)}>
               Review
             </Button>
-            <MutedText>Nothing changes until you confirm.</MutedText>
+            <MutedText>
+              {reading.idQuestions.length > 0
+                ? "First choose the ID columns under Connected applications."
+                : "Nothing changes until you confirm."}
+            </MutedText>
           </div>
         )}
         <CliEquivalent>{`sojourn customer import ${shellQuote(reading.upload?.name ?? "contacts.csv")}${reading.flags}`}</CliEquivalent>

@@ -12,6 +12,7 @@ import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { supportsTags } from "../../api/customers/tags";
+import { ApplicationIdsPanel, linkColumn, openIdQuestions } from "./application-ids";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, isTrackingColumn, PreviewTable } from "./columns";
 import style from "./lists.module.css";
@@ -52,6 +53,9 @@ function unproposedColumnFlag(column: AudienceColumn) {
   return format === ColumnFormat.LIST_REPLACE ? [`${target}:list-replace`] : [];
 }
 
+const linkFlag = ({ heading, linkedIdentifier }: AudienceColumn) =>
+  linkedIdentifier === "" ? [] : [`${heading}=link:${linkedIdentifier}`];
+
 const repeatFlag = (flag: string, values: readonly string[]) =>
   values.map((value) => ` --${flag} ${shellQuote(value)}`).join("");
 
@@ -70,6 +74,8 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
   const [tagged, setTagged] = useState<{ upload?: string; tag: string }>({ tag: "" });
   const tag = tagged.upload === upload?.id ? tagged.tag : "";
   const tags = splitTags(tag);
+  const [linked, setLinked] = useState<{ upload?: string; identifiers: string[] }>({ identifiers: [] });
+  const decidedIds = linked.upload === upload?.id ? linked.identifiers : [];
 
   const wanted = JSON.stringify([source, chosen, consent, purpose, tags]);
   const isSettled = useDebounced(wanted, 300) === wanted || (chosen === undefined && tag === "");
@@ -96,6 +102,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     { every: false, keep: 2, when: canRead && isSettled },
   );
   const columns = chosen ?? read.data?.file.columns ?? [];
+  const idQuestions = openIdQuestions(read.data?.file.idQuestions ?? [], columns, decidedIds);
   return {
     read,
     request: { ...request, columns },
@@ -105,12 +112,17 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     ...fieldErrors(read.error, { file: "file" }),
     file: read.data?.file,
     flags:
-      repeatFlag("column", columns.flatMap(unproposedColumnFlag)) +
+      repeatFlag("column", [...columns.flatMap(unproposedColumnFlag), ...columns.flatMap(linkFlag)]) +
       repeatFlag("consent", consent) +
       repeatFlag("tag", tags),
     tag,
     setTag: (next: string) => setTagged({ upload: upload?.id, tag: next }),
-    isReady: read.data?.wanted === wanted && read.data.file.problem === "",
+    isReady: read.data?.wanted === wanted && read.data.file.problem === "" && idQuestions.length === 0,
+    idQuestions,
+    chooseIdColumn: (identifier: string, column: number) => {
+      setLinked({ upload: upload?.id, identifiers: [...decidedIds, identifier] });
+      setEdited({ source, columns: linkColumn(columns, identifier, column) });
+    },
     setConsent: (next: string[]) => setAnswered({ upload: upload?.id, consent: next }),
     setColumns: (next: AudienceColumn[]) => setEdited({ source, columns: next }),
   };
@@ -172,6 +184,12 @@ export function ParsedFileView({
               hasData={request.purpose !== ListPurpose.IMPORT}
             />
           </Panel>
+          <ApplicationIdsPanel
+            sources={file.sources}
+            columns={columns}
+            questions={reading.idQuestions}
+            choose={reading.chooseIdColumn}
+          />
           <Panel title="Consent" beside={<MutedText>{consentHint}</MutedText>}>
             <div className={style.stack}>
               {file.consentColumns.length > 0 && (

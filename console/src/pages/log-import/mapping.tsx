@@ -1,8 +1,8 @@
 // The form that says which columns of a file hold the customer, the activity and the time.
-import { Checkbox, ChoiceGroup, SelectField, TextField } from "../../components";
-import { TimeZoneField } from "../../components/time-zone-field";
+import { Checkbox, ChoiceGroup, MutedText, SelectField, TextField } from "../../components";
 import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
+import { TimeFields } from "./time-fields";
 
 export type TableShape = "events" | "stages";
 
@@ -20,7 +20,8 @@ interface Props {
   change: (changed: Partial<EventLogMapping>, propose?: boolean) => void;
 }
 
-type ColumnKey = "customer" | "activity" | "time" | "timeOfDay" | "id";
+type ColumnKey = "customer" | "activity" | "time" | "timeOfDay" | "id" | GatherKey;
+type GatherKey = "gather" | "orderTotal" | "itemTotal" | "itemPrice" | "itemQuantity";
 
 export function MappingForm({ preview, mapping, shape, setShape, change }: Props) {
   const { columns, format, sheets } = preview;
@@ -106,6 +107,28 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
           onChange={({ target }) => change({ encoding: target.value }, true)}
         />
       </div>
+      {format === "table" && shape === "events" && (
+        <fieldset className={style.stages}>
+          <legend>Orders with a row for each item</legend>
+          <div className={style.fields}>
+            {column("gather", "Gather rows by", "Each row is its own event")}
+            {mapping.gather !== "" && (
+              <>
+                {column("orderTotal", "Whole order’s total", "Automatic")}
+                {column("itemTotal", "Each row’s amount", "Automatic")}
+                {column("itemPrice", "Unit price", "Automatic")}
+                {column("itemQuantity", "Quantity", "Automatic")}
+              </>
+            )}
+          </div>
+          {mapping.gather !== "" && (
+            <MutedText>
+              Each order becomes one event with a total and its items. Rows that you imported earlier without gathering
+              would count again.
+            </MutedText>
+          )}
+        </fieldset>
+      )}
       {shape === "stages" && (
         <fieldset className={style.stages}>
           <legend>Stages</legend>
@@ -145,30 +168,19 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
             value={mapping.identifier}
             onChange={({ target }) => change({ identifier: target.value })}
           />
-          <TimeZoneField
-            hint="For times without an offset."
-            value={mapping.timeZone}
-            onChange={({ target }) => change({ timeZone: target.value })}
-          />
-          {isText && (
-            <SelectField
-              label="Date order"
-              hint="For dates such as 05/03/2026."
-              value={mapping.dateOrder}
-              onChange={({ target }) => change({ dateOrder: target.value })}
-            >
-              <option value="">Not set</option>
-              <option value="day">Day first</option>
-              <option value="month">Month first</option>
-            </SelectField>
-          )}
+          <TimeFields mapping={mapping} hasDateOrder={isText} change={change} />
           <TextField
             label="Missing values"
             hint="Separated by commas, such as NULL,(not set)."
             value={mapping.missing.join(",")}
             onChange={({ target }) => change({ missing: target.value === "" ? [] : target.value.split(",") })}
           />
-          {!hasOwnFields && column("id", shape === "stages" ? "Row ID" : "Event ID", "Derive from the content")}
+          {!hasOwnFields &&
+            column(
+              "id",
+              shape === "stages" ? "Row ID" : "Event ID",
+              mapping.gather === "" ? "Derive from the content" : "The order’s number",
+            )}
         </div>
       )}
     </div>

@@ -17,11 +17,15 @@ const eventColumns: Column<PreviewEvent>[] = [
   { key: "time", title: "Time", render: ({ time }) => time },
 ];
 
+/** The month is spelled out, so that a wrong date order is easy to see. */
+export function previewTimeFormat({ mapping }: EventLogPreview) {
+  const timeZone = mapping?.timeZone || "UTC";
+  return new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium", timeZone });
+}
+
 export function FirstEvents({ preview }: { preview: EventLogPreview }) {
   const titles = new Map(preview.titles.map(({ type, title }) => [type, title]));
-  // The month is spelled out, so that a wrong date order is easy to see.
-  const timeZone = preview.mapping?.timeZone || "UTC";
-  const times = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium", timeZone });
+  const times = previewTimeFormat(preview);
   const events = preview.firstEvents.map(({ identifiers, type, time }, index) => ({
     index,
     customer: identifiers[0]?.value ?? "",
@@ -51,7 +55,7 @@ export function RejectedRows({ preview, most = Infinity }: { preview: EventLogPr
   const total = Number(preview.rejected);
   return (
     <Panel
-      title={`${pluralise(total, "row")} left out`}
+      title={`${pluralise(total, preview.orders ? "order" : "row")} left out`}
       beside={total > rows.length && <MutedText>Showing the first {rows.length}</MutedText>}
       flush
     >

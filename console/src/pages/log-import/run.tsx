@@ -80,7 +80,10 @@ function useImport(request: LogRequest) {
 
 export function ImportRun({ request, back }: { request: LogRequest; back: () => void }) {
   const { phase, totals, preview, error, run, importConflicting, stop } = useImport(request);
-  const conflicts = totals.conflicting?.length ?? 0;
+  const isShopExport = Boolean(request.mapping?.ordersOf);
+  const noun = isShopExport || request.mapping?.gather ? "order" : "event";
+  // A later export of a shop's order may have another status.
+  const conflicts = isShopExport ? 0 : (totals.conflicting?.length ?? 0);
   const total = Number(preview?.events ?? 0);
   const done = totals.imported + totals.duplicates + totals.refused;
 
@@ -90,8 +93,8 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
         <div className={style.stack}>
           <progress aria-label="Importing" max={total || 1} value={preview && done} />
           <p>
-            {preview ? `${formatNumber(done)} of ${pluralise(total, "event")}.` : "Reading the file."} Keep this page
-            open until the import finishes.
+            {preview ? `${formatNumber(done)} of ${pluralise(total, noun)}.` : "Reading the file."} Keep this page open
+            until the import finishes.
           </p>
           <div className={style.buttons}>
             <Button onClick={stop}>Stop</Button>
@@ -106,12 +109,13 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
       <Panel title={phase === "finished" ? "Import finished" : "Import stopped"}>
         <div className={style.stack}>
           <p className={style.headline} role="status">
-            {pluralise(totals.imported, "event")} imported.
-            {totals.duplicates > 0 && ` ${formatNumber(totals.duplicates)} skipped as already imported.`}
+            {pluralise(totals.imported, noun)} imported.
+            {totals.duplicates > 0 &&
+              ` ${formatNumber(totals.duplicates)} skipped as already ${isShopExport ? "here" : "imported"}.`}
           </p>
           {totals.refused > 0 && (
             <Notice tone="warn">
-              The server refused {pluralise(totals.refused, "event")}. The first reason was: {totals.reason}
+              The server refused {pluralise(totals.refused, noun)}. The first reason was: {totals.reason}
             </Notice>
           )}
           {conflicts > 0 &&
@@ -145,8 +149,8 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && preview && (
             <Notice tone="warn">
-              {done < total ? pluralise(total - done, "event") : "Opt-outs"} still to import. Continue now, or upload
-              the file again within a week; nothing is imported twice.
+              {done < total ? pluralise(total - done, noun) : "Opt-outs"} still to import. Continue now, or upload the
+              file again within a week; nothing is imported twice.
             </Notice>
           )}
           <div className={style.buttons}>
@@ -155,6 +159,15 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
               <Button look="primary" onClick={() => void run()}>
                 Continue
               </Button>
+            ) : isShopExport ? (
+              <>
+                <Link to={{ page: "home" }} className={buttonClass()}>
+                  See your revenue
+                </Link>
+                <Link to={{ page: "new-journey" }} className={buttonClass({ look: "primary" })}>
+                  Choose a ready journey
+                </Link>
+              </>
             ) : (
               <Link to={{ page: "paths", of: request.definition }} className={buttonClass({ look: "primary" })}>
                 Open in Path Finder

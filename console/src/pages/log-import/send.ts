@@ -88,6 +88,8 @@ export async function prepareDefinition(workspace: string, { titles, definitionT
   const actor = currentUserName();
   if (titles.length > 0)
     await call(Signals.method.putTitles, { workspace, titles, onlyNew: true, actor }, undefined, TIMEOUT_MS);
+  // A shop's export needs no definition.
+  if (definitionText === "") return;
   await call(Paths.method.publishDefinition, { workspace, text: definitionText, actor }, undefined, TIMEOUT_MS);
 }
 

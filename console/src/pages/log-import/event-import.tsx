@@ -1,0 +1,264 @@
+// Imports a file of events or orders. The server reads the file and proposes which columns to use.
+import { create } from "@bufbuild/protobuf";
+import { type ReactNode, useState } from "react";
+import { usePermissions } from "../../routing";
+import {
+  CliEquivalent,
+  Button,
+  Notice,
+  Panel,
+  MutedText,
+  TextField,
+  ErrorBox,
+  LoadingSkeleton,
+} from "../../components";
+import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
+import { newIdempotencyId } from "../../format/ids";
+import { formatBytes, pluralise } from "../../format/numbers";
+import { zoneName } from "../../format/times";
+import { call, useApiQuery, useDebounced } from "../../api";
+import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
+import { cliCommand } from "./command";
+import style from "./log-import.module.css";
+import { MappingForm, type TableShape } from "./mapping";
+import { definitionName, refersToCommand, rewordForConsole } from "./messages";
+import { FirstOrders, ShopExportPanel } from "./orders";
+import { FirstEvents, RejectedRows } from "./preview";
+import { ImportRun } from "./run";
+import { TIMEOUT_MS } from "./send";
+
+const MAX_FILE_BYTES = 15 * 1024 * 1024;
+const ACCEPTED_EXTENSIONS =
+  ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
+
+interface Upload {
+  id: string;
+  name: string;
+  content?: Uint8Array;
+  error?: string;
+}
+
+async function readUpload(file: File): Promise<Upload> {
+  const upload = { id: newIdempotencyId(), name: file.name };
+  if (file.size > MAX_FILE_BYTES)
+    return {
+      ...upload,
+      error: `This file is ${formatBytes(file.size)}. Compress it, or import it from the command line.`,
+    };
+  try {
+    return { ...upload, content: new Uint8Array(await file.arrayBuffer()) };
+  } catch {
+    return { ...upload, error: "The file could not be read. Select it again." };
+  }
+}
+
+interface MappingChoices {
+  mapping: EventLogMapping;
+  /** Whether the server is to choose the columns. */
+  propose: boolean;
+  /** Set once the user has chosen one. */
+  shape?: TableShape;
+  /** Whether the user has said that the file is not the shop's export that it looks like. */
+  isOwnList?: boolean;
+}
+
+const withoutGathering = { gather: "", orderTotal: "", itemTotal: "", itemPrice: "", itemQuantity: "" };
+
+function LogImportForm({
+  workspace,
+  upload,
+  setBusy,
+}: {
+  workspace: string;
+  upload: Upload;
+  setBusy: (is: boolean) => void;
+}) {
+  const can = usePermissions();
+  const [choices, setChoices] = useState<MappingChoices>(() => ({
+    mapping: create(EventLogMappingSchema, { timeZone: zoneName() }),
+    propose: true,
+  }));
+  const [definition, setDefinition] = useState(() => definitionName(upload.name));
+  const [isRunning, setRunning] = useState(false);
+  const file = { workspace, file: upload.content, fileName: upload.name, definition };
+  const forServer = (mapping: EventLogMapping, shape?: TableShape): EventLogMapping => ({
+    ...mapping,
+    ...((shape === "stages" || mapping.gather === "") && withoutGathering),
+    stageColumns: shape === "events" ? [] : mapping.stageColumns,
+    missing: mapping.missing.map((value) => value.trim()).filter((value) => value !== ""),
+  });
+
+  const wanted = JSON.stringify([choices, definition]);
+  const isSettled = useDebounced(wanted, 300) === wanted;
+  const request = {
+    ...file,
+    mapping: forServer(choices.mapping, choices.shape),
+    propose: choices.propose,
+    proposeOrders: !choices.isOwnList,
+  };
+  const read = useApiQuery(
+    ["event-log", upload.id, wanted],
+    async (signal) => ({ wanted, preview: await call(EventLogs.method.preview, request, signal, TIMEOUT_MS) }),
+    { every: false, keep: 2, when: isSettled && !isRunning },
+  );
+  const preview = read.data?.preview;
+  const isCurrent = read.data?.wanted === wanted;
+  if (!preview)
+    return read.error ? (
+      <ErrorBox error={read.error} again={read.again} />
+    ) : (
+      <LoadingSkeleton what="Reading the file" />
+    );
+
+  const { sheet, encoding } = isCurrent ? (preview.mapping ?? choices.mapping) : choices.mapping;
+  const mapping = choices.propose ? { ...(preview.mapping ?? choices.mapping), sheet, encoding } : choices.mapping;
+  const shape = choices.shape ?? (mapping.stageColumns.length > 0 ? "stages" : "events");
+  const change = (changed: Partial<EventLogMapping>, propose = false) =>
+    setChoices({
+      ...choices,
+      mapping: { ...mapping, ...changed, ...(propose && { consent: [], constantActivity: "" }) },
+      propose,
+      shape: propose ? undefined : shape,
+    });
+  const setShape = (next: TableShape) => {
+    const all = preview.columns.map(({ stage }) => stage).filter((stage) => stage !== "");
+    const stageColumns = mapping.stageColumns.length > 0 ? mapping.stageColumns : all;
+    setChoices({ ...choices, mapping: { ...mapping, stageColumns }, propose: false, shape: next });
+  };
+  const mapManually = () => setChoices({ mapping: { ...mapping, ordersOf: "" }, propose: true, isOwnList: true });
+  const run = (is: boolean) => {
+    setRunning(is);
+    setBusy(is);
+  };
+  const chosen = forServer(mapping, shape);
+  if (isRunning) return <ImportRun request={{ ...file, mapping: chosen }} back={() => run(false)} />;
+
+  const isShopExport = mapping.ordersOf !== "";
+  const noun = isShopExport || chosen.gather !== "" ? "order" : "event";
+  const lacksStages = shape === "stages" && mapping.stageColumns.length === 0;
+  const problem = lacksStages ? "choose at least one stage" : preview.problem;
+  const lacking = [
+    "signals.send",
+    ...(preview.titles.length > 0 ? ["signals.define"] : []),
+    ...(preview.suppressions > 0n ? ["executions.act"] : []),
+  ].find((one) => !can(one));
+  const messages = [...preview.notes, ...preview.rejections.map(({ reason }) => reason)];
+  const isReady = isCurrent && problem === "" && preview.definitionProblem === "" && preview.events > 0n;
+  return (
+    <>
+      {isShopExport ? (
+        <ShopExportPanel preview={preview} mapping={mapping} change={change} mapManually={mapManually} />
+      ) : (
+        <Panel title="Columns">
+          <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
+        </Panel>
+      )}
+      {preview.consentColumns.length > 0 && (
+        <Panel title="Consent" beside={<MutedText>Opt-outs in the file are recorded</MutedText>}>
+          <ConsentColumns
+            columns={preview.consentColumns}
+            answers={mapping.consent}
+            set={(consent) => change({ consent })}
+          />
+        </Panel>
+      )}
+      {read.error && <ErrorBox error={read.error} again={read.again} />}
+      {problem === "" ? (
+        <>
+          {preview.notes
+            .filter((note) => !preview.routineNotes.includes(note))
+            .map((note) => (
+              <Notice key={note} tone="warn">
+                {rewordForConsole(note)}
+              </Notice>
+            ))}
+          {preview.orders ? (
+            <FirstOrders preview={preview} orders={preview.orders} />
+          ) : (
+            preview.events > 0n && <FirstEvents preview={preview} />
+          )}
+          {preview.events + preview.rejected === 0n && <Notice tone="bad">The file has no {noun}s to import.</Notice>}
+          <RejectedRows preview={preview} most={5} />
+          <Panel title="Import">
+            <div className={style.stack}>
+              {!isShopExport && (
+                <div className={style.fields}>
+                  <TextField
+                    label="Path definition"
+                    hint={
+                      preview.definitionExists
+                        ? "This definition exists, and the events will be added to it."
+                        : "Path Finder lists the log under this name."
+                    }
+                    error={preview.definitionProblem === "" ? undefined : rewordForConsole(preview.definitionProblem)}
+                    value={definition}
+                    onChange={({ target }) => setDefinition(target.value)}
+                  />
+                </div>
+              )}
+              <div className={style.buttons}>
+                <Button look="primary" needs={lacking} disabled={!isReady} onClick={() => run(true)}>
+                  Import {pluralise(Number(preview.events), noun)}
+                </Button>
+                <MutedText>
+                  {isShopExport
+                    ? "This starts no journey, sends nothing, and skips the orders that are already here."
+                    : "Events are imported as history: journeys that use them catch up, and send nothing for the past."}
+                </MutedText>
+              </div>
+            </div>
+          </Panel>
+          <CliEquivalent needed={messages.some(refersToCommand)}>
+            {cliCommand(upload.name, chosen, definition, preview)}
+          </CliEquivalent>
+        </>
+      ) : (
+        !hasQuestions(preview.consentColumns) && (
+          <Notice tone="bad">
+            {preview.format === "" && "This file cannot be read. "}
+            {rewordForConsole(problem)}
+          </Notice>
+        )
+      )}
+    </>
+  );
+}
+
+interface EventImportProps {
+  workspace: string;
+  /** The label and hint of the file field. */
+  label: string;
+  hint: string;
+  /** Shown until a file has been chosen. */
+  children?: ReactNode;
+}
+
+export function EventImport({ workspace, label, hint, children }: EventImportProps) {
+  const [upload, setUpload] = useState<Upload>();
+  const [isBusy, setBusy] = useState(false);
+  return (
+    <>
+      {/* Hidden rather than removed, so that the file input keeps its file. */}
+      <div className={style.stack} hidden={isBusy}>
+        <Panel title="File">
+          <div className={style.stack}>
+            {!upload?.content && children}
+            <TextField
+              label={label}
+              type="file"
+              accept={ACCEPTED_EXTENSIONS}
+              hint={hint}
+              error={upload?.error}
+              onChange={({ target }) => {
+                const [chosen] = target.files ?? [];
+                if (chosen) void readUpload(chosen).then(setUpload);
+                else setUpload(undefined);
+              }}
+            />
+          </div>
+        </Panel>
+      </div>
+      {upload?.content && <LogImportForm key={upload.id} workspace={workspace} upload={upload} setBusy={setBusy} />}
+    </>
+  );
+}
