@@ -15,7 +15,15 @@ export function CliEquivalent({ needed = false, children }: { needed?: boolean; 
 }
 
 /** Fields that most people leave alone. They stay open while one of them needs attention. */
-export function MoreOptions({ needed, children }: { needed: boolean; children: ReactNode }) {
+export function MoreOptions({
+  label = "More options",
+  needed,
+  children,
+}: {
+  label?: string;
+  needed: boolean;
+  children: ReactNode;
+}) {
   const [open, setOpen] = useState(false);
   if (needed && !open) setOpen(true);
   return (
@@ -26,7 +34,7 @@ export function MoreOptions({ needed, children }: { needed: boolean; children: R
           setOpen(!open);
         }}
       >
-        More options
+        {label}
       </summary>
       {children}
     </details>

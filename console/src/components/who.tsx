@@ -1,4 +1,5 @@
-// The name and reason fields of a manual operation. The name is asked for once and then remembered.
+// The name and reason fields of an operation. Without a login, the name is asked for only where someone must answer for
+// the change, and is then remembered.
 import { type ReactNode, useState } from "react";
 import { currentUserName, setCurrentUserName } from "../format/me";
 import { TextArea, TextField } from "./field";
@@ -14,25 +15,37 @@ export interface ActorFields {
   fields: ReactNode;
 }
 
-export function useActorFields({
-  why = "Reason",
-  optional = false,
-}: { why?: string | false; optional?: boolean } = {}): ActorFields {
+interface ActorOptions {
+  /** The label of the reason, or false for none. */
+  why?: string | false;
+  optional?: boolean;
+  /** The change must name a person although it needs no reason, as evidence of consent does. */
+  signed?: boolean;
+}
+
+/** Recorded with the changes of someone who has given no name. */
+const UNNAMED_ACTOR = "console";
+
+export function useActorFields({ why = "Reason", optional = false, signed = false }: ActorOptions = {}): ActorFields {
   const [known] = useState(currentUserName);
   const [name, setName] = useState(known);
   const [reason, setReason] = useState("");
   const needsReason = why !== false && !optional;
+  const asksForName = known === "" && (needsReason || signed);
   return {
-    needs: [...(name.trim() === "" ? ["your name"] : []), ...(needsReason && reason.trim() === "" ? ["a reason"] : [])],
+    needs: [
+      ...(asksForName && name.trim() === "" ? ["your name"] : []),
+      ...(needsReason && reason.trim() === "" ? ["a reason"] : []),
+    ],
     reason: reason.trim(),
     name: name.trim(),
     actor: () => {
-      setCurrentUserName(name);
-      return name.trim();
+      if (asksForName) setCurrentUserName(name);
+      return name.trim() || UNNAMED_ACTOR;
     },
     fields: (
       <>
-        {known === "" && (
+        {asksForName && (
           <TextField
             label="Your name"
             hint="Shown next to your changes. You only need to enter it once."
@@ -48,7 +61,7 @@ export function useActorFields({
             rows={2}
             required={needsReason}
             maxLength={1000}
-            data-first={known === "" ? undefined : true}
+            data-first={asksForName ? undefined : true}
             value={reason}
             onChange={(event) => setReason(event.target.value)}
           />

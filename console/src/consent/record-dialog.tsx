@@ -13,7 +13,7 @@ const GroupOption = ({ group, label }: { group: CustomerGroup; label: string }) 
 );
 
 export function RecordConsentDialog({ workspace, close }: { workspace: string; close: () => void }) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   const tags = useTagCounts(workspace).data ?? [];
   const audiences = useAudienceOptions(workspace);
   const [group, setGroup] = useState<CustomerGroup>();

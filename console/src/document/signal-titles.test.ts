@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { journeyFromJson } from "./model";
-import { titledJourney, withSignalTitles } from "./signal-titles";
+import { withSignalTitles } from "./signal-titles";
+import { titledJourney } from "./wording/titled-journey";
 import { emptyVocabulary } from "./wording/vocabulary";
 
 const titles = new Map([
@@ -8,10 +9,10 @@ const titles = new Map([
   ["paid", "Invoice paid"],
 ]);
 
-test("a signal title replaces only a whole signal type, and replaces a type without a dot only in triggers", () => {
+test("a signal title replaces only a whole signal type, and no word without a dot", () => {
   expect(withSignalTitles("Waiting for shop.order.placed.", titles)).toBe("Waiting for “Order placed”.");
   expect(withSignalTitles("shop.order.placed.total is paid", titles)).toBe("shop.order.placed.total is paid");
-  expect(withSignalTitles("paid or shop.other", titles, ["paid", "shop.other"])).toBe("Invoice paid or shop.other");
+  expect(withSignalTitles("paid or shop.other", titles)).toBe("paid or shop.other");
 });
 
 test("applying signal titles changes a journey's labels but not its signal types", () => {

@@ -1,51 +1,7 @@
-/** Puts the titles of signal types into sentences and into the labels of a journey. */
-import { type Action, type Journey, type JourneyRule, type Stage, type Transition, describeTiming } from "./model";
-import { valueAt } from "./values";
-import { type Vocabulary, triggerSentence } from "./wording/sentences";
+/** Puts the titles of signal types into sentences. */
 
 export type SignalTitles = ReadonlyMap<string, string>;
 
-/**
- * Replaces dotted types with their titles, in quotation marks. The types in `triggers` are the subject of the text, so they
- * need neither a dot nor the marks.
- */
-export const withSignalTitles = (text: string, titles: SignalTitles, triggers: readonly string[] = []) =>
-  text.replace(/[\w-]+(?:\.[\w-]+)*/g, (type) => {
-    const title = titles.get(type);
-    if (title === undefined) return type;
-    if (triggers.includes(type)) return title;
-    return type.includes(".") ? `“${title}”` : type;
-  });
-
-/** The journey with sentences in place of types and expressions. */
-export function titledJourney(journey: Journey, vocabulary: Vocabulary): Journey {
-  const root = journey.definition;
-  const wording = { vocabulary, root };
-  const titleRule = <T extends JourneyRule>(rule: T): T => ({
-    ...rule,
-    label: triggerSentence(valueAt(root, rule.path), wording),
-  });
-
-  const titleWay = (way: Transition, stage: Stage): Transition => {
-    if (way.trigger === "split" || way.otherwise) return way;
-    const rule = way.deadline ? { after: valueAt(root, [...way.path, "after"]) ?? "" } : valueAt(root, way.path);
-    const bare = way.bare && { ...way.bare, label: triggerSentence(rule, wording, stage.name, true) };
-    return { ...way, label: triggerSentence(rule, wording, stage.name), ...(bare && { bare }) };
-  };
-
-  const titleAction = (action: Action, stage: Stage): Action => {
-    const timing = describeTiming(valueAt(root, stage.path), action.path.slice(stage.path.length), wording);
-    return { ...action, label: withSignalTitles(action.label, vocabulary.titles), ...(timing && { timing }) };
-  };
-
-  return {
-    ...journey,
-    entry: journey.entry.map(titleRule),
-    exit: journey.exit.map(titleRule),
-    stages: journey.stages.map((stage) => ({
-      ...stage,
-      actions: stage.actions.map((action) => titleAction(action, stage)),
-      ways: stage.ways.map((way) => titleWay(way, stage)),
-    })),
-  };
-}
+/** Replaces dotted types with their titles, in quotation marks. A type without a dot could be an ordinary word. */
+export const withSignalTitles = (text: string, titles: SignalTitles) =>
+  text.replace(/[\w-]+(?:\.[\w-]+)+/g, (type) => (titles.has(type) ? `“${titles.get(type)}”` : type));

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { journeyFromJson } from "./model";
 import { canConvert, parseAmount, printAmount, signalGoalLabel } from "./success";
+import { emptyVocabulary } from "./wording/vocabulary";
 
 function journeyWith(keys: object) {
   const journey = journeyFromJson(JSON.stringify({ journey: "a", stages: [{ stage: "b", end: "neutral" }], ...keys }));
@@ -22,12 +23,13 @@ test("a goal names either a stage or signals", () => {
 
 test("a signal goal is described with its titles, its period and its filter", () => {
   const goal = { on: ["paid", "booked"], condition: 'signal.data.plan == "pro"', within: "7d" };
-  expect(signalGoalLabel(goal, "the entry", (type) => type.toUpperCase())).toBe(
+  const titles = new Map(goal.on.map((type) => [type, type.toUpperCase()]));
+  expect(signalGoalLabel(goal, "the entry", { vocabulary: { ...emptyVocabulary, titles } })).toBe(
     "PAID or BOOKED within 7 days of the entry, if plan is pro",
   );
-  expect(signalGoalLabel({ on: ["paid"], condition: "", within: "" }, "the split", String)).toBe(
-    "paid at any time after the split",
-  );
+  expect(
+    signalGoalLabel({ on: ["paid"], condition: "", within: "" }, "the split", { vocabulary: emptyVocabulary }),
+  ).toBe("paid at any time after the split");
 });
 
 test("an amount in cents is divided without rounding, and other expressions are kept whole", () => {

@@ -1,8 +1,11 @@
 /** What counts as a journey's success. */
 import { spellOutDuration } from "./duration";
-import { conditionLabel } from "./labels";
 import { isDivisor, printDivisor } from "./minor-units";
 import type { Journey } from "./model";
+import { allConditionsClause } from "./wording/conditions";
+import { readGoalSelection } from "./wording/events";
+import { describeSignals } from "./wording/triggers";
+import type { Wording } from "./wording/vocabulary";
 
 /** Whether an end or an exit rule has the outcome `converted`. */
 export const canConvert = ({ stages, exit }: Journey): boolean =>
@@ -15,14 +18,11 @@ interface SignalGoal {
 }
 
 /** "Order placed within 7 days of the entry, if total is more than 0". `start` is the event that starts the period. */
-export function signalGoalLabel(
-  { on, condition, within }: SignalGoal,
-  start: string,
-  titleOf: (type: string) => string,
-) {
+export function signalGoalLabel({ on, condition, within }: SignalGoal, start: string, wording: Wording) {
   const period = within === "" ? `at any time after ${start}` : `within ${spellOutDuration(within)} of ${start}`;
-  const filter = condition === "" ? "" : `, if ${conditionLabel(condition, true)}`;
-  return `${on.map((type) => titleOf(type)).join(" or ")} ${period}${filter}`;
+  const signals = describeSignals(readGoalSelection(on, condition, wording.vocabulary.events), wording);
+  const filter = allConditionsClause([signals.filter], signals.wording, true);
+  return `${signals.sentence} ${period}${filter && `, if ${filter}`}`;
 }
 
 /** A goal's `amount`, if it is a single field. */

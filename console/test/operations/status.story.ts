@@ -135,11 +135,16 @@ test("an unfinished upgrade is shown, and finished from the Cluster page", async
   expect((await api.cluster.getStatus({})).featureLevel).toBeGreaterThan(7);
 });
 
-test("a new workspace offers to record every signal, and a paused journey queues customers waiting to enter", async () => {
+test("a workspace records every signal only once that is set, and a paused journey queues customers waiting to enter", async () => {
   const { api, user } = await startServerAndOpenHome();
-  expect(await user.page.getByLabel("Record every signal").isChecked()).toBe(true);
-  await user.click(user.button("Confirm"));
-  await user.sees(/^Saved/);
+  const isRecording = async () => (await api.workspaces.get({ workspace: "default" })).workspace?.recordEverything;
+  await user.sees("Get started");
+  expect(await user.page.getByLabel("Record every signal").count()).toBe(0);
+  expect(await isRecording()).toBe(false);
+  await user.open("/w/default/settings/company");
+  await user.page.getByLabel("Record every signal").check();
+  await user.click(user.button("Save changes"));
+  await expect.poll(isRecording).toBe(true);
 
   await publish(api, welcome, "Ada");
   await user.open("/w/default/journeys/hello");

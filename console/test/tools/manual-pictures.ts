@@ -212,7 +212,12 @@ test("readme", async () => {
   const demo = await startDemo(3_000);
   onTestFinished(() => demo.stop());
   const pictures = [
-    { file: "home.png", address: "", height: 1040, ready: "main:has(svg text):has-text('Needs attention')" },
+    {
+      file: "home.png",
+      address: "",
+      height: 1040,
+      ready: "main:has(svg text):is(:has-text('Needs attention'), :has-text('No issues'))",
+    },
     { file: "path-finder.png", address: "paths", height: 1160, ready: "[data-settled=true] [data-activity]" },
     { file: "builder.png", address: "journeys/webinar/edit#at=registered", height: 1064, ready: "[data-stage]" },
   ];

@@ -167,12 +167,12 @@ export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow
     : { ...row, text, does: "flagged as overdue", moves: false };
 }
 
-/** When, where and how an execution ended. An outcome that repeats the stage's title is left out. */
+/** When, where and how an execution ended. An outcome that is neutral, or repeats the stage's title, is left out. */
 function describeEnding(execution: Execution, stage: string, when: string): string {
   const outcome = humaniseId(execution.outcome ?? "");
   const how = execution.status === Status.COMPLETED ? "Ended" : humaniseId(toStatusKeyword(execution.status));
   const ended = `${how} in “${stage}” ${when}.`;
-  return ["", stage, how].includes(outcome) ? ended : `${ended} Outcome: ${outcome.toLowerCase()}.`;
+  return ["", "Neutral", stage, how].includes(outcome) ? ended : `${ended} Outcome: ${outcome.toLowerCase()}.`;
 }
 
 /** The task and outcome that the conditions test, if they test nothing else. */

@@ -2,7 +2,7 @@
 import { useMemo } from "react";
 import type { Journey } from "../../document/model";
 import type { Value } from "../../document/nodes";
-import { titledJourney } from "../../document/signal-titles";
+import { titledJourney } from "../../document/wording/titled-journey";
 import { type Meanings, type Vocabulary, type Wording, noMeanings } from "../../document/wording/vocabulary";
 import { describeNoticeSignal } from "../../format/notices";
 import { useAudienceOptions } from "../audiences/audience-list";

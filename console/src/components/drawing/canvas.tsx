@@ -18,7 +18,7 @@ import { transitionCounts, useCardHandlers, useCards } from "./use-cards";
 import { useLayout } from "./use-layout";
 import { initialViewport, fitAllViewport } from "./viewport";
 import { moveSelection } from "./walk";
-import { describeActionWithCounts, triggerDisplay } from "./words";
+import { describeActionWithCounts, describeEnd, triggerDisplay } from "./words";
 
 /** Below this zoom, cards show only their titles, and below `MIN_TITLE_ZOOM` only their numbers. */
 const MIN_DETAIL_ZOOM = 0.6;
@@ -291,12 +291,12 @@ function EndStageList({ journey, figures, selected, choose, route }: CanvasProps
             tabIndex={-1}
             className={`${stage.end === "converted" ? style.wonEnd : ""} ${selected?.stage === stage.name ? style.chosenEnd : ""}`}
             data-visited={route?.stages.at(-1) === stage.name || undefined}
-            title={`Outcome: ${stage.end}`}
+            title={describeEnd(stage.end ?? "")}
             onClick={() => choose(selected?.stage === stage.name ? undefined : { stage: stage.name })}
           >
             <Icon name={stage.end === "converted" ? "check" : "stop"} size={12} />
             {stage.title}
-            {count !== undefined && <b>{formatNumber(count)}</b>}
+            {!!count && <b>{formatNumber(count)}</b>}
           </button>
         );
       })}

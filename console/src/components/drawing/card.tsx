@@ -9,7 +9,13 @@ import counting from "./counts.module.css";
 import style from "./drawing.module.css";
 import { type StageCard, type CardRow, ROW_HEIGHT, CARD_WIDTH, actionHeight, isMessage, labelWraps } from "./graph";
 import type { DiagramSelection, ProblemMarker, MessageCounts, DisplayedMetric, StageMetrics } from "./types";
-import { describeActionWithCounts, countKeysForAction, formatShortDuration, triggerDisplay } from "./words";
+import {
+  describeActionWithCounts,
+  describeEnd,
+  countKeysForAction,
+  formatShortDuration,
+  triggerDisplay,
+} from "./words";
 
 export interface CardData extends Record<string, unknown> {
   card: StageCard;
@@ -68,13 +74,19 @@ export const actionIcons: Record<ActionKind, IconName> = {
 
 function subtitleText({ card, figures, fresh, show, role }: CardData): string {
   const { stage } = card;
-  if (stage.end !== undefined) return `Outcome: ${stage.end.replaceAll("_", " ")}`;
+  if (stage.end !== undefined) return describeEnd(stage.end);
   if (stage.split !== undefined) return `Split: ${stage.split.replaceAll("_", " ")}`;
   if (fresh) return "New stage";
   if (!figures) return role;
   if (show === "time" && figures.here !== undefined) return `${formatNumber(figures.here)} in stage`;
   if (figures.median === undefined) return "No exits yet";
-  return `Median ${formatShortDuration(figures.median)}${figures.p90 === undefined ? "" : ` · 90% within ${formatShortDuration(figures.p90)}`}`;
+  // Customers pass some stages at once, and a time of zero says nothing about those.
+  const { median, p90 = 0 } = figures;
+  const times = [
+    median >= 1 && `Median ${formatShortDuration(median)}`,
+    p90 >= 1 && `90% within ${formatShortDuration(p90)}`,
+  ];
+  return times.filter(Boolean).join(" · ") || "No wait";
 }
 
 function metricText({ card, figures, show }: CardData): string | undefined {
@@ -82,7 +94,7 @@ function metricText({ card, figures, show }: CardData): string | undefined {
   const waits = card.stage.end === undefined && card.stage.split === undefined;
   if (show === "time" && waits) return figures.median === undefined ? "–" : formatShortDuration(figures.median);
   const count = waits ? figures.here : (figures.entered ?? figures.here);
-  return count === undefined ? undefined : formatNumber(count);
+  return count ? formatNumber(count) : undefined;
 }
 
 function ProblemBadge({ marks }: { marks: readonly ProblemMarker[] }) {
@@ -141,9 +153,10 @@ function TransitionRow({ row, data }: { row: CardRow; data: CardData }) {
 }
 
 function ActionCounts({ kind, counts }: { kind: string; counts: MessageCounts | undefined }) {
+  const shown = countKeysForAction(kind).filter((name) => name === "sent" || counts?.[name]);
   return (
     <span className={counting.counts}>
-      {countKeysForAction(kind).map((name) => {
+      {shown.map((name) => {
         const count = counts?.[name];
         return (
           <span key={name} data-count={name} data-any={Boolean(count)}>

@@ -32,11 +32,8 @@ export interface NetworkNode {
   name: string;
   title: string;
   figure: string;
-  /** How many paths start and end at this node. */
-  begins?: string;
+  /** A second figure, such as "310 end here". */
   ends?: string;
-  /** How many continue along arrows that are not drawn. */
-  elsewhere?: string;
   /** A CSS colour. */
   colour: string;
 }
@@ -159,7 +156,7 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
           </text>
         ))}
       </svg>
-      {nodes.map(({ name, title, figure, begins, ends, elsewhere, colour }) => {
+      {nodes.map(({ name, title, figure, ends, colour }) => {
         const at = layout.cards.get(name);
         return (
           at && (
@@ -175,25 +172,9 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
               style={{ ...CARD_SIZE, left: at.x, top: at.y, "--own": colour } as CSSProperties}
               onClick={() => onSelect({ at: name })}
             >
-              <div className={style.heading}>
-                <b>{title}</b>
-                {elsewhere && (
-                  <small className={style.elsewhere} title="continue another way, not shown">
-                    {elsewhere}
-                  </small>
-                )}
-              </div>
+              <b>{title}</b>
               <span>{figure}</span>
-              {begins && (
-                <small className={style.begins} title="start here">
-                  {begins}
-                </small>
-              )}
-              {ends && (
-                <small className={style.ends} title="end here">
-                  {ends}
-                </small>
-              )}
+              {ends && <span>{ends}</span>}
             </div>
           )
         );
@@ -302,7 +283,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
         aria-activedescendant={index < 0 ? undefined : item(index, way)}
         onKeyDown={onKeyDown}
       >
-        {nodes.map(({ name, title: words, figure, begins, ends, elsewhere }, at) => [
+        {nodes.map(({ name, title: words, figure, ends }, at) => [
           <div
             key={name}
             id={item(at)}
@@ -310,15 +291,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
             aria-level={1}
             aria-selected={chosen?.at === name && way === undefined}
           >
-            {[
-              words,
-              figure,
-              begins && `${begins} start here`,
-              ends && `${ends} end here`,
-              elsewhere && `${elsewhere} continue another way`,
-            ]
-              .filter(Boolean)
-              .join(", ")}
+            {[words, figure, ends].filter(Boolean).join(", ")}
           </div>,
           ...(stages[at]?.ways ?? []).map(({ number, to }) => (
             <div
@@ -365,12 +338,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
     <>
       {canvas}
       <div className={style.footer} aria-hidden="true">
-        <p>
-          <span>{legend}</span>
-          <span className={style.begins}>start here</span>
-          <span className={style.ends}>end here</span>
-          {nodes.some(({ elsewhere }) => elsewhere) && <span className={style.elsewhere}>continue another way</span>}
-        </p>
+        <p>{legend}</p>
         <ZoomButtons zoom={zoom} />
       </div>
     </>

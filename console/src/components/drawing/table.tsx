@@ -7,7 +7,7 @@ import { type Column, Table } from "../table";
 import { Tag } from "../text";
 import table from "./table.module.css";
 import type { JourneyDiagramProps } from "./types";
-import { describeActionWithCounts, formatShortDuration, triggerDisplay } from "./words";
+import { describeActionWithCounts, formatShortDuration, triggerDisplay, describeEnd } from "./words";
 
 interface TableRow {
   stage: Stage;
@@ -74,7 +74,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
       key: "to",
       title: "Next stage",
       render: ({ stage, way }) =>
-        way ? (way.stays ? "Stays" : title(way.to)) : stage.end === undefined ? "" : `Outcome: ${stage.end}`,
+        way ? (way.stays ? "Stays" : title(way.to)) : stage.end === undefined ? "" : describeEnd(stage.end),
     },
   ];
   if (figures) {

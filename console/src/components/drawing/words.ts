@@ -11,6 +11,12 @@ export const triggerDisplay: Record<Trigger, { icon: IconName; word: string }> =
   split: { icon: "paths", word: "Group" },
 };
 
+/** The second line of an end stage's card. */
+export function describeEnd(outcome: string): string {
+  if (outcome === "neutral") return "End";
+  return outcome === "converted" ? "Counts as converted" : `Drop-off: ${outcome.replaceAll("_", " ")}`;
+}
+
 /** A time in one unit, so that cards can be compared: "5.6 d". */
 export function formatShortDuration(seconds: number): string {
   if (seconds >= 86_400 * 0.1) return `${formatDecimal(seconds / 86_400)} d`;

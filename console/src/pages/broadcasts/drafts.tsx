@@ -20,7 +20,6 @@ import {
 } from "../../components";
 import { BROADCAST_EMAILS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { OperationError, clientSideError } from "../../format/api-error";
-import { currentUserName } from "../../format/me";
 import { broadcastTitle } from "../../format/states";
 import { type BroadcastStep, Link, navigate } from "../../routing";
 import { type BroadcastChoices, completeChoices, nameFromTitle, inlineEmailSubject } from "./choices";
@@ -187,11 +186,11 @@ export function SaveAsDraftButton(props: {
 /** The buttons of a saved draft. */
 export function DraftActions({ workspace, name, composition }: DraftProps & { composition: BroadcastComposerState }) {
   const { content, revision, isSaved, rebase, discardEdits } = composition;
-  const [dialog, setDialog] = useState<"delete" | "name">();
+  const [dialog, setDialog] = useState<"delete">();
   const who = useActorFields({ why: false });
 
   const put = async (expectedRevision: bigint | undefined) => {
-    const request = { workspace, name, content, expectedRevision, actor: currentUserName() || who.actor() };
+    const request = { workspace, name, content, expectedRevision, actor: who.actor() };
     const result = await callWrite(Audiences.method.putBroadcastDraft, request);
     await refreshAll();
     if (result.saved && result.draft) rebase(result.draft);
@@ -213,11 +212,7 @@ export function DraftActions({ workspace, name, composition }: DraftProps & { co
           Discard changes
         </Button>
       )}
-      <Button
-        needs="journeys.draft"
-        disabled={save.busy}
-        onClick={() => (currentUserName() === "" ? setDialog("name") : save.run())}
-      >
+      <Button needs="journeys.draft" disabled={save.busy} onClick={() => save.run()}>
         Save draft
       </Button>
       <DuplicateButton workspace={workspace} name={name} content={content} />
@@ -226,18 +221,6 @@ export function DraftActions({ workspace, name, composition }: DraftProps & { co
       </Button>
       {save.error && <ErrorBox error={save.error} />}
       {dialog === "delete" && <DeleteDraftDialog workspace={workspace} name={name} close={close} />}
-      {dialog === "name" && (
-        <ConfirmDialog
-          title="Save draft"
-          verb="Save"
-          needs={who.needs}
-          close={close}
-          act={async () => save.run()}
-          done="Saving the draft"
-        >
-          {who.fields}
-        </ConfirmDialog>
-      )}
       {conflict && (
         <ConfirmDialog
           danger

@@ -5,8 +5,11 @@ import { spellOutDuration } from "../../document/duration";
 import { collectConditionSources, humaniseSentence } from "../../document/sentences";
 import { ChangeKind, type JourneyChange } from "../../api";
 import { parsePlace } from "../../document/place";
+import { withSignalTitles } from "../../document/signal-titles";
+import { capitalise, emptyVocabulary } from "../../document/wording/vocabulary";
+import { describeChange } from "./rule-changes";
 
-export function changeWording(before: string, after: string) {
+export function changeWording(before: string, after: string, vocabulary = emptyVocabulary) {
   const [old, now] = [parseJourney(before), parseJourney(after)].map((reading) =>
     "journey" in reading ? reading : undefined,
   );
@@ -21,18 +24,27 @@ export function changeWording(before: string, after: string) {
       return `If signals arrive out of order: ${period === "" ? "don’t catch up" : `catch up within ${period}`}`;
     }
 
+    const wordings = {
+      old: { vocabulary, root: old?.value },
+      now: { vocabulary, root: now?.value },
+      stageTitle: title,
+    };
+    const sentence = describeChange({ kind, place }, wordings);
+    if (sentence !== undefined) return sentence;
+
     const { stage: name, part } = parsePlace(place);
     const stage = (kind === ChangeKind.REMOVED ? old : now)?.journey.stages.find((one) => one.name === name);
     const action = stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
     if (!action || (part !== "enter" && part !== "leave"))
-      return humaniseSentence(text, title, conditions).replace(/^./, (first) => first.toUpperCase());
+      return capitalise(withSignalTitles(humaniseSentence(text, title, conditions), vocabulary.titles));
     const verb = kind === ChangeKind.ADDED ? "New" : kind === ChangeKind.REMOVED ? "Removed" : "Changed";
     return `${verb} on ${part === "enter" ? "entry" : "exit"}: ${action.label}`;
   };
 
   /** A warning may also quote keys of the language, which stay as they are. */
   const warning = (message: string) =>
-    message.replace(/`(\w+)`/g, (quoted, id: string) => {
+    message.replace(/`([\w.-]+)`/g, (quoted, id: string) => {
+      if (id.includes(".") && vocabulary.titles.has(id)) return `“${vocabulary.titles.get(id)}”`;
       if (stages.some(({ name }) => name === id)) return `“${title(id)}”`;
       return stages.some(({ split }) => split === id) ? `“${humaniseId(id)}”` : quoted;
     });

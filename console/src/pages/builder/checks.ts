@@ -81,7 +81,10 @@ export function checkJourney(root: Value): ValidationFinding[] {
     }
     for (const key of ["joins", "leaves"]) ifPresent([...path, key], "Choose an audience.");
     ifPresent([...path, "date"], "Choose the attribute that holds the date.");
-    if (path[0] === "entry" && ["joins", "leaves", "date"].some((key) => hasValueAt([...path, key])))
+    if (
+      path[0] === "entry" &&
+      ["joins", "leaves", "date"].some((key) => toStringList(valueAt(root, [...path, key])).length > 0)
+    )
       require([...path, "per_day"], "Enter how many customers may enter each day.");
     for (const key of ["where", "when"]) condition([...path, key]);
     for (const step of ["all", "sequence"].flatMap((key) => itemPaths(root, [...path, key])))

@@ -32,6 +32,8 @@ import {
 } from "../../api";
 import { JourneyEmails } from "../../email/journey-emails";
 import { useStageTitles } from "../../api/journeys/journey";
+import { useWording } from "../../api/signals/wording";
+import { type Wording, exitSentence, goalSentence, triggerSentence } from "../../document/wording/sentences";
 import { useMigration } from "../../api/journeys/migrations";
 import { type ChangeWording, changeWording } from "./change-words";
 import style from "./dialogs.module.css";
@@ -189,6 +191,30 @@ function CustomersInProgress({
   );
 }
 
+/** Who enters a new journey, who leaves it early, and what it aims for. */
+function JourneyOutline({
+  journey: { entry, exit, stages, definition },
+  wording,
+}: {
+  journey: Journey;
+  wording: Wording;
+}) {
+  // A rule that starts in an empty end stage only uses up a run, so nobody enters by it.
+  const isEmptyEnd = (name?: string) => stages.some((one) => one.name === name && one.end && one.actions.length === 0);
+  const triggers = entry
+    .filter(({ stage }) => !isEmptyEnd(stage))
+    .map(({ path }) => triggerSentence(valueAt(definition, path), wording));
+  const goal = valueAt(definition, ["goal"]);
+  return (
+    <p>
+      This publishes a new journey. {entry.length === 0 && "It has no entry trigger yet. "}
+      {triggers.length > 0 && `${triggers.length === 1 ? "Entry trigger" : "Entry triggers"}: ${triggers.join("; ")}. `}
+      {exit.map(({ path }) => `${exitSentence(valueAt(definition, path), wording)}. `).join("")}
+      {goal !== undefined && `Goal: ${goalSentence(goal, wording)}.`}
+    </p>
+  );
+}
+
 export default function PublishDialog({
   workspace,
   journey,
@@ -215,7 +241,8 @@ export default function PublishDialog({
     { workspace, journey: journey.name, version: plan?.liveVersion },
     { when: update, every: false },
   ).data;
-  const words = useMemo(() => changeWording(live?.text ?? "", text), [live, text]);
+  const wording = useWording(workspace, journey.definition);
+  const words = useMemo(() => changeWording(live?.text ?? "", text, wording.vocabulary), [live, text, wording]);
   const { title } = words;
   const last = live?.journey?.versions.find(({ version }) => version === plan?.liveVersion);
   // A fix to a version that is being rolled out must not reach everyone by default.
@@ -288,14 +315,7 @@ export default function PublishDialog({
       done={`${journey.title} is published`}
     >
       {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <LoadingSkeleton />)}
-      {plan?.valid && first && (
-        <p>
-          This publishes a new journey with {pluralise(journey.stages.length, "stage")}.{" "}
-          {journey.entry.length === 0
-            ? "It has no entry trigger yet."
-            : `${journey.entry.length === 1 ? "Entry trigger" : "Entry triggers"}: ${journey.entry.map((rule) => rule.label).join("; ")}.`}
-        </p>
-      )}
+      {plan?.valid && first && <JourneyOutline journey={journey} wording={wording} />}
       {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
         <p>Customers who have finished can enter again. To allow it only once, change Re-entry in Journey settings.</p>
       )}

@@ -25,7 +25,7 @@ function SetConsentDialog({
   verb,
   close,
 }: CustomerRef & { verb: ConsentVerb; close: () => void }) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   const [confirmed, setConfirmed] = useState(false);
   const subscribed = verb !== "Unsubscribe";
   const again = verb === "Resubscribe" ? " again" : "";

@@ -17,7 +17,7 @@ function ChangeTopicsDialog({
   close,
   ...owner
 }: CustomerRef & { topics: TopicChoice[]; close: () => void }) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   // Only the boxes that were changed here are saved, so an opt-out that arrives meanwhile is kept.
   const [topics] = useState(current);
   const [chosen, setChosen] = useState<ReadonlyMap<string, boolean>>(new Map());

@@ -25,7 +25,7 @@ function describeTracking({ tracked, agreed, enabled }: Tracking): string {
 }
 
 function ChoiceDialog({ workspace, customer, agreed, close }: CustomerRef & { agreed: boolean; close: () => void }) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   return (
     <ConfirmDialog
       title={`${agreed ? "Allow" : "Stop"} tracking for ${customer.value}?`}

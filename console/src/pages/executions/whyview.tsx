@@ -33,6 +33,12 @@ import {
 import { actionName } from "../../api/executions/actions";
 import { rewordOrderAdvice } from "../../api/executions/arrival";
 import { useJourneys } from "../../api/journeys/journey";
+import { useWording } from "../../api/signals/wording";
+import { parseProblemPath } from "../../document/model";
+import { parsePlace } from "../../document/place";
+import { textOf, valueAt } from "../../document/values";
+import { describeBareTrigger } from "../../document/wording/triggers";
+import type { Wording } from "../../document/wording/vocabulary";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import {
   ManualOperationDialog,
@@ -205,9 +211,22 @@ function WhySummary({ workspace, why, journey }: WhyProps) {
   return why.execution?.status === Status.HELD ? text : within(text);
 }
 
+/** Names a rule by its business event or its email, in place of the filter that selects those. */
+function withSentence(row: TransitionRow, journey: Journey | undefined, wording: Wording): TransitionRow {
+  const { stage, part, index = 0 } = parsePlace(row.key);
+  const rule = valueAt(journey?.definition, part === "exit" ? [part, index] : parseProblemPath(row.key, journey));
+  const trigger = valueAt(rule, ["on"]) === undefined ? undefined : describeBareTrigger(rule, wording, stage);
+  const readsSignalElsewhere = textOf(valueAt(rule, ["when"])).includes("signal.");
+  if (!trigger?.clause.startsWith("they ") || trigger.filter !== "" || readsSignalElsewhere) return row;
+
+  return { ...row, text: trigger.sentence, conditions: row.conditions.filter(({ state }) => state !== "each signal") };
+}
+
 function TransitionList({ workspace, why, journey, folded }: WhyProps & { folded?: boolean }) {
   const { within } = useSignalTitles(workspace);
-  const withTitles = (row: TransitionRow) => ({ ...row, text: within(row.text), state: within(row.state) });
+  const wording = useWording(workspace, journey?.definition);
+  const withTitles = (row: TransitionRow) =>
+    withSentence({ ...row, text: within(row.text), state: within(row.state) }, journey, wording);
   const ways = why.ways.map((way) => withTitles(transitionRow(way, journey)));
   const exits = why.exits.map((way) => withTitles(transitionRow(way, undefined)));
   const deadlines = why.deadlines.map((way) => deadlineRow(way, journey));

@@ -10,11 +10,9 @@ import {
   Cluster,
   type CountExecutionsResponse,
   type Execution,
-  isAttributeEdit,
   Journeys,
   listExecutions,
   clusterProblems,
-  Signals,
   pendingUpgrade,
   useApiQuery,
   useCount,
@@ -25,6 +23,7 @@ import { alertTitle, alertRoute, stalledJourneys, useFiringAlerts } from "../../
 import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
 import { useTitleLookup } from "../../api/journeys/titles";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { inProgressFilter } from "./counts";
 import type { EmailDeliveryMode } from "./email";
 import style from "./home.module.css";
@@ -69,7 +68,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
   ).data;
   const cluster = useRead(Cluster.method.getStatus, {}).data;
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data;
-  const unmatched = useRead(Signals.method.listUnmatched, { workspace, pageSize: 100 }, { every: 15_000 }).data;
+  const signalTitles = useSignalTitles(workspace);
   const tasks = useRead(Tasks.method.list, { workspace }, { every: 15_000 }).data;
   const alerts = useFiringAlerts(workspace);
   const titles = useTitleLookup(workspace, stalledJourneys(alerts.data?.alerts ?? []));
@@ -88,7 +87,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       key: `alert ${alert.id}`,
       tone: alert.recovering ? "warn" : "bad",
       to: alertRoute(alert),
-      title: alertTitle(alert, titles),
+      title: signalTitles.within(alertTitle(alert, titles)),
       detail: (
         <>
           {alert.description} {alert.recovering ? "Recovering; fired" : "Fired"} <Time at={alert.firedAt} />.
@@ -159,18 +158,6 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       to: { page: "tasks" },
       title: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : pluralise(late, "task")} overdue`,
       detail: "Customers may be waiting on these",
-    });
-  }
-  const unmatchedTypes = new Set(
-    (unmatched?.noMatch ?? []).filter((sample) => !isAttributeEdit(sample)).map(({ signal }) => signal?.type ?? ""),
-  );
-  if (unmatchedTypes.size > 0) {
-    issues.push({
-      key: "no match",
-      tone: "warn",
-      to: { page: "signals" },
-      title: `${pluralise(unmatchedTypes.size, "signal type")} matched no journey`,
-      detail: [...unmatchedTypes].slice(0, 3).join(", "),
     });
   }
   // Don't report "No issues" until the counts and alerts have loaded.

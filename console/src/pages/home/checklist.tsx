@@ -8,7 +8,6 @@ import { Integrations } from "../../api/integrations/integrations";
 import { supportsBrand } from "../../api/workspaces/brand";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./home.module.css";
-import { RecordingOffer } from "./recording";
 
 interface ChecklistStep {
   title: string;
@@ -106,7 +105,6 @@ export default function ChecklistPanel({
         </MutedText>
       }
     >
-      <RecordingOffer workspace={workspace} />
       <ol className={style.checklist}>
         {steps.map((step, at) => (
           <li key={step.title} data-done={step.done} aria-current={step === next ? "step" : undefined}>

@@ -6,7 +6,7 @@ import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { useLongReport } from "../../api/analytics/long-reports";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useWording } from "../../api/signals/wording";
 import { signalGoalLabel } from "../../document/success";
 import { ExperimentMetrics, BaselineComparison, areMetricsComputed } from "./experiment-metrics";
 import style from "./experiments.module.css";
@@ -119,12 +119,12 @@ interface PeriodResultsProps {
 }
 
 function PeriodResults({ workspace, split, period, failure }: PeriodResultsProps) {
-  const titles = useSignalTitles(workspace);
+  const wording = useWording(workspace, undefined);
   const { groups, sampleMismatch, mergesAcross, signalGoal, goalsUnavailable, metrics, metricsWarning } = period;
   const hasResults = measuresSuccess(period) && !goalsUnavailable;
   return (
     <div className={style.period}>
-      {signalGoal && <p>Goal: {signalGoalLabel(signalGoal, "the split", titles.of)}.</p>}
+      {signalGoal && <p>Goal: {signalGoalLabel(signalGoal, "the split", wording)}.</p>}
       <Table
         caption={`${humaniseId(split)}: ${periodName(period)}`}
         columns={hasResults ? [...groupColumns, ...resultColumns(period)] : groupColumns}

@@ -3,7 +3,7 @@ import type { ReportResponse } from "../../api";
 import type { GetGoalResponse } from "../../api/analytics/goals";
 import type { ReportState } from "../../api/analytics/long-reports";
 import { findStage, stageTitle } from "../../api/journeys/journey";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useWording } from "../../api/signals/wording";
 import { type Column, MutedText, Notice, Panel, ReadResult, Table } from "../../components";
 import { spellOutDuration } from "../../document/duration";
 import type { Journey } from "../../document/model";
@@ -99,13 +99,13 @@ function EmailTable({ journey, report, results }: EmailTableProps) {
 }
 
 function SignalGoalResults({ workspace, ...props }: EmailTableProps & { workspace: string }) {
-  const titles = useSignalTitles(workspace);
+  const wording = useWording(workspace, undefined);
   const { goal, warnings, withoutAmount } = props.results;
   if (!goal) return null;
   return (
     <div className={style.stack}>
       <p>
-        {signalGoalLabel(goal, "the entry", titles.of)}.
+        {signalGoalLabel(goal, "the entry", wording)}.
         {goal.sameInstance && " It must concern the same order, invoice or other record as the entry."}
       </p>
       {warnings.map((warning) => (

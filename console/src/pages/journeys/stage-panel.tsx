@@ -104,7 +104,7 @@ export default function StagePanel({
           <dl>
             <dt>Entered</dt>
             <dd>{formatNumber(figures ? countEntries(figures) : 0n)}</dd>
-            {figures && figures.completed > 0n && (
+            {figures && figures.completed > 0n && figures.p90Seconds >= 1 && (
               <>
                 <dt>Median duration</dt>
                 <dd>{formatDuration(figures.medianSeconds)}</dd>

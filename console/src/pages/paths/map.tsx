@@ -6,7 +6,7 @@ import type { PaneSize } from "../../components/drawing/layout";
 import { NetworkDiagram } from "../../components/drawing/network";
 import { useFittingSize } from "../../components/drawing/network-fit";
 import { toNetworkShape } from "../../components/drawing/network-layout";
-import { formatNumber } from "../../format/numbers";
+import { formatCompact, formatNumber } from "../../format/numbers";
 import type { Edge, GoalProgress } from "../../api/path-reports";
 import { chooseMapContents, type RankedLog, usualRouteTo } from "./choose";
 import { SelectionDetails } from "./details";
@@ -49,16 +49,16 @@ function candidateMaps(ranked: RankedLog) {
 /** A card's share of customers who go on to reach the goal. */
 function describeProgress({ goals, steps }: GoalProgress, name: string): string {
   const { converted = 0, cases = 0 } = steps[name] ?? {};
-  return goals.includes(name) ? `Goal · ${formatNumber(cases)}` : `${formatShare(converted, cases)} to goal`;
+  return goals.includes(name)
+    ? `Goal · reached by ${formatCount(cases)}`
+    : `${formatShare(converted, cases)} reach the goal`;
 }
 
-/** The share of a step's customers who leave it by an arrow that the map omits, if any do. */
-function describeOmittedArrows({ log }: RankedLog, drawn: readonly Edge[], name: string): string | undefined {
-  const omitted = log.dfg.filter((arrow) => arrow.from === name && !drawn.includes(arrow));
-  const leaving = omitted.reduce((sum, arrow) => sum + arrow.cases, 0);
-  const cases = log.activities[name]?.cases ?? 0;
-  return leaving > 0 ? formatShare(Math.min(leaving, cases), cases) : undefined;
-}
+/** Short enough for two figures on one line of a card. */
+const formatCount = (count: number) => (count < 10_000 ? formatNumber(count) : formatCompact(count));
+
+/** "1,204 customers". `unit` is a plural. */
+const countOf = (count: number, unit: string) => `${formatCount(count)} ${count === 1 ? unit.replace(/s$/, "") : unit}`;
 
 export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const { measure = DEFAULT_MEASURE, as = "drawing", points, arrows, at, next } = place;
@@ -111,22 +111,20 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
     () =>
       shown.activities.map((name) => {
         const { cases = 0, events = 0 } = log.activities[name] ?? {};
-        const count = (value: number | undefined) => (value ? formatNumber(value) : undefined);
+        const ending = cardProgress?.goals.includes(name) ? 0 : (log.end_activities[name] ?? 0);
+        const count = measure === "times" ? countOf(events, "events") : countOf(cases, names.unit.toLowerCase());
         return {
           name,
           title: names.title(name),
           colour: names.colour(name),
-          figure: cardProgress
-            ? describeProgress(cardProgress, name)
-            : formatNumber(measure === "times" ? events : cases),
-          begins: count(log.start_activities[name]),
-          ends: cardProgress?.goals.includes(name) ? undefined : count(log.end_activities[name]),
-          elsewhere: measure === "share" ? describeOmittedArrows(ranked, shown.arrows, name) : undefined,
+          figure: cardProgress ? describeProgress(cardProgress, name) : count,
+          ends: ending > 0 ? `${formatCount(ending)} ${ending === 1 ? "ends" : "end"} here` : undefined,
         };
       }),
-    [shown, ranked, log, names, measure, cardProgress],
+    [shown, log, names, measure, cardProgress],
   );
 
+  const arrowMetric = measure === "customers" ? names.unit : (new Map(measureOptions).get(measure) ?? "");
   return (
     <>
       <GoalSummary place={place} ranked={ranked} names={names} change={change} flow={flow} read={goalRead} />
@@ -154,11 +152,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
                 chosen={chosen}
                 path={variant?.path}
                 onSelect={select}
-                legend={
-                  cardProgress
-                    ? "Arrows show the share who continue"
-                    : `Cards show ${measure === "times" ? "events" : names.unit.toLowerCase()}`
-                }
+                legend={`Arrows show the ${arrowMetric.toLowerCase()}`}
                 pending={!fit.settled || !(progress ?? goalRead.error)}
                 onResize={setPane}
               />

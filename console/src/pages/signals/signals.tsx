@@ -108,9 +108,14 @@ export default function SignalsPage({ place }: { place: SignalsRoute }) {
         if (row.nobody) {
           return (
             <span>
-              <Tag tone="warn" icon="warning">
-                matched no journey
-              </Tag>{" "}
+              {/* Most signals concern no journey. Only a likely misspelling needs attention. */}
+              {other === undefined ? (
+                "matched no journey"
+              ) : (
+                <Tag tone="warn" icon="warning">
+                  matched no journey
+                </Tag>
+              )}{" "}
               {other !== undefined && (
                 <>
                   Did you mean <b>{other}</b>?

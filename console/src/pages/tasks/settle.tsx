@@ -36,7 +36,7 @@ export const isOverdue = ({ due }: Task) => due !== undefined && due < nowMicros
 
 /** Assigns a task to the user, after asking for their name or confirming that it is taken from its assignee. */
 export function ClaimTaskDialog({ workspace, task, close }: Props) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   const ids = useRef([newIdempotencyId(), newIdempotencyId()]);
   const submit = async () => {
     const [first = "", second = ""] = ids.current;
@@ -109,7 +109,7 @@ const completionOptions = [
 ] as const;
 
 export function CompleteTaskDialog({ workspace, task, close }: Props) {
-  const who = useActorFields({ why: false });
+  const who = useActorFields({ why: false, signed: true });
   const [how, setHow] = useState<"done" | "failed">("done");
   const [text, setText] = useState("");
   const [custom, setCustom] = useState(false);

@@ -1,5 +1,5 @@
 // The builder's condition rows, and its fields for audiences and date entries. `on-demand.ts` loads them.
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { Link, useRoute } from "../../../routing";
 import { Customers, useRead } from "../../../api";
 import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
@@ -21,7 +21,16 @@ import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
 import { filterFieldGroups } from "../signal-data/offers";
 import { useForm, useValue } from "./context";
-import { ChipsField, CountField, Field, DropdownField, TextValueField, ZoneField, checkId } from "./fields";
+import {
+  ChipsField,
+  CountField,
+  Field,
+  DropdownField,
+  TextValueField,
+  ZoneField,
+  checkId,
+  useProblemsAt,
+} from "./fields";
 import style from "./forms.module.css";
 import { Select, controlClass } from "./input";
 import { OffsetField } from "./offset";
@@ -158,6 +167,22 @@ function useSetKeyAndDailyLimit(entry: Path, proposed: number | undefined) {
 function DailyLimitField({ entry, proposed }: { entry: Path; proposed: number | undefined }) {
   const path = [...entry, "per_day"];
   const [limit, setLimit] = useValue(path);
+  const [isOpen, setOpen] = useState(false);
+  const hasProblems = useProblemsAt(path, true).length > 0;
+  if (hasProblems && !isOpen) setOpen(true);
+  // The limit is set together with the audience or the date, so there is nothing to ask before that.
+  if (!isOpen) {
+    return (
+      typeof limit === "number" && (
+        <p className={style.hint} data-path={path.join(".")}>
+          At most {formatNumber(limit)} customers enter per day.{" "}
+          <Button small look="quiet" onClick={() => setOpen(true)}>
+            Change the limit
+          </Button>
+        </p>
+      )
+    );
+  }
   return (
     <CountField
       path={path}

@@ -1,7 +1,8 @@
 // The form of the journey as a whole.
-import { type Path, renameKey, humaniseId } from "../../../document";
+import { type Path, renameKey } from "../../../document";
 import { firstUnusedId } from "../../../document/ids";
 import { useDeveloperMode } from "../../../components";
+import { describeEnd } from "../../../components/drawing/words";
 import { appendAndOpenItem, setOrRemove } from "../edits";
 import { setJourneyTitle } from "../gestures";
 import { readRecordKey } from "../signal-data/record-key";
@@ -92,7 +93,7 @@ function ExitRulesSection() {
           noun="exit rule"
           icon="stop"
           title={label}
-          detail={`Outcome: ${humaniseId(outcome ?? "exited")}`}
+          detail={outcome === undefined || outcome === "neutral" ? undefined : describeEnd(outcome)}
         >
           <RuleTriggerFields path={path} />
           <OutcomeField path={[...path, "outcome"]} fallback="exited" />

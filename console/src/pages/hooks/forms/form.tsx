@@ -40,17 +40,10 @@ interface FormProps {
 const formatCount = (count: bigint | undefined) => (count === undefined ? "–" : formatNumber(count));
 
 function PeoplePanel({ workspace, hook: { name, form } }: FormProps) {
-  // Counting reads every customer, so it is not polled.
+  // Counting reads every customer, so it is not polled. It is repeated when the user returns to the window.
   const read = useRead(Hooks.method.get, { workspace, name, countPeople: true }, { every: false });
   return (
-    <Panel
-      title="People"
-      beside={
-        <Button small look="quiet" onClick={read.again}>
-          Count again
-        </Button>
-      }
-    >
+    <Panel title="People">
       <ReadResult read={read} lines={2}>
         {({ form: counts }) => (
           <div className={style.stack}>

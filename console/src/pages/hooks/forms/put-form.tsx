@@ -106,8 +106,11 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
       )}
       {supportsFormChoices() && <LanguageField form={form} update={update} />}
       {subscribes(form) && <TopicFields workspace={workspace} form={form} update={update} />}
-      {isComplete && <h3 className={style.heading}>Confirmation and protection</h3>}
-      {isComplete && <SignUpFields form={form} update={update} />}
+      {isComplete && (
+        <MoreOptions label="Confirmation and protection" needed={false}>
+          <SignUpFields form={form} update={update} />
+        </MoreOptions>
+      )}
       <MoreOptions needed={lacksRedirect}>
         <div className={style.stack}>
           {isComplete && <PageTextFields form={form} update={update} />}
