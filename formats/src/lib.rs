@@ -40,6 +40,8 @@ mod people;
 mod placeholders;
 #[doc(hidden)]
 pub mod presets;
+#[doc(hidden)]
+pub mod ready;
 mod receipt;
 mod records;
 mod settings;

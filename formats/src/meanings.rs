@@ -19,6 +19,7 @@ mod vocabulary;
 pub use combine::combine;
 pub use installed::InstalledPreset;
 pub use own::OwnMeanings;
+pub(crate) use own::scalar;
 pub use resolve::{OWN_SOURCE, Source, resolve};
 pub use segment::{SEGMENT_SOURCE, segment_source};
 pub use validate::{missing_fields, validate};

@@ -21,6 +21,7 @@ pub(super) mod experiment;
 mod migrate;
 pub(super) mod plan;
 mod publish;
+mod ready;
 mod replay;
 mod report;
 pub(super) mod state;
@@ -53,6 +54,9 @@ pub enum JourneyCommand {
     /// Manage shared drafts
     #[command(subcommand)]
     Draft(draft::DraftCommand),
+    /// Create a ready journey, such as an abandoned checkout, from your connections
+    #[command(subcommand)]
+    Ready(ready::ReadyCommand),
     /// Copy a journey to another workspace as a draft
     Copy(copy::CopyArgs),
     /// List journeys
@@ -219,6 +223,7 @@ pub(super) async fn run(
         JourneyCommand::Migrate(args) => migrate::migrate(*args, global, output).await,
         JourneyCommand::Rollback(args) => migrate::rollback(*args, global, output).await,
         JourneyCommand::Draft(command) => draft::run(command, global, output).await,
+        JourneyCommand::Ready(command) => ready::run(command, global, output).await,
         JourneyCommand::Copy(args) => copy::run(&args, global, output).await,
         JourneyCommand::Experiment(args) => experiment::run(&args, global, output).await,
         JourneyCommand::List => list(global, output).await,

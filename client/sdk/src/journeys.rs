@@ -5,6 +5,7 @@ mod drafts;
 mod endpoint_trials;
 mod experiments;
 mod migrations;
+mod ready;
 pub(crate) mod secrets;
 
 use crate::client::Client;

@@ -120,7 +120,7 @@ fn meaning_lines(meaning: &v1::SignalMeaning) -> Vec<String> {
 }
 
 /// Writes text as a YAML scalar that reads back unchanged.
-fn scalar(text: &str) -> String {
+pub(crate) fn scalar(text: &str) -> String {
     let is_word = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'))
         && !["true", "false", "null"].iter().any(|word| text.eq_ignore_ascii_case(word));

@@ -16,6 +16,7 @@ pub mod lists;
 pub mod meanings;
 mod migrations;
 mod position;
+mod ready_journeys;
 mod spare_cores;
 pub mod tasks;
 mod tracking;
@@ -35,6 +36,7 @@ pub fn register(registry: &mut Registry<'_>) {
     index::job::register(registry);
     journeys::register(registry);
     linking::register(registry);
+    ready_journeys::register(registry);
     tasks::register(registry);
     workers::register(registry);
 }

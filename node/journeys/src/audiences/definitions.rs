@@ -231,7 +231,7 @@ fn require_no_broadcast(state: &CatalogState, space: &str, name: &str) -> Result
     }
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     service: &AudiencesService,
     call: &CallContext,
     request: &v1::PutAudienceRequest,

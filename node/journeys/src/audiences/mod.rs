@@ -16,6 +16,7 @@ pub(crate) mod status;
 pub(crate) mod usage;
 mod why;
 
+pub(crate) use definitions::put as put_definition;
 pub use lookup::revision_of;
 pub(crate) use lookup::{audience_index, not_found};
 pub use members::member_hashes;

@@ -99,7 +99,7 @@ pub(super) fn add_to_journey(
     }
 }
 
-pub(super) fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
+pub(crate) fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
     let catalog = api.catalog.state();
     let hooks = catalog.hooks.in_workspace(space);
     hooks
@@ -109,7 +109,7 @@ pub(super) fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
 }
 
 /// The journeys that customers can enter, with `draft` in place of its published versions.
-pub(super) fn journeys_with_draft<'a>(
+pub(crate) fn journeys_with_draft<'a>(
     view: &'a View,
     space: &str,
     draft: Option<&'a CompiledJourney>,

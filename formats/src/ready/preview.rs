@@ -1,0 +1,60 @@
+//! The made-up customer and variables with which the gallery shows a ready journey's emails.
+
+use super::Plan;
+use serde_json::json;
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
+use std::collections::BTreeMap;
+
+const SECONDS_PER_HOUR: i64 = 3_600;
+
+/// The values for previewing a ready journey's emails.
+pub struct PreviewData {
+    pub attributes: BTreeMap<String, Value>,
+    pub variables: BTreeMap<String, Value>,
+}
+
+impl Plan<'_> {
+    /// Sample values, with dates that follow `now`.
+    pub fn preview_data(&self, now: Time) -> PreviewData {
+        let (first, full) = self.workspace.name_attributes();
+        let names = [(first, "Mia"), (full, "Mia Chen"), (Some("email"), "mia@example.org")];
+        let attributes = names.into_iter().filter_map(|(attribute, value)| {
+            Some((attribute?.to_owned(), Value::String(value.to_owned())))
+        });
+
+        let this_hour = Time(now.0 - now.0.rem_euclid(Span::from_seconds(SECONDS_PER_HOUR).0));
+        let in_hours = |hours: i64| this_hour.plus(Span::from_seconds(hours * SECONDS_PER_HOUR));
+        let currency = match self.workspace.locale.as_str() {
+            "" | "en" | "en-US" => "USD",
+            "en-GB" => "GBP",
+            _ => "EUR",
+        };
+        let variables = json!({
+            "items": [
+                { "name": "Clay pot", "variant": "Large", "quantity": 2, "total": 36 },
+                { "name": "Boston fern", "variant": "", "quantity": 1, "total": 24.5 },
+            ],
+            "item_count": 2,
+            "total": 60.5,
+            "currency": currency,
+            "number": "#1001",
+            "link": "https://example.org/",
+            "trial_end": in_hours(72).to_string(),
+            "has_payment_method": true,
+            "title": "Introductory call",
+            "start": in_hours(24).to_string(),
+            "time_zone": "America/New_York",
+            "location": "https://example.org/",
+            "is_online": true,
+            "reschedule_link": "https://example.org/",
+            "paid": true,
+        });
+
+        let variables = match Value::from_json(variables.to_string().as_bytes()) {
+            Ok(Value::Map(variables)) => variables,
+            _ => BTreeMap::new(),
+        };
+        PreviewData { attributes: attributes.collect(), variables }
+    }
+}

@@ -1,0 +1,113 @@
+//! The ready journeys about checkouts and orders.
+
+use crate::ready::answers::{choice, question};
+use crate::ready::events::{Relation, any_of, key_of};
+use crate::ready::expressions::{has_lapsed, none_within};
+use crate::ready::text::{as_clause, count_of_days};
+use crate::ready::{Error, Plan};
+use sojourn_proto::v1::ReadyQuestion;
+
+/// How long after an order a checkout starts nothing. Shops retry a webhook for up to two days.
+const QUIET_PERIOD_AFTER_ORDER: &str = "3d";
+
+pub(super) fn abandoned_checkout(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let checkout = plan.trigger("checkout", &["checkout.updated"])?;
+    let order = plan.required_stop("order", "order.placed", (&checkout, Relation::SameCustomer))?;
+    plan.set_expression(
+        "no_recent_order",
+        none_within(&order, QUIET_PERIOD_AFTER_ORDER, &checkout),
+    );
+
+    let has = |plan: &Plan<'_>, field: &str| plan.has(&format!("checkout.{field}"));
+    let has_variables = ["items", "total", "currency", "link"].iter().any(|one| has(plan, one));
+    plan.set_if("checkout.has_variables", has_variables);
+    plan.set_if("checkout.prices", has(plan, "currency"));
+    if !has(plan, "items") {
+        plan.omit("The emails list no items, because the checkout does not report them.");
+    }
+    if !has(plan, "currency") {
+        plan.omit("The emails show no prices, because the checkout has no currency.");
+    }
+    if !has(plan, "link") {
+        plan.omit("The checkout has no link of its own, so the buttons open your website.");
+    }
+    if !has(plan, "link") || !plan.website().is_empty() {
+        plan.use_website(true)?;
+    }
+
+    plan.describe(format!("Starts when a customer {}.", as_clause(&checkout.sentence)));
+    plan.describe("Sends a reminder once the checkout has not changed for 1 hour.");
+    plan.describe("Sends a second reminder 1 day later.");
+    plan.describe(format!("Stops as soon as the customer {}.", as_clause(&order.sentence)));
+    plan.describe("Runs at most once a week for each customer.");
+    plan.ask_recipients()?;
+    plan.goal(&order, "7 days");
+    Ok(())
+}
+
+pub(super) fn review_request(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let order = plan.trigger("order", &["order.fulfilled", "order.placed"])?;
+    let same_order = (&order, Relation::SameRecord);
+    let refund = plan.follow_up("refund", "order.refunded", same_order)?;
+    let cancellation = plan.follow_up("cancellation", "order.cancelled", same_order)?;
+
+    let stops = Vec::from_iter(refund.iter().chain(&cancellation));
+    let events = std::iter::once(&order).chain(stops.iter().copied());
+    plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
+    plan.set_if("has_stops", !stops.is_empty());
+
+    let help =
+        "The button in the email opens this page, such as your page on Google or Trustpilot.";
+    plan.ask_link(question("review_link", "Link for reviews", help))?;
+    let is_fulfilled = order.meaning == "order.fulfilled";
+    let asked = question("days", "Days to wait", "Allow time for the order to arrive.");
+    let days = plan.ask_days(asked, if is_fulfilled { 7 } else { 14 }, 1..=90)?;
+    if !is_fulfilled {
+        plan.omit(
+            "Nothing reports that an order was fulfilled, so the wait starts when it is placed.",
+        );
+    }
+    if refund.is_none() {
+        confirm_without_refunds(plan)?;
+    }
+
+    plan.describe(format!(
+        "Starts once for each order, when a customer {}.",
+        as_clause(&order.sentence)
+    ));
+    plan.describe(format!("Asks for a review after {}.", count_of_days(days)));
+    if !stops.is_empty() {
+        plan.describe(format!("Stops for that order if the customer {}.", any_of(stops)));
+    }
+    plan.ask_recipients()
+}
+
+fn confirm_without_refunds(plan: &mut Plan<'_>) -> Result<(), Error> {
+    plan.summary.missing_meanings.push("order.refunded".to_owned());
+    let help =
+        "To spare these customers, first give one of your signals the meaning “Order refunded”.";
+    let asked = question("without_refunds", "Nothing reports refunds", help);
+    let choices = vec![choice("ask", "Ask for a review even after a refund", "")];
+    plan.ask_choice(ReadyQuestion { choices, ..asked }).map(drop)
+}
+
+pub(super) fn win_back(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let workspace = plan.workspace;
+    let order = plan.trigger("order", &["order.placed"])?;
+    let help = "Choose a period that is longer than the usual gap between two orders.";
+    let days = plan.ask_days(question("days", "Days without an order", help), 90, 21..=730)?;
+    plan.use_website(false)?;
+
+    let all = workspace.meanings.meanings.iter();
+    let own = all.filter(|one| one.meaning == order.meaning && order.on.contains(&one.r#type));
+    plan.set_expression("has_lapsed", Some(has_lapsed(&Vec::from_iter(own), days)));
+
+    plan.describe(format!(
+        "Starts {days} days after a customer’s last order, including imported orders."
+    ));
+    plan.describe("Invites them back, and after 7 days asks what you could do better.");
+    plan.describe(format!("Stops as soon as the customer {}.", as_clause(&order.sentence)));
+    plan.describe("Goes only to subscribers. Customers who have already lapsed get nothing unless you enrol them.");
+    plan.goal(&order, "30 days");
+    Ok(())
+}

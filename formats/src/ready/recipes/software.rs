@@ -1,0 +1,105 @@
+//! The ready journeys about subscriptions and invoices.
+
+use crate::ready::answers::question;
+use crate::ready::events::{Relation, any_of, key_of};
+use crate::ready::text::as_clause;
+use crate::ready::{Error, Plan};
+use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
+
+/// Stripe charges a setup fee on the invoice that starts the trial, which then goes on.
+const NOT_STRIPE_SETUP_FEE: &str =
+    r#"!has(signal.data.billing_reason) || signal.data.billing_reason != "subscription_create""#;
+
+pub(super) fn trial_ending(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let trial = plan.trigger("trial", &["trial.updated"])?;
+    plan.require_field("trial", &trial, "trial_end");
+    let same = (&trial, Relation::SameRecord);
+    let cancellation = plan.required_stop("cancellation", "subscription.cancelled", same)?;
+    let payment = plan.follow_up("payment", "payment.received", same)?;
+    let mut subscription = plan.follow_up("subscription", "subscription.started", same)?;
+    if payment.is_none() {
+        subscription = Some(plan.require("subscription", "subscription.started", subscription));
+    }
+
+    let events = [&trial, &cancellation].into_iter().chain(&subscription);
+    let mut keyed = Vec::from_iter(events.map(|event| (event, key_of(event))));
+    if let Some(payment) = &payment {
+        // A payment that names no subscription stops all of the customer's reminders.
+        keyed.extend(payment.fields.get("subscription").map(|key| (payment, key.as_str())));
+        let is_stripe = plan.source_of(payment).is_some_and(|source| source.preset == "stripe");
+        plan.set_expression("not_setup_fee", is_stripe.then(|| NOT_STRIPE_SETUP_FEE.to_owned()));
+    }
+    plan.run_once_per_record(&keyed);
+
+    ask_account_link(plan)?;
+    plan.warn_if_consent_is_required();
+    plan.describe(format!("Starts when a customer {}.", as_clause(&trial.sentence)));
+    plan.describe("Sends a reminder 3 days before the trial ends, or at once if less time is left. It follows an extension.");
+    if plan.has("trial.has_payment_method") {
+        plan.describe("Announces the charge if the subscription has a payment method.");
+    } else {
+        plan.omit("The email announces no charge, because the trial does not say whether there is a payment method.");
+    }
+    plan.describe("Stops if the customer pays or cancels.");
+    plan.describe("Goes to everyone who has not opted out.");
+    if let Some(success) = payment.as_ref().or(subscription.as_ref()) {
+        plan.goal(success, "45 days");
+    }
+    Ok(())
+}
+
+pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let failure = plan.trigger("failure", &["payment.failed"])?;
+    let same = (&failure, Relation::SameRecord);
+    let payment = plan.follow_up("payment", "payment.received", same)?;
+    let closure = plan.follow_up("closure", "invoice.closed", same)?;
+    plan.require("stop", "invoice.closed", closure.clone().or_else(|| payment.clone()));
+
+    let stops = Vec::from_iter(payment.iter().chain(&closure));
+    let events = std::iter::once(&failure).chain(stops.iter().copied());
+    plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
+    let is_closure = |payment: &BusinessEvent| {
+        closure.as_ref().is_some_and(|closure| {
+            closure.condition.is_empty() && payment.on.iter().all(|one| closure.on.contains(one))
+        })
+    };
+    plan.set_if("early_payment", payment.as_ref().is_some_and(|payment| !is_closure(payment)));
+
+    let has = |plan: &Plan<'_>, field: &str| plan.has(&format!("failure.{field}"));
+    let has_variables = ["total", "currency", "link"].iter().any(|field| has(plan, field));
+    plan.set_if("failure.has_variables", has_variables);
+    if !has(plan, "total") || !has(plan, "currency") {
+        plan.omit(
+            "The emails show no amount, because the failed payment has no total or no currency.",
+        );
+    }
+    if closure.is_none() {
+        plan.omit(
+            "Only a payment stops the emails, because nothing reports that an invoice was voided.",
+        );
+    }
+    if !has(plan, "link") {
+        ask_account_link(plan)?;
+    }
+
+    plan.describe(format!(
+        "Starts once for each invoice, when a customer {}.",
+        as_clause(&failure.sentence)
+    ));
+    plan.describe(
+        "Tells them after 1 hour, reminds them 3 days later, and offers help after 4 more days.",
+    );
+    plan.describe(format!("Stops for that invoice if the customer {}.", any_of(stops)));
+    plan.describe("Goes to everyone, even if they have unsubscribed from marketing.");
+    if let Some(payment) = &payment {
+        plan.goal(payment, "30 days");
+    }
+    Ok(())
+}
+
+fn ask_account_link(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let help =
+        "The button opens this page, where customers can change their payment method or cancel.";
+    let asked = question("account_link", "Link to the customer’s account", help);
+    plan.ask_link(ReadyQuestion { default: plan.website(), ..asked })
+}

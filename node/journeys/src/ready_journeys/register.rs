@@ -1,0 +1,13 @@
+//! Registers the RPCs for ready journeys.
+
+use super::{ReadyJourneysService, create};
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, ReadyJourneysService::from(registry.api.clone()) => ready_journeys {
+        List => ReadyJourneysService::list, Receiver, JourneysRead;
+        Get => ReadyJourneysService::get, Receiver, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Create => create::create, CatalogOwner, JourneysPublish, needs Meanings, limit MAX_SMALL_MESSAGE_BYTES;
+    });
+}

@@ -1,0 +1,100 @@
+//! Collects what a ready journey needs to know about a workspace.
+
+use crate::journeys::templates::senders;
+use crate::journeys::visitor_warnings::{journeys_with_draft, saved_forms};
+use sojourn_engine::catalog::TextKind;
+use sojourn_engine::catalog::workspaces::with_defaults;
+use sojourn_engine::clock;
+use sojourn_formats::ready::{Welcome, Workspace};
+use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL};
+use sojourn_journey::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
+use sojourn_journey::customers::contact::permission::RequiredConsent;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::value::Value;
+use sojourn_journey::language::compiled::{CompiledJourney, FactPath};
+use sojourn_journey::language::expr::Scope;
+use sojourn_journey::reports::goal::is_customer_message;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1;
+use std::collections::BTreeSet;
+
+pub(super) fn settings(api: &ApiContext, space: &str) -> v1::Workspace {
+    let stored = api.catalog.state().workspaces.get(space).cloned();
+    stored.unwrap_or_else(|| with_defaults(space))
+}
+
+/// Reads a workspace from this node's copy of the catalog. This parses YAML, so it blocks.
+pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
+    let settings = settings(api, space);
+    let relay = api.actions.relay_for(space);
+    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    let templates = api.catalog.texts(TextKind::Template);
+    let state = api.catalog.state();
+
+    Workspace {
+        meanings: crate::meanings::list(api, space),
+        company: settings.company.unwrap_or_default(),
+        brand: settings.brand.unwrap_or_default(),
+        time_zone: settings.time_zone,
+        locale: settings.locale,
+        // Without a relay, it is not known yet whether there will be a public URL.
+        can_show_pictures: relay
+            .is_some_and(|relay| relay.inbox().is_some() || relay.public_url().is_some()),
+        requires_consent: policy.require_consent == Some(RequiredConsent::All),
+        attributes: attribute_names(api, space),
+        welcomes: welcomes(api, space),
+        templates: templates
+            .in_workspace(space)
+            .map(|saved| (saved.name.clone(), saved.text.clone()))
+            .collect(),
+        audiences: state
+            .audiences
+            .in_workspace(space)
+            .map(|saved| (saved.name.clone(), saved.text.clone()))
+            .collect(),
+    }
+}
+
+fn attribute_names(api: &ApiContext, space: &str) -> BTreeSet<String> {
+    let fields = api.shards.signal_types.types(space).attributes;
+    let paths = fields.iter().filter_map(|field| field.path.parse::<FactPath>().ok());
+    paths.filter_map(|path| path.0.into_iter().next()).collect()
+}
+
+fn welcomes(api: &ApiContext, space: &str) -> Vec<Welcome> {
+    let view = api.catalog.newest_view();
+    let library = api.actions.templates(space);
+    let forms = saved_forms(api, space);
+
+    let mut welcomes = Vec::new();
+    for journey in journeys_with_draft(&view, space, None) {
+        let emails = senders(journey, &library);
+        if !emails.iter().any(|(email, _)| is_customer_message(email, &|_| false)) {
+            continue;
+        }
+
+        let mut triggers = journey.entry.iter().flat_map(|rule| &rule.on);
+        let has_other_triggers =
+            triggers.any(|kind| kind == SUBSCRIBED_SIGNAL || kind == NEW_SUBSCRIBER_TRIGGER);
+        let welcomed = forms.iter().filter(|form| starts_on_confirmation(journey, &form.name));
+        let forms = Vec::from_iter(welcomed.map(|form| form.name.clone()));
+        if has_other_triggers || !forms.is_empty() {
+            welcomes.push(Welcome { journey: journey.title.clone(), forms, has_other_triggers });
+        }
+    }
+    welcomes
+}
+
+/// Whether every confirmation of a form matches one of a journey's entry rules.
+fn starts_on_confirmation(journey: &CompiledJourney, form: &str) -> bool {
+    let mut signal = Signal::new("sojourn", "sample", CONFIRMED_SIGNAL);
+    signal.data.insert("form".to_owned(), Value::String(form.to_owned()));
+    let anyone = Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
+    let scope = Scope { signal: Some(&signal), ..Scope::for_customer(&anyone, clock::wall()) };
+
+    journey.entry.iter().filter(|rule| rule.on.contains(&signal.kind)).any(|rule| {
+        let mut conditions = rule.where_.iter().chain(&rule.when);
+        conditions.all(|condition| condition.holds(&journey.base, &scope) == Ok(true))
+    })
+}
