@@ -1,6 +1,7 @@
 // Switches on ready journeys by mouse. Every click and entry is added to `user.clicks`.
 import { expect } from "vitest";
 import { button } from "../../support/canvas";
+import { saveScreenshot } from "../../support/screens";
 import type { User } from "../../support/user";
 import { expectPlainWords } from "./plain-words";
 
@@ -21,6 +22,7 @@ export const galleryCard = ({ page }: User, title: string) =>
 export async function openGallery(user: User) {
   const { pathname } = new URL(user.page.url());
   if (pathname.includes("/new-journey/")) await user.click(user.link("All ready journeys"));
+  else if (await user.link("Choose a ready journey").isVisible()) await user.click(user.link("Choose a ready journey"));
   else if (!pathname.endsWith("/new-journey")) {
     await user.navigateTo("Journeys");
     await user.click(user.link("New journey"));
@@ -46,7 +48,9 @@ export async function switchOn(
     user.clicks += 1;
     await page.getByLabel(label).fill(text);
   }
+  await button(page, "Switch on").click({ trial: true });
   await expectPlainWords(user);
+  await saveScreenshot(user, `ready-${title}`);
   await user.click(button(page, "Switch on"));
 
   const isOn = page.getByRole("heading", { name: `${title} is on` });

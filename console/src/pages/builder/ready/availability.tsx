@@ -25,21 +25,21 @@ export function useExistingJourneys(workspace: string) {
   };
 }
 
-/** Why a journey is unavailable, with the ways to change that. */
-export function Unavailable({ journey }: { journey: ReadyJourney }) {
-  return (
-    <div className={style.unavailable}>
-      <p>{toSentence(journey.unavailable)}</p>
-      {journey.missingMeanings.length > 0 && (
-        <div className={style.buttons}>
-          <Link to={{ page: "integrations" }} className={buttonClass({ small: true })}>
-            Connect an application
-          </Link>
-          <Link to={{ page: "catalogue" }} className={buttonClass({ small: true, look: "quiet" })}>
-            Give a signal a meaning
-          </Link>
-        </div>
-      )}
-    </div>
-  );
-}
+/** The two ways to get a signal with a meaning that is missing. */
+export const MeaningLinks = () => (
+  <div className={style.buttons}>
+    <Link to={{ page: "integrations" }} className={buttonClass({ small: true })}>
+      Connect an application
+    </Link>
+    <Link to={{ page: "catalogue" }} className={buttonClass({ small: true, look: "quiet" })}>
+      Give a signal a meaning
+    </Link>
+  </div>
+);
+
+export const Unavailable = ({ journey }: { journey: ReadyJourney }) => (
+  <div className={style.unavailable}>
+    <p>{toSentence(journey.unavailable)}</p>
+    {journey.missingMeanings.length > 0 && <MeaningLinks />}
+  </div>
+);

@@ -6,6 +6,7 @@ import { InlineCode } from "../../../components/inline-code";
 import { type ApiError, fieldErrors } from "../../../format/api-error";
 import { toSentence } from "../../../format/states";
 import { useCan } from "../../../routing";
+import { MeaningLinks } from "./availability";
 import { type Answers, answersToSend, QuestionField, unansweredQuestions } from "./questions";
 import style from "./ready.module.css";
 import type { Finding } from "./switch-on";
@@ -73,6 +74,7 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
             ))}
           </fieldset>
         )}
+        {journey.missingMeanings.length > 0 && <MeaningLinks />}
         {who.fields}
         {warnings.map((warning) => (
           <Notice key={warning} tone="warn">

@@ -5,10 +5,17 @@ import { reviewEmailsOf } from "../../../email/journey-emails";
 import { toSentence } from "../../../format/states";
 import { changeWording } from "../change-words";
 import { type OpenedDraft, deleteDraft, openDraft } from "../drafts";
+import type { SignalDataContext } from "../signal-data/sync";
 import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-data";
 import { countFailures } from "../tried";
-import type { WorkspaceVocabulary } from "../use-known";
 import { findProblems } from "../use-problems";
+import type { PropertiesBySignal } from "../variable-signals";
+
+/** What the builder's own checks know about the workspace. */
+interface Known {
+  properties: PropertiesBySignal;
+  signalData: SignalDataContext;
+}
 
 export interface Finding {
   text: string;
@@ -43,22 +50,23 @@ async function emailFindings(workspace: string, { text }: OpenedDraft): Promise<
   ]);
 }
 
-async function problemFindings(workspace: string, { text }: OpenedDraft, known: WorkspaceVocabulary) {
+async function problemFindings(workspace: string, { text }: OpenedDraft, known: Known) {
   const sent = listSentTemplates(parsePlainValue(text) ?? null);
-  const signalData = { received: known.received, templates: new Map(await loadTemplateTexts(workspace, sent)) };
+  const signalData = { ...known.signalData, templates: new Map(await loadTemplateTexts(workspace, sent)) };
   const [problems, plan] = await Promise.all([
     findProblems(workspace, text, known.properties, signalData),
     call(Journeys.method.planPublish, { workspace, text }),
   ]);
 
   const words = changeWording("", text);
-  return [...problems, ...plan.problems].map(({ message, help, warning }): Finding => ({
+  const findings = [...problems, ...plan.problems].map(({ message, help, warning }): Finding => ({
     text: toSentence(words.warning(help ? `${message}; ${help}` : message)),
     isError: !warning,
   }));
+  return [...findings, ...plan.stopWarnings.map(asWarning)];
 }
 
-export async function checkDraft(workspace: string, name: string, known: WorkspaceVocabulary): Promise<CheckedDraft> {
+export async function checkDraft(workspace: string, name: string, known: Known): Promise<CheckedDraft> {
   const draft = await openDraft(workspace, name);
   const findings = await Promise.all([
     problemFindings(workspace, draft, known),
