@@ -1,12 +1,15 @@
 // Connecting an application's webhooks, without leaving the console.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import { afterEach, expect, inject, test } from "vitest";
+import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { Integrations } from "../../src/api/integrations/integrations";
 import { connectShopify } from "../businesses/support/connection";
 import { sharedBrowser } from "../support/browser";
 import { button } from "../support/canvas";
-import { apiOf } from "../support/server";
+import { apiOf, startProductionServer } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { runId } from "../support/world";
 
@@ -93,6 +96,39 @@ test(
     await offer.waitFor({ state: "detached" });
     const listed = await integrations.list({ workspace });
     expect(listed.integrations).toMatchObject([{ settings: { profiles: "true" }, incoming: true, outgoing: true }]);
+    expect(user.errors).toEqual([]);
+  },
+);
+
+test(
+  "a new server gets its encryption key while connecting, and generates the secret",
+  { tags: ["slow"] },
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "sojourn-connecting-"));
+    const server = await startProductionServer(folder, {}, "--bootstrap", "--shards", "2");
+    onTestFinished(async () => {
+      await server.stop();
+      rmSync(folder, { recursive: true });
+    });
+    const user = await User.create(await sharedBrowser(), server.page);
+    const { page } = user;
+    await user.open("/w/default/integrations");
+
+    await button(page, "Connect WooCommerce…").click();
+    await button(page, "Create a key…").click();
+    await button(page, "Create key").click();
+    await user.sees("Key created. Keep a copy");
+    await button(page, "Connect").click();
+    const secret = page.getByText(/^[\da-f]{40}$/);
+    const first = await secret.innerText();
+    expect(await user.accessibilityViolations()).toEqual([]);
+
+    // The secret is shown only once.
+    await page.reload();
+    await button(page, "Generate a new secret…").click();
+    expect(await page.content()).not.toContain(first);
+    await button(page, "Generate").click();
+    expect(await secret.innerText()).not.toBe(first);
     expect(user.errors).toEqual([]);
   },
 );

@@ -9,12 +9,15 @@ import {
   type Preset,
 } from "../../api/integrations/integrations";
 import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
+import { useSession } from "../../api/access/session";
+import { EmailSetup } from "../../api/messaging/email-setup";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
 import { generateSecret } from "../../format/secret-draft";
 import { useIdentityOffer } from "./connection/identity-offer";
 import { type SaveOutcome, subscribe, warningsOf, warningsOfStep } from "./connection/outcome";
 import { CredentialFields, draftFor, toCredentialDrafts, credentialLabel, locateCredentials } from "./credentials";
+import { useEncryptionKey } from "./encryption-key";
 import style from "./settings.module.css";
 
 interface FormProps {
@@ -111,6 +114,10 @@ export function PutIntegrationDialog({
   const asked = credentials.filter((credential) => !credential.isGenerated);
   const generatable = credentials.filter((credential) => credential.isGenerated);
 
+  const mayCreateKey = useSession().can("cluster.access", "*");
+  const setup = useRead(EmailSetup.method.get, {}, { when: mayCreateKey && secrets.unavailable !== undefined }).data;
+  const key = useEncryptionKey(setup, Boolean(setup?.canCreateKey), "secrets");
+
   const problem = integration ? undefined : nameProblem(name, taken);
   const missing = [
     ...required.filter((setting) => !settings[setting.name]?.trim()).map((setting) => credentialLabel(setting.name)),
@@ -139,8 +146,15 @@ export function PutIntegrationDialog({
     await saving.finish();
 
     const warnings = [...warningsOf(response), ...(await warningsOfStep(identity.linkIfAccepted(actor)))];
-    if (subscribes && incoming) warnings.push(...(await warningsOfStep(subscribe(workspace, name))));
-    return { name, warnings, secret: blank && generated };
+    const outcome: SaveOutcome = { name, warnings, secret: blank && generated };
+    if (subscribes) {
+      const subscribing = subscribe(workspace, name).then((notes) => {
+        outcome.isSubscribed = true;
+        return notes;
+      });
+      warnings.push(...(await warningsOfStep(subscribing)));
+    }
+    return outcome;
   };
   const submit = async () => saved(await save().finally(refreshAll));
 
@@ -164,7 +178,7 @@ export function PutIntegrationDialog({
     />
   );
   const showsName = !isGuided || taken.includes(preset.name);
-  return (
+  const form = (
     <ConfirmDialog
       title={integration ? `Edit ${name}` : `Connect ${preset.title}`}
       verb={integration ? "Save integration" : "Connect"}
@@ -173,7 +187,7 @@ export function PutIntegrationDialog({
       needs={[...who.needs, ...missing]}
       close={close}
       act={submit}
-      done={`Integration ${name} saved`}
+      done={integration ? `Integration ${name} saved` : `${preset.title} added`}
     >
       {isGuided && (
         <p>
@@ -208,7 +222,8 @@ export function PutIntegrationDialog({
         />
       )}
       {prominent.length > 0 && <div className={style.pair}>{prominent.map(settingField)}</div>}
-      {asked.length > 0 && (
+      {credentials.length > 0 && key.notice}
+      {asked.length > 0 && !key.isMissing && (
         <>
           <CredentialFields needed={asked} secrets={secrets} drafts={drafts} set={setDrafts} />
           <MutedText>
@@ -223,7 +238,12 @@ export function PutIntegrationDialog({
           <summary>Advanced</summary>
           <div className={style.section}>
             {!showsName && nameField}
-            <CredentialFields needed={generatable} secrets={secrets} drafts={drafts} set={setDrafts} />
+            <CredentialFields
+              needed={key.isMissing ? credentials : generatable}
+              secrets={secrets}
+              drafts={drafts}
+              set={setDrafts}
+            />
             <div className={style.pair}>
               {used.filter((setting) => !prominent.includes(setting)).map(settingField)}
               {incoming && (
@@ -253,6 +273,12 @@ export function PutIntegrationDialog({
         </details>
       )}
     </ConfirmDialog>
+  );
+  return (
+    <>
+      {form}
+      {key.dialog}
+    </>
   );
 }
 

@@ -1,57 +1,16 @@
 // The fields that the default relay and named relays share.
 import { useState } from "react";
-import { callWrite, refreshAll } from "../../api";
-import { type EmailSetupStatus, Secrets, Source } from "../../api/messaging/email-setup";
-import { Button, ConfirmDialog, Notice, SelectField, TextField, type WriteState } from "../../components";
+import { type EmailSetupStatus, Source } from "../../api/messaging/email-setup";
+import { Button, Notice, SelectField, TextField, type WriteState } from "../../components";
 import { bindInput } from "../../components/submit";
-import { currentUserName } from "../../format/me";
-import { toSentence } from "../../format/states";
+import { useEncryptionKey } from "./encryption-key";
 import { keepsPassword, type RelayConnection, type SavedConnection } from "./relay-connection";
 import { ENCRYPTIONS, type RelayAddress } from "./relay-url";
 import style from "./settings.module.css";
 
-function CreateKeyDialog({ created, close }: { created: (file: string) => void; close: () => void }) {
-  const create = async () => {
-    created((await callWrite(Secrets.method.createKey, { actor: currentUserName() })).file);
-    await refreshAll();
-  };
-  return (
-    <ConfirmDialog title="Create an encryption key?" verb="Create key" done="Key created" close={close} act={create}>
-      <p>The key encrypts this password and your other secrets. It is saved in the server’s data directory.</p>
-      <Notice tone="warn">
-        Backups do not include the key, so keep a copy elsewhere. You need it to restore your secrets, and on every node
-        that joins this one.
-      </Notice>
-    </ConfirmDialog>
-  );
-}
-
-/** Offers to create the key that a login's password needs. Put `notice` inside the form, and `dialog` outside it. */
-export function usePasswordKey(status: EmailSetupStatus, user: string) {
-  const [isAsking, setAsking] = useState(false);
-  const [file, setFile] = useState<string>();
-  const isMissing = status.source !== Source.CONFIGURATION && user.trim() !== "" && status.keyProblem !== "";
-
-  const notice = (
-    <>
-      {isMissing && (
-        <Notice tone="warn">
-          {status.canCreateKey
-            ? "This server needs an encryption key before it can store a password."
-            : toSentence(status.keyProblem)}
-        </Notice>
-      )}
-      {isMissing && status.canCreateKey && <Button onClick={() => setAsking(true)}>Create a key…</Button>}
-      {file && (
-        <Notice tone="good">
-          Key created. Keep a copy of <code>{file}</code>.
-        </Notice>
-      )}
-    </>
-  );
-  const dialog = isAsking && <CreateKeyDialog created={setFile} close={() => setAsking(false)} />;
-  return { isMissing, notice, dialog };
-}
+/** Offers to create the key that a login's password needs. */
+export const usePasswordKey = (status: EmailSetupStatus, user: string) =>
+  useEncryptionKey(status, status.source !== Source.CONFIGURATION && user.trim() !== "", "a password");
 
 interface ConnectionFieldsProps {
   values: RelayConnection;

@@ -241,6 +241,8 @@ export async function connectCalendly(owner: Owner) {
     await dialog.getByText("Advanced").click();
     await field(dialog, "Base URL").fill(api);
   });
+  await user.sees("Calendly has accepted the subscription");
+  await expectPlainWords(user);
   const [subscription, ...others] = subscriptions;
   if (!subscription || others.length > 0) throw new Error(`expected one subscription, found ${subscriptions.length}`);
 

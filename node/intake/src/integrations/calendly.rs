@@ -274,7 +274,8 @@ impl IntegrationsService {
         let (url, url_warning) = self.hook_url(&report.address, guide);
         let check = report.hook.and_then(|hook| hook.check).unwrap_or_default();
         let signing_key = self.signing_key(call, space, check)?;
-        let events = Vec::from_iter(guide.events.iter().map(|event| event.name.as_str()));
+        let types = guide.events.iter().map(|event| event.kind.as_str());
+        let events = Vec::from_iter(types.filter_map(|kind| kind.strip_prefix("calendly.")));
         let subscription = json!({ "url": url, "events": events, "signing_key": signing_key });
 
         calendly.subscribe(&subscription).await.map_err(|why| {

@@ -166,7 +166,7 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
     { workspace, name },
     { every: CHECKLIST_INTERVAL_MS, when: showsChecklist },
   );
-  const warn = (warnings: string[]) => setOutcome({ ...outcome, name, warnings });
+  const updateOutcome = (change: Partial<SaveOutcome>) => setOutcome({ name, warnings: [], ...outcome, ...change });
 
   const renderChecklist = (checklist: Checklist) => (
     <>
@@ -176,7 +176,13 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
           <Link to={{ page: "journey", name: stop.journey }}>{stop.title}</Link>: {stop.message}
         </Notice>
       ))}
-      <SetupSteps workspace={workspace} name={name} checklist={checklist} warn={warn} generated={outcome?.secret} />
+      <SetupSteps
+        workspace={workspace}
+        name={name}
+        checklist={checklist}
+        outcome={outcome}
+        updateOutcome={updateOutcome}
+      />
       <EventsPanel workspace={workspace} name={name} checklist={checklist} />
       {checklist.guided && <NextSteps checklist={checklist} hasOrders={isShop} />}
     </>
@@ -197,7 +203,9 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
       {integration && <MissingSecrets workspace={workspace} integration={integration} />}
       {showsChecklist && <ReadResult read={read}>{renderChecklist}</ReadResult>}
       {isIncoming && isShop && <ConsentQuestion workspace={workspace} />}
-      {integration?.outgoing && preset && <OperationsPanel integration={integration} preset={preset} />}
+      {integration?.outgoing && preset && (
+        <OperationsPanel integration={integration} preset={preset} isFolded={read.data?.guided ?? false} />
+      )}
       {isIncoming && preset && <SignalsDetails preset={preset} />}
       <CliEquivalent>{`sojourn integration show ${name}`}</CliEquivalent>
       {children}

@@ -30,7 +30,14 @@ export const SignalsDetails = ({ preset }: { preset: Preset }) =>
     </details>
   );
 
-export const OperationsPanel = ({ integration, preset }: { integration: Integration; preset: Preset }) => (
+interface OperationsProps {
+  integration: Integration;
+  preset: Preset;
+  /** The application is connected mainly for its webhooks. */
+  isFolded: boolean;
+}
+
+export const OperationsPanel = ({ integration, preset, isFolded }: OperationsProps) => (
   <Panel
     title={`Calls to ${preset.title}`}
     beside={<Link to={{ page: "settings", part: "endpoints", at: integration.name }}>Limits and failed actions</Link>}
@@ -40,7 +47,10 @@ export const OperationsPanel = ({ integration, preset }: { integration: Integrat
         Requests go to <code>{integration.url}</code>. In the builder, choose an operation under “Add action”.
       </p>
       {preset.operations.length > 0 && (
-        <Table caption="Operations" columns={operationColumns} rows={preset.operations} keyOf={({ name }) => name} />
+        <details open={!isFolded}>
+          <summary>Operations</summary>
+          <Table caption="Operations" columns={operationColumns} rows={preset.operations} keyOf={({ name }) => name} />
+        </details>
       )}
     </div>
   </Panel>

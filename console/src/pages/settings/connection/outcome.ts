@@ -1,4 +1,4 @@
-// What a dialog that saves a connection leaves for the connection's page to show.
+// The results of saving a connection, which its page shows and the server does not keep.
 import { callWrite } from "../../../api";
 import { Integrations } from "../../../api/integrations/integrations";
 import { OperationError } from "../../../format/api-error";
@@ -8,6 +8,8 @@ export interface SaveOutcome {
   warnings: string[];
   /** The signing secret that the console generated. It can never be read again, so the page shows it once. */
   secret?: string;
+  /** The application has just accepted the webhook subscription. */
+  isSubscribed?: boolean;
 }
 
 /** The warnings for which the page has no step of its own. */

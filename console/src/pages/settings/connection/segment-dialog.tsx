@@ -39,7 +39,7 @@ export function ConnectSegmentDialog({ workspace, taken: currentlyTaken, close, 
       needs={who.needs}
       close={close}
       act={async () => saved(await save().finally(refreshAll))}
-      done={`Write key ${name} saved`}
+      done="Segment added"
     >
       <p>
         Next, you get a host and a write key for Segment’s libraries on your servers. A website or mobile app needs a

@@ -25,14 +25,14 @@ import { generateSecret } from "../../../format/secret-draft";
 import { Link } from "../../../routing";
 import style from "./connection.module.css";
 import { useIdentityOffer } from "./identity-offer";
-import { subscribe } from "./outcome";
+import { type SaveOutcome, subscribe } from "./outcome";
 
 interface StepProps {
   workspace: string;
   name: string;
   checklist: Checklist;
-  /** Replaces the warnings at the top of the page. */
-  warn: (warnings: string[]) => void;
+  outcome?: SaveOutcome;
+  updateOutcome: (change: Partial<SaveOutcome>) => void;
 }
 
 function Step({ title, isDone, children }: { title: string; isDone: boolean; children: ReactNode }) {
@@ -70,8 +70,16 @@ function UrlStep({ checklist }: { checklist: Checklist }) {
     : `Give ${title} this URL, and keep it secret`;
   return (
     <Step title={heading} isDone={hasReceived(checklist)}>
-      <CopyableCommand what={writeKey ? "the host" : "the webhook URL"}>{url}</CopyableCommand>
-      {writeKey !== "" && <CopyableCommand what="the write key">{writeKey}</CopyableCommand>}
+      {writeKey === "" ? (
+        <CopyableCommand what="the webhook URL">{url}</CopyableCommand>
+      ) : (
+        <div className={style.labelled}>
+          Host
+          <CopyableCommand what="the host">{url}</CopyableCommand>
+          Write key
+          <CopyableCommand what="the write key">{writeKey}</CopyableCommand>
+        </div>
+      )}
       <UrlWarning checklist={checklist} />
       <ul className={style.instructions}>
         {steps.map((step) => (
@@ -84,18 +92,22 @@ function UrlStep({ checklist }: { checklist: Checklist }) {
   );
 }
 
-function SubscriptionStep({ workspace, name, checklist, warn }: StepProps) {
+function SubscriptionStep({ workspace, name, checklist, outcome, updateOutcome }: StepProps) {
   const { title, secret, steps } = checklist;
   const who = useActorFields({ why: false });
   const store = useSecrets(workspace);
   const write = useWrite(async () => {
     if (secret?.missing && secret.storedAs) await store.set(secret.storedAs, generateSecret(), who.actor());
-    warn(await subscribe(workspace, name).finally(refreshAll));
-    announce(`${title} now sends its webhooks to Sojourn`);
+    updateOutcome({ warnings: [], isSubscribed: false });
+    updateOutcome({ warnings: await subscribe(workspace, name).finally(refreshAll), isSubscribed: true });
   });
   return (
-    <Step title={`Subscribe to ${title}’s webhooks`} isDone={hasReceived(checklist)}>
-      <p>{steps.join(" ")} If a test booking does not appear below, subscribe again.</p>
+    <Step title={`Subscribe to ${title}’s webhooks`} isDone={outcome?.isSubscribed ?? hasReceived(checklist)}>
+      {outcome?.isSubscribed ? (
+        <p role="status">{title} has accepted the subscription. Make a test booking to see it arrive.</p>
+      ) : (
+        <p>{steps.join(" ")} If a test booking does not appear below, subscribe again.</p>
+      )}
       <UrlWarning checklist={checklist} />
       {write.error && <ErrorBox error={write.error} />}
       <div>
@@ -136,15 +148,16 @@ function EnterSecretForm({ secret, store }: SecretProps) {
 }
 
 /** Shows the secret that the console has just generated, or offers to generate one. */
-function GeneratedSecret({ secret, store, title, initial }: SecretProps & { title: string; initial?: string }) {
+function GeneratedSecret({ secret, store, checklist, outcome, updateOutcome }: SecretProps & StepProps) {
+  const { title } = checklist;
+  const shown = outcome?.secret;
   const who = useActorFields({ why: false });
-  const [shown, setShown] = useState(initial);
   const [isConfirming, setConfirming] = useState(false);
   const noun = secret.label.toLowerCase();
   const generate = async () => {
     const value = generateSecret();
     await store.set(secret.storedAs, value, who.actor()).finally(refreshAll);
-    setShown(value);
+    updateOutcome({ secret: value });
   };
   return (
     <>
@@ -180,12 +193,8 @@ function GeneratedSecret({ secret, store, title, initial }: SecretProps & { titl
   );
 }
 
-function SecretStep({
-  workspace,
-  checklist,
-  secret,
-  generated,
-}: Pick<StepProps, "workspace" | "checklist"> & { secret: ChecklistSecret; generated?: string }) {
+function SecretStep(props: StepProps & { secret: ChecklistSecret }) {
+  const { workspace, checklist, secret } = props;
   const { title, refusal } = checklist;
   const store = useSecrets(workspace);
   const noun = secret.label.toLowerCase();
@@ -201,17 +210,17 @@ function SecretStep({
             : "Sojourn can’t read it from its file or environment variable, so webhooks are refused."}
         </MutedText>
       )}
-      {canSet && secret.chosen && <GeneratedSecret secret={secret} store={store} title={title} initial={generated} />}
+      {canSet && secret.chosen && <GeneratedSecret {...props} store={store} />}
       {canSet && !secret.chosen && isWrong && <EnterSecretForm secret={secret} store={store} />}
     </Step>
   );
 }
 
-function IdentityStep({ workspace, name, warn }: Omit<StepProps, "checklist">) {
+function IdentityStep({ workspace, name, updateOutcome }: StepProps) {
   const who = useActorFields({ why: false });
   const mayLink = useCan("workspace.write");
   const offer = useIdentityOffer(workspace, { name }, true);
-  const write = useWrite(async () => warn(await offer.link(who.actor()).finally(refreshAll)));
+  const write = useWrite(async () => updateOutcome({ warnings: await offer.link(who.actor()).finally(refreshAll) }));
   return (
     <Step title="Keep each person one customer" isDone={false}>
       <p>
@@ -234,14 +243,14 @@ function IdentityStep({ workspace, name, warn }: Omit<StepProps, "checklist">) {
   );
 }
 
-export function SetupSteps({ generated, ...props }: StepProps & { generated?: string }) {
+export function SetupSteps(props: StepProps) {
   const { checklist } = props;
   const { secret, subscribes, identity } = checklist;
   return (
     <Panel title="Set-up" flush>
       <ol className={style.steps}>
         {subscribes ? <SubscriptionStep {...props} /> : <UrlStep checklist={checklist} />}
-        {secret && !subscribes && <SecretStep {...props} secret={secret} generated={generated} />}
+        {secret && !subscribes && <SecretStep {...props} secret={secret} />}
         {identity && <IdentityStep {...props} />}
       </ol>
     </Panel>
