@@ -6,6 +6,7 @@ mod calendar;
 mod people;
 mod products;
 mod readers;
+mod ready_journeys;
 mod seed;
 mod story;
 mod traffic;

@@ -5,9 +5,10 @@
 //! shorter than the journey's timeout for that step. Otherwise the import would fire the timeout
 //! before a recent signal arrived.
 
+mod shop;
+
 use super::calendar::{self, DAY, FIRST_TIMER_DELAY_SECONDS, HOUR, MINUTE};
 use super::people::{Person, is_german};
-use super::products::{self, Product};
 use super::story::{CustomerScript, ScriptStep};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -39,6 +40,9 @@ pub(super) fn past_customer_scripts(count: usize, now: i64) -> Vec<CustomerScrip
             8 => customer.play_viewing_due_for_reminder(),
             9 => customer.play_setup_due_for_reminder(),
             10..13 => customer.play_buyer_about_to_lapse(),
+            13..15 => customer.play_buyer_due_for_review_request(),
+            n @ 15..22 => customer.subscribe_recently(n == 15),
+            n @ 22..31 => customer.abandon_checkout_recently(n < 24),
             _ => {
                 customer.at = calendar::random_arrival_time(&mut customer.rng, now);
                 customer.play_random_scenario();
@@ -55,7 +59,12 @@ pub(super) fn past_customer_scripts(count: usize, now: i64) -> Vec<CustomerScrip
 pub(super) fn new_customer_script(number: usize, at: i64, started: i64) -> CustomerScript {
     let mut customer = ScriptBuilder::new(number, started);
     customer.at = at;
-    customer.play_random_scenario();
+    customer.is_new = true;
+    match number % 5 {
+        0 => customer.subscribe_and_perhaps_order(),
+        1 => customer.check_out_and_perhaps_order(),
+        _ => customer.play_random_scenario(),
+    }
     customer.finish()
 }
 
@@ -70,6 +79,8 @@ struct ScriptBuilder {
     channel: (&'static str, f64),
     steps: Vec<ScriptStep>,
     imminent: bool,
+    /// Whether the customer arrives while the demo is running.
+    is_new: bool,
 }
 
 impl ScriptBuilder {
@@ -83,11 +94,18 @@ impl ScriptBuilder {
             at: now,
             steps: Vec::new(),
             imminent: false,
+            is_new: false,
         }
     }
 
     fn finish(self) -> CustomerScript {
-        CustomerScript::new(Person::new(self.number), self.steps, self.imminent)
+        let in_german = self.is_addressed_in_german();
+        CustomerScript::new(Person::new(self.number), self.steps, self.imminent, in_german)
+    }
+
+    /// The customers whose emails are sent while the user watches read English, as the user does.
+    fn is_addressed_in_german(&self) -> bool {
+        is_german(self.number) && !self.imminent && !self.is_new
     }
 
     fn chance(&mut self, probability: f64) -> bool {
@@ -115,7 +133,14 @@ impl ScriptBuilder {
 
     fn send(&mut self, kind: &'static str, data: Value) -> &mut ScriptStep {
         let index = self.steps.len();
-        self.steps.push(ScriptStep { at: self.at, kind, data, imported: false, scheduled: false });
+        self.steps.push(ScriptStep {
+            at: self.at,
+            kind,
+            data,
+            imported: false,
+            scheduled: false,
+            responds_to_email: false,
+        });
         &mut self.steps[index]
     }
 
@@ -133,61 +158,11 @@ impl ScriptBuilder {
         }
     }
 
-    /// Returns the main product and the cart's total.
-    fn fill_cart(&mut self) -> (&'static Product, Value) {
-        let product = self.pick(&products::main_products());
-        let cart = products::cart_data(product, self.number, is_german(self.number));
-        let total = cart["total"].clone();
-        self.send("shop.cart.updated", cart).imported = true;
-        (product, total)
-    }
-
-    fn go_shopping(&mut self) {
-        let (_, total) = self.fill_cart();
-        if self.chance(0.27) {
-            self.wait(3 * MINUTE, 50 * MINUTE);
-        } else if self.chance(0.08) {
-            self.wait(2 * HOUR, 6 * DAY).send_without_data("shop.cart.emptied").imported = true;
-            return;
-        } else if self.chance(0.26) {
-            // Most orders follow an email, and the first email and the discount work best.
-            self.at += HOUR + 3 * DAY * self.pick(&[0_i64, 0, 0, 1, 1, 2, 3, 3]);
-            self.wait(10 * MINUTE, DAY);
-        } else {
-            return;
-        }
-        self.send("shop.order.placed", json!({ "total": total })).imported = true;
-        if self.chance(0.2) {
-            self.wait(10 * DAY, 50 * DAY).go_shopping();
-        }
-    }
-
-    /// An abandoned cart whose product was reduced a short while ago.
-    fn abandon_cart_before_price_drop(&mut self) {
-        self.at -= 5 * DAY;
-        let (product, _) = self.wait(HOUR, DAY).fill_cart();
-        let item = product.name(is_german(self.number));
-        let details = json!({ "product": item, "price": (product.price * 0.85).floor() });
-        self.wait(2 * DAY, 3 * DAY).send("shop.price.dropped", details);
-    }
-
     /// Goes back in time, so that a timer of this length is due just after the demo starts.
     fn rewind_for_timer(&mut self, length: i64) {
         self.wait(FIRST_TIMER_DELAY_SECONDS, 2 * MINUTE);
         self.at -= length;
         self.imminent = true;
-    }
-
-    fn play_cart_due_for_email(&mut self, reminder: i64) {
-        self.rewind_for_timer(HOUR + reminder * 3 * DAY);
-        self.fill_cart();
-    }
-
-    fn play_buyer_about_to_lapse(&mut self) {
-        self.rewind_for_timer(30 * DAY + 5 * MINUTE);
-        let (_, total) = self.fill_cart();
-        self.at += 5 * MINUTE;
-        self.send("shop.order.placed", json!({ "total": total }));
     }
 
     fn play_loan_due_for_reminder(&mut self) {

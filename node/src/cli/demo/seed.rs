@@ -70,6 +70,11 @@ pub(super) async fn install_sample_company(
     customers: usize,
 ) -> Result<Vec<CustomerScript>, Error> {
     workspace::install(client).await?;
+    // Without customers, the shop's journeys would have nothing to show.
+    if customers > 0 {
+        super::ready_journeys::switch_on(client).await?;
+    }
+
     let now = calendar::now();
     let mut stories = behaviour::past_customer_scripts(customers, now);
     let pasts: Vec<Vec<Signal>> =
@@ -78,7 +83,12 @@ pub(super) async fn install_sample_company(
         .map(Ok)
         .try_for_each_concurrent(CONCURRENT_CUSTOMERS, |signals| send_all(client, signals))
         .await?;
-    super::broadcast::send(client, customers).await?;
+
+    // Journeys' emails take priority over newsletters, so they have been sent by the end of these.
+    super::broadcast::send_all(client, customers).await?;
+    let responses = stories.iter_mut().filter_map(CustomerScript::take_response_to_email);
+    send_all(client, responses.collect()).await?;
+
     stories.retain(|story| !story.steps.is_empty());
     Ok(stories)
 }

@@ -1,7 +1,7 @@
 //! One sample customer's signals, past and future.
 
 use super::calendar::{self, DAY};
-use super::people::{Person, is_german};
+use super::people::Person;
 use serde_json::{Value, json};
 use sojourn_sdk::{History, Signal};
 use std::collections::VecDeque;
@@ -18,6 +18,8 @@ pub(super) struct ScriptStep {
     pub imported: bool,
     /// It belongs to an appointment, so live traffic cannot bring it forward.
     pub scheduled: bool,
+    /// It is sent as soon as the demo's first emails have been, so that they have earned something.
+    pub responds_to_email: bool,
 }
 
 pub(super) struct CustomerScript {
@@ -26,13 +28,19 @@ pub(super) struct CustomerScript {
     pub steps: VecDeque<ScriptStep>,
     /// Whether one of the customer's timers is due just after the demo starts.
     pub imminent: bool,
+    in_german: bool,
     sent: usize,
 }
 
 impl CustomerScript {
-    pub fn new(person: Person, mut steps: Vec<ScriptStep>, imminent: bool) -> CustomerScript {
+    pub fn new(
+        person: Person,
+        mut steps: Vec<ScriptStep>,
+        imminent: bool,
+        in_german: bool,
+    ) -> CustomerScript {
         steps.sort_by_key(|step| step.at);
-        CustomerScript { person, steps: steps.into(), imminent, sent: 0 }
+        CustomerScript { person, steps: steps.into(), imminent, in_german, sent: 0 }
     }
 
     /// Removes the steps up to `now` and returns their signals: history first, then the recent
@@ -62,10 +70,16 @@ impl CustomerScript {
         Some(self.build_signal(&step))
     }
 
+    /// Like [`CustomerScript::take_next`], if the next step responds to one of the first emails.
+    pub fn take_response_to_email(&mut self) -> Option<Signal> {
+        if self.steps.front()?.responds_to_email { self.take_next() } else { None }
+    }
+
     fn build_signal(&mut self, step: &ScriptStep) -> Signal {
         self.sent += 1;
         let person = &self.person;
-        let source = step.kind.split('.').next().unwrap_or_default();
+        // The shop also collects the subscriptions.
+        let source = step.kind.split('.').next().filter(|part| *part != "email").unwrap_or("shop");
         let mut signal =
             Signal::with_id(step.kind, format!("sample-{}-{}", person.number, self.sent))
                 .source(source)
@@ -77,13 +91,12 @@ impl CustomerScript {
         if self.sent > 1 {
             return signal;
         }
-        let (language, zone) = if is_german(person.number) {
-            ("de-DE", "Europe/Berlin")
-        } else {
-            ("en-GB", "Europe/London")
-        };
-        signal
-            .attributes(&json!({ "name": person.name, "city": person.city, "language": language, "time_zone": zone }))
-            .expect("the attributes are an object")
+        let (language, zone) =
+            if self.in_german { ("de-DE", "Europe/Berlin") } else { ("en-GB", "Europe/London") };
+        let attributes = json!({
+            "name": person.name, "first_name": person.name.split(' ').next(), "city": person.city,
+            "language": language, "time_zone": zone,
+        });
+        signal.attributes(&attributes).expect("the attributes are an object")
     }
 }

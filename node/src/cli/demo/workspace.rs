@@ -36,17 +36,27 @@ const DEMO_FILES: &[(&str, &str)] = include_demo_files![
     "audiences/big_spenders.yaml",
     "audiences/house_hunters.yaml",
     "audiences/lapsed_buyers.yaml",
+    "audiences/newsletter.yaml",
     "contact.yaml",
     "dashboards/sales.yaml",
+    "dashboards/shop.yaml",
     "hooks/enquiry_form.yaml",
     "identity.yaml",
     "journeys/win_back.yaml",
+    "meanings.yaml",
     "paths/home_buyers.yaml",
-    "templates/new_listings.md",
-    "templates/win_back_offer.md",
+    "templates/new_listings.mjml",
+    "templates/shop_news.mjml",
+    "templates/win_back_offer.mjml",
     "titles.yaml",
     "views.yaml",
     "workspace.yaml",
+];
+
+const PICTURES: [(&str, &[u8]); 3] = [
+    ("armchair.png", include_bytes!("workspace/uploaded-pictures/armchair.png")),
+    ("lamp.png", include_bytes!("workspace/uploaded-pictures/lamp.png")),
+    ("rug.png", include_bytes!("workspace/uploaded-pictures/rug.png")),
 ];
 
 const LAYOUTS: &[(&str, &str)] = &[
@@ -77,6 +87,10 @@ const JOURNEY_TOPICS: [(&str, &str); 2] = [("abandoned_cart", "offers"), ("webin
 
 /// Saves every definition.
 pub(super) async fn install(client: &Client) -> Result<(), Error> {
+    for (name, data) in PICTURES {
+        client.put_picture(name, data.to_vec(), true, ACTOR).await?;
+    }
+
     let files = [DEMO_FILES, LAYOUTS, EXAMPLES]
         .concat()
         .into_iter()

@@ -19,6 +19,7 @@ email.clicked: Email clicked
 email.opened: Email opened
 email.opted_out: Unsubscribe link used
 email.preferences.changed: Preferences changed
+email.subscribed: Subscribed
 email.unsubscribed: Unsubscribed
 legal.contract.signed: Contract signed
 loan.application.submitted: Applied for loan
@@ -29,7 +30,9 @@ loan.funds.released: Loan paid out
 loan.offer.signed: Loan offer signed
 shop.cart.emptied: Cart emptied
 shop.cart.updated: Added to cart
+shop.checkout.updated: Checkout updated
 shop.order.placed: Order placed
+shop.order.refunded: Order refunded
 shop.price.dropped: Price dropped
 support.ticket.opened: Ticket opened
 support.ticket.solved: Ticket solved

@@ -1,3 +1,3 @@
 record_everything: true
-company: { name: Acme Homes, address: "1 Example Street\nBristol" }
+company: { name: Acme Home Store, address: "14 Harbour Row\nBristol", website: "https://acme-home.test" }
 brand: { colour: "#0f766e" }
