@@ -105,7 +105,7 @@ const consolePictures: Record<string, Picture> = {
     parts: (page) => [page.locator("[data-near]").first()],
   },
   "console-dashboard.png": {
-    address: "analytics",
+    address: "analytics/sales",
     prepare: ({ page }) => page.locator("main svg text").first().waitFor(),
     parts: (page) => [panel(page, "Buyer activity")],
     height: 1100,

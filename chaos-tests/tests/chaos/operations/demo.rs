@@ -15,8 +15,16 @@ use std::time::Duration;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 const CUSTOMERS: u64 = 120;
-const SAMPLE_JOURNEYS: [&str; 5] =
-    ["abandoned_cart", "home_loan", "onboarding", "property_sale", "webinar"];
+const SAMPLE_JOURNEYS: [&str; 8] = [
+    "abandoned_cart",
+    "abandoned_checkout",
+    "review_request",
+    "welcome_series",
+    "home_loan",
+    "onboarding",
+    "property_sale",
+    "webinar",
+];
 
 /// A server that is killed when it is dropped.
 struct RunningDemo {
@@ -104,8 +112,14 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     ensure!(audiences.len() >= 4, "{audiences:?}");
     ensure!(audiences.iter().all(|a| a.members > 0), "{audiences:?}");
     ensure!(audiences.iter().any(|a| a.journeys == ["win_back"]));
-    let broadcast = client.broadcast("new_listings").await?;
-    ensure!(broadcast.counts.unwrap_or_default().sent > 0, "{broadcast:?}");
+    for name in ["new_listings", "shop_news"] {
+        let broadcast = client.broadcast(name).await?;
+        ensure!(broadcast.counts.unwrap_or_default().sent > 0, "{broadcast:?}");
+    }
+    for journey in ["abandoned_checkout", "welcome_series"] {
+        let goal = client.goal(journey, None).await?;
+        ensure!(goal.revenue.iter().any(|one| one.currency == "GBP"), "{journey}: {goal:?}");
+    }
 
     let sales = sojourn_client::wire::RunDashboardRequest {
         name: "sales".to_owned(),
