@@ -10,8 +10,11 @@ import {
 } from "./condition";
 import { missingRowInput, printCondition, flattenRows } from "./condition-edit";
 import { spellOutDuration } from "./duration";
-import { conditionLabel, fieldLabel } from "./labels";
+import { fieldLabel } from "./labels";
 import { hasBlankSubscriberCondition } from "./subscriber-tests";
+import { conditionClause } from "./wording/conditions";
+import { quotedSignal } from "./wording/signals";
+import { type Wording, technicalWording } from "./wording/vocabulary";
 
 export type ComparisonOperator = keyof typeof operatorSymbols;
 export const comparisonOperators = ["at_least", "greater", "at_most", "less", "is", "is_not"] as const;
@@ -93,21 +96,22 @@ export function isUnfinished(source: string): boolean {
   );
 }
 
-function describeCondition(condition: Condition, nested: boolean): string {
+function describeCondition(condition: Condition, nested: boolean, wording: Wording): string {
   if (condition.kind === "group") {
     const text = condition.items
-      .map((item) => describeCondition(item, true))
+      .map((item) => describeCondition(item, true, wording))
       .join(condition.match === "all" ? " and " : " or ");
     return nested ? `(${text})` : text;
   }
   const measure = condition.kind === "expression" ? parseMeasure(condition.source) : undefined;
-  if (!measure) return conditionLabel(printCondition(condition));
+  if (!measure) return conditionClause(printCondition(condition), wording);
   const { sum, signal, within, where, operator, value } = measure;
   const subject = sum === undefined ? "count" : `sum of ${fieldLabel(sum)}`;
-  const filter = where && ` (${conditionLabel(where)})`;
+  const filter = where && ` (${conditionClause(where, wording)})`;
   const period = spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "");
-  return `${subject} ${sum === undefined ? "of" : "in"} ${signal}${filter} in the last ${period} ${operatorLabels[operator]} ${value}`;
+  return `${subject} ${sum === undefined ? "of" : "in"} ${quotedSignal(signal, wording)}${filter} in the last ${period} ${operatorLabels[operator]} ${value}`;
 }
 
 /** An audience's condition in plain words. */
-export const audienceLabel = (source: string) => describeCondition(parseCondition(source), false);
+export const audienceLabel = (source: string, wording = technicalWording) =>
+  describeCondition(parseCondition(source), false, wording);

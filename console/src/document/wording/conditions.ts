@@ -7,6 +7,7 @@ import {
   type Operator,
   filteredUrl,
   isField,
+  maskNestedParts,
   operandKindOf,
   operatorLabels,
   operatorSymbols,
@@ -22,13 +23,14 @@ import {
   BLANK_PLACEHOLDER,
   describeAmount,
   describeField,
+  eventMarkedBy,
   findMeantField,
   meantFieldName,
   withMeantAliases,
 } from "./fields";
-import { splitComparison } from "./logic";
+import { conditionForType, splitComparison, termKey } from "./logic";
 import { describeEvent, describeType, quotedSignal } from "./signals";
-import { type RuleWording, type Wording, capitalise } from "./vocabulary";
+import { type BusinessEvent, type RuleWording, type Wording, capitalise } from "./vocabulary";
 
 interface ConditionWords {
   /** Follows "if". */
@@ -42,6 +44,8 @@ interface ConditionWords {
 export const CUSTOM_CONDITION = "a custom condition";
 
 const customWords: ConditionWords = { statement: `${CUSTOM_CONDITION} is met`, question: `is ${CUSTOM_CONDITION} met` };
+
+const FILTERED_HISTORY_PATTERN = /^(!?)happened\("([\w.-]+)"(?:, "?((?:\d+[smhdw])+)"?)?, (.+)\)$/s;
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 
@@ -115,24 +119,35 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   const usual = !wording.isTechnical && describeUsualRow(row);
   if (usual) return usual;
 
+  const marked = row.operator === "true" && eventMarkedBy(row.field, wording);
+  if (marked) {
+    const { past } = describeEvent(marked, wording);
+    return { statement: `they have ${past}`, question: `have they ${past}` };
+  }
+
   const { name, subject, kind } = describeField(row.field, wording);
   const label = (kind === "amount" && amountOperators[row.operator]) || operatorLabels[row.operator];
+  // The name of a flag is rarely a noun.
+  const isFlag = kind === undefined && (row.operator === "true" || row.operator === "false");
   const [verb, ending = ""] = label.split(" …");
   const predicate = `${verb}${describeOperand(row, kind, wording)}${ending}`;
   return {
     statement: `${name} ${predicate}${row.includesMissing ? " (or is not set)" : ""}`,
-    question: `${askAbout(subject, predicate)}${row.includesMissing ? " (or not set)" : ""}`,
+    question: `${askAbout(isFlag ? `“${name}”` : subject, predicate)}${row.includesMissing ? " (or not set)" : ""}`,
   };
 }
 
-function describeHistory(row: HistoryCondition, wording: RuleWording): ConditionWords {
+/** `where` is a condition on the signal, which must be that of a business event. */
+function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""): ConditionWords {
   const { signal, happened, within, email, link, onlyTracked } = row;
   const period = within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
   const [, scope, emailName] = /^signal\.data\.(\w+) == "(.+)"$/.exec(email ?? "") ?? [];
   const url = link && filteredUrl(link);
 
-  const { events, filter } = readSelection([signal], "", wording.vocabulary.events);
+  const { events, filter } = readSelection([signal], where, wording.vocabulary.events);
   const [event] = filter === "" ? events : [];
+  if (where !== "" && !event) return customWords;
+
   const emails = emailName
     ? `${scope === "journey" ? "an email of" : "the email"} “${humaniseId(emailName)}”`
     : "an email";
@@ -193,6 +208,43 @@ function describeComparison(source: string, wording: RuleWording): ConditionWord
   return { statement: `${name} ${predicate}`, question: askAbout(name, predicate) };
 }
 
+/** `happened` with a condition, which only an audience can have. */
+function describeFilteredHistory(source: string, wording: RuleWording): ConditionWords | undefined {
+  const [, not, signal = "", within = "", where] = FILTERED_HISTORY_PATTERN.exec(source) ?? [];
+  if (where === undefined || !/^!?happened\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
+  return describeHistory({ kind: "history", signal, happened: !not, within }, wording, where);
+}
+
+/** A test that the rule's signal is not also another event, as an update can be both a trial and its cancellation. */
+function describeExclusion(source: string, wording: RuleWording): ConditionWords | undefined {
+  const { signals = [], vocabulary } = wording;
+  if (!/^!\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
+
+  const isTestOf = ({ on, condition }: BusinessEvent, type: string) => {
+    const test = condition === "" ? "" : `has(${condition}) && (${condition})`;
+    return (
+      termKey(conditionForType(source.slice(1), type)) === termKey(on.includes(type) && conditionForType(test, type))
+    );
+  };
+  const event = vocabulary.events.find(
+    (one) => signals.some((type) => one.on.includes(type)) && signals.every((type) => isTestOf(one, type)),
+  );
+  const action = event && `${describeEvent(event, wording).clause.replace(/^they /, "")} at the same time`;
+  return action === undefined ? undefined : { statement: `they don’t ${action}`, question: `do they not ${action}` };
+}
+
+/** `!(has(x) && x == 1)`, which also accepts a missing value. */
+function describeNegatedRow(source: string, wording: RuleWording): ConditionWords | undefined {
+  if (!/^!\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
+
+  const { match, items } = parseCondition(source.slice(1));
+  const [guard, row, ...others] = items;
+  if (match !== "all" || guard?.kind !== "row" || row?.kind !== "row" || others.length > 0) return undefined;
+  const operator = row.operator === "is" ? "is_not" : row.operator === "in" ? "not_in" : undefined;
+  const isGuarded = guard.operator === "set" && guard.field === row.field;
+  return operator && isGuarded ? describeRow({ ...row, operator, includesMissing: true }, wording) : undefined;
+}
+
 function describeExpression(source: string, wording: RuleWording): ConditionWords {
   const membership = parseMembership(source);
   if (membership)
@@ -204,11 +256,23 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
     const state = test.call === "has_tag" ? `tagged “${name}”` : `subscribed to ${humaniseId(name)}`;
     return aboutCustomer(state, test.negated);
   }
-  const fallback = wording.isTechnical ? { statement: source, question: source } : customWords;
-  return describeComparison(source, wording) ?? fallback;
+  const comparison = describeComparison(source, wording);
+  if (wording.isTechnical) return comparison ?? { statement: source, question: source };
+  return (
+    comparison ??
+    describeFilteredHistory(source, wording) ??
+    describeExclusion(source, wording) ??
+    describeNegatedRow(source, wording) ??
+    customWords
+  );
 }
 
 function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, nested: boolean): ConditionWords {
+  const [guard, row] = items;
+  const isGuard = match === "any" && items.length === 2 && guard?.kind === "row" && guard.operator === "not_set";
+  if (isGuard && row?.kind === "row" && row.field === guard.field && !wording.isTechnical)
+    return describeRow({ ...row, includesMissing: true }, wording);
+
   const described = items.map((item) => describe(item, wording));
   // Several custom conditions side by side are one custom condition.
   const parts = described.filter((words, index) => words !== customWords || described.indexOf(words) === index);

@@ -1,8 +1,9 @@
 /** Names the fields that conditions and waits read: "the checkout's total". */
-import { isField } from "../condition";
+import { isField, maskNestedParts } from "../condition";
 import { humaniseId } from "../ids";
 import { textOf, toStringList, valueAt } from "../values";
-import { termKey, valueForType } from "./logic";
+import { readSelection } from "./events";
+import { NO_VALUE, splitChoice, termKey, valueForType } from "./logic";
 import {
   type BusinessEvent,
   type MeaningField,
@@ -75,15 +76,41 @@ export function withoutMeantAliases(filter: string, events: readonly BusinessEve
   );
 }
 
-function meaningOf(field: string, { vocabulary, root, signals = [], events }: RuleWording): MeantField | undefined {
-  const aliased = field.startsWith(MEANT_PREFIX) && events?.[0]?.fields[field.slice(MEANT_PREFIX.length)];
-  if (aliased) return findMeantField(aliased, signals, vocabulary, events);
+function meaningOf(field: string, wording: RuleWording): MeantField | undefined {
+  const { vocabulary, signals = [], events } = wording;
+  if (field.startsWith("vars.")) {
+    const { from, on } = variableOf(field, wording);
+    return findMeantField(from, on, vocabulary);
+  }
+  const aliased = field.startsWith(MEANT_PREFIX) ? events?.[0]?.fields[field.slice(MEANT_PREFIX.length)] : undefined;
+  return findMeantField(aliased ?? field, signals, vocabulary, events?.length ? events : undefined);
+}
 
+/** The variable that a field names, with the signal types that update it. */
+function variableOf(field: string, { root }: RuleWording) {
   const name = /^vars\.(\w+)$/.exec(field)?.[1];
-  if (name === undefined) return findMeantField(field, signals, vocabulary, events?.length ? events : undefined);
+  const variable = name === undefined ? undefined : valueAt(root, ["variables", name]);
+  return { from: textOf(valueAt(variable, ["from"])), on: toStringList(valueAt(variable, ["on"])) };
+}
 
-  const variable = valueAt(root, ["variables", name]);
-  return findMeantField(textOf(valueAt(variable, ["from"])), toStringList(valueAt(variable, ["on"])), vocabulary);
+/** The event after which a variable is true, if it has no other value. */
+export function eventMarkedBy(field: string, wording: RuleWording): BusinessEvent | undefined {
+  const { from, on } = variableOf(field, wording);
+  const { test, chosen, other } = splitChoice(from) ?? { test: "", chosen: from, other: NO_VALUE };
+  if (chosen !== "true" || other !== NO_VALUE) return undefined;
+
+  const { events, types, filter } = readSelection(on, test, wording.vocabulary.events);
+  return events.length === 1 && types.length === 0 && filter === "" ? events[0] : undefined;
+}
+
+/** The event whose items a variable counts. */
+function eventCountedBy(field: string, wording: RuleWording): BusinessEvent | undefined {
+  const { from, on } = variableOf(field, wording);
+  const value = valueForType(from, on[0] ?? "");
+  const meant = /^size\(_+\)$/.test(maskNestedParts(value) ?? "")
+    ? findMeantField(value.slice("size".length), on, wording.vocabulary)
+    : undefined;
+  return meant?.field.kind === "items" ? meant.event : undefined;
 }
 
 export interface FieldWords {
@@ -112,6 +139,12 @@ export function describeField(field: string, wording: RuleWording): FieldWords {
   if (meant) {
     const name = meantFieldName(meant, wording.vocabulary);
     return { name, subject: name, kind: meant.field.kind };
+  }
+
+  const counted = eventCountedBy(field, wording);
+  if (counted) {
+    const name = `the number of items in the ${recordOf(wording.vocabulary, counted)}`;
+    return { name, subject: name };
   }
 
   const [, scope, steps] = /^(customer|vars|signal\.data)(\W.*)$/.exec(field) ?? [];

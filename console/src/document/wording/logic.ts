@@ -5,7 +5,7 @@
 import { maskNestedParts, parseCondition } from "../condition";
 
 /** A constant, a test that is not analysed further, or a group. */
-export type Term = boolean | string | { match: "all" | "any"; items: Term[] };
+export type Term = boolean | string | { match: "all" | "any"; items: readonly Term[] };
 
 /** An expression without a value, which leaves a variable as it is. */
 export const NO_VALUE = "{}.unchanged";
@@ -159,7 +159,7 @@ export function termKey(term: Term): string {
 }
 
 /** The parts of a term that must all be true. */
-export const requiredParts = (term: Term): Term[] =>
+export const requiredParts = (term: Term): readonly Term[] =>
   term === true ? [] : typeof term === "object" && term.match === "all" ? term.items : [term];
 
 /** A condition that needs all of these parts. It is empty if there are none. */

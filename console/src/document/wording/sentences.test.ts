@@ -21,6 +21,9 @@ const root: Value = {
     total: { from: `(${checkout.where}) ? (${checkoutStarted.fields["total"]}) : {}.unchanged`, on: checkout.on },
     starts: { from: appointmentBooked.fields["start"] ?? "", on: "calendly.created" },
     item_count: { from: "size(signal.data.line_items)", on: checkout.on },
+    lines: { from: `size(${checkoutStarted.fields["items"]})`, on: checkout.on },
+    paid: { from: `${invoicePaid.condition} ? true : {}.unchanged`, on: "stripe.invoice.paid" },
+    invoiced: { from: "true", on: "stripe.invoice.paid" },
   },
   stages: [
     { stage: "first", enter: [{ email: { subject: "Still there?" } }] },
@@ -54,6 +57,18 @@ test.each<[Value, string]>([
   [
     { on: "email.clicked", where: `${fromStage("first")} && signal.data.url == "https://a.example/"` },
     "Clicked https://a.example/ in this email",
+  ],
+  [{ on: "email.subscription.started" }, "Becomes a subscriber"],
+  [
+    {
+      on: "stripe.invoice.paid",
+      when: `!(signal.type == "stripe.invoice.paid" && has(${invoicePaid.condition}) && ${invoicePaid.condition})`,
+    },
+    "Invoice paid, if they don’t pay an invoice at the same time",
+  ],
+  [
+    { on: "email.subscription.started", where: '!(has(signal.data.form) && signal.data.form in ["a", "b"])' },
+    "Becomes a subscriber, if form is not one of a, b (or is not set)",
   ],
   [{ idle: "shopify.orders.create", for: "90d" }, "Doesn’t place an order for 90 days"],
   [{ date: "customer.birthday", every: "year", at: "09:00" }, "Every year on their birthday at 09:00"],
@@ -112,6 +127,14 @@ test.each([
   ["vars.total > 100", "Is the checkout’s total over £100?"],
   ["vars.item_count >= 2", "Is the item count at least 2?"],
   ['customer.plan == "pro" || customer.city.contains("a")', "Is their plan pro or does their city contain a?"],
+  ["vars.lines == 0", "Is the number of items in the checkout 0?"],
+  ["vars.paid", "Have they paid an invoice?"],
+  ["vars.invoiced", "Is “invoiced” true?"],
+  [
+    `!happened("stripe.invoice.paid", 90d, ${invoicePaid.condition})`,
+    "Did they not pay an invoice in the last 90 days?",
+  ],
+  ['happened("stripe.invoice.paid", signal.data.total > 5)', "Is a custom condition met?"],
   ["has(customer.email)", "Do they have an email address?"],
   ['!happened("shopify.orders.create", "30d")', "Did they not place an order in the last 30 days?"],
   ['happened("stripe.invoice.paid")', "Did “Invoice paid” happen?"],

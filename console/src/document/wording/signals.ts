@@ -18,6 +18,8 @@ export interface SignalWords {
   past: string;
 }
 
+const NEW_SUBSCRIBER = "email.subscription.started";
+
 /** For each signal about one email: the past and the present of its verb. */
 const emailVerbs = new Map([
   ["email.sent", ["Was sent", "are sent", "were sent"]],
@@ -29,6 +31,7 @@ const emailVerbs = new Map([
 
 /** The titles of the signals that Sojourn raises about emails. */
 export const emailSignalTitles: ReadonlyMap<string, string> = new Map([
+  [NEW_SUBSCRIBER, "Becomes a subscriber"],
   ["email.sent", "Was sent an email"],
   ["email.opened", "Opened an email"],
   ["email.clicked", "Clicked an email"],
@@ -89,6 +92,9 @@ export function describeType(type: string, wording: Wording, email = "an email")
   if (sentence)
     return { sentence: `${sentence} ${email}`, clause: `they ${present} ${email}`, past: `${past} ${email}` };
 
+  if (type === NEW_SUBSCRIBER && !wording.isTechnical)
+    return { sentence: signalTitle(type, wording), clause: "they become a subscriber", past: "became a subscriber" };
+
   const quoted = quotedSignal(type, wording);
   return { sentence: signalTitle(type, wording), clause: `${quoted} happens`, past: `had ${quoted}` };
 }
@@ -122,7 +128,7 @@ function describeStageEmail(names: readonly string[], { root }: Wording, current
 
 /** Reads which email and link a filter selects. The rest of the filter is returned. */
 function readEmailFilter(filter: string, type: string, wording: Wording, stage?: string) {
-  const parts = requiredParts(conditionForType(filter, type));
+  const parts = [...requiredParts(conditionForType(filter, type))];
   const take = <T>(read: (part: Term) => T | undefined): T | undefined => {
     const index = parts.findIndex((part) => read(part) !== undefined);
     return index < 0 ? undefined : read(parts.splice(index, 1)[0] ?? true);

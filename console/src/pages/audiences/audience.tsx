@@ -5,7 +5,7 @@ import { callWrite, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
 import { changeMemberTags, useCanChangeTags, useTagSuggestions } from "../../api/customers/tags";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useWording } from "../../api/signals/wording";
 import { useTitleLookup } from "../../api/journeys/titles";
 import {
   CliEquivalent,
@@ -37,7 +37,7 @@ interface Props {
 
 function AudienceDefinition({ workspace, audience }: Props) {
   const titles = useTitleLookup(workspace);
-  const signals = useSignalTitles(workspace);
+  const wording = useWording(workspace, undefined);
   const settle = Number(audience.settleSeconds);
   return (
     <Panel title="Definition">
@@ -49,7 +49,7 @@ function AudienceDefinition({ workspace, audience }: Props) {
           </>
         )}
         <dt>Condition</dt>
-        <dd title={audience.when}>{signals.within(audienceLabel(audience.when))}</dd>
+        <dd title={audience.when}>{audienceLabel(audience.when, wording)}</dd>
         <dt>Used by</dt>
         <dd>
           <AudienceUsage audience={audience} titles={titles} />

@@ -2,7 +2,7 @@
 import { Link, type WorkspaceRoute } from "../../routing";
 import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
 import type { Audience } from "../../api/audiences/audiences";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useWording } from "../../api/signals/wording";
 import { useTitleLookup } from "../../api/journeys/titles";
 import {
   CliEquivalent,
@@ -34,7 +34,7 @@ export default function AudiencesPage({
 }) {
   const read = useAudiences(workspace, 5_000);
   const titles = useTitleLookup(workspace);
-  const signals = useSignalTitles(workspace);
+  const wording = useWording(workspace, undefined);
   const count = read.data?.audiences.length ?? 0;
   const columns: Column<Audience>[] = [
     {
@@ -44,7 +44,7 @@ export default function AudiencesPage({
       render: (row) => (
         <span className={style.cell}>
           <Link to={{ page: "audience", name: row.name }}>{audienceTitle(row)}</Link>
-          <MutedText>{row.description || signals.within(audienceLabel(row.when))}</MutedText>
+          <MutedText>{row.description || audienceLabel(row.when, wording)}</MutedText>
         </span>
       ),
     },

@@ -4,7 +4,7 @@ import { type TagCount, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState } from "../../api/audiences/audiences";
 import { supportsTags, useTagCounts } from "../../api/customers/tags";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useWording } from "../../api/signals/wording";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Checkbox, Icon, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
 import { audienceLabel } from "../../document/measure";
@@ -56,7 +56,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
   );
   const exclude = [...new Set([...inherited, ...content.exclude])];
   const titleFor = useAudienceTitles(workspace);
-  const signals = useSignalTitles(workspace);
+  const wording = useWording(workspace, undefined);
   const exclusionsWithout = (name: string) => exclude.filter((other) => other !== name);
   const chosen = read.data?.audiences.find(({ name }) => name === content.audience);
   const others = read.data?.audiences.filter((one) => one !== chosen && !exclude.includes(one.name)) ?? [];
@@ -70,7 +70,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
               hint={
                 everyone
                   ? "All customers who have an email address."
-                  : chosen && `Condition: ${signals.within(audienceLabel(chosen.when))}`
+                  : chosen && `Condition: ${audienceLabel(chosen.when, wording)}`
               }
               value={everyone ? EVERYONE_OPTION : (chosen?.name ?? (tag && TAG_OPTION_PREFIX + tag))}
               onChange={({ target: { value } }) =>

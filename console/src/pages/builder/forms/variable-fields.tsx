@@ -47,10 +47,13 @@ export function VariableSourceFields({ variable }: { variable: Variable }) {
 
 /** Offers to let the trigger at `path` update the variables that ignore its signals, such as a rescheduled date. */
 export function VariableUpdateOffer({ path }: { path: Path }) {
-  const { value, known, act } = useForm();
+  const { value, known, signalData, act } = useForm();
   const types = enclosingSignalTypes(value, path).filter((type) => type !== "");
+  const hasMeaning = (type: string) => signalData.meanings?.events.some((event) => event.on.includes(type));
   const offers = readOwnVariables(value).flatMap(({ name, from, on }) => {
-    const ignored = types.filter((type) => !on.includes(type) && maySupplyValue(type, from, known.properties));
+    // An order has the same fields as a checkout, but it is another event.
+    const others = types.filter((type) => !on.includes(type) && !(hasMeaning(type) && on.every(hasMeaning)));
+    const ignored = others.filter((type) => maySupplyValue(type, from, known.properties));
     return on.length > 0 && ignored.length > 0 ? { name, on: [...new Set([...on, ...ignored])] } : [];
   });
   if (offers.length === 0) return null;

@@ -1,0 +1,73 @@
+// A shop builds a journey from what its customers do, and never sees a signal's type or an expression.
+import { expect, test } from "vitest";
+import { openBusiness, workspace } from "../businesses/support/business";
+import { HOUR, DAY } from "../businesses/support/calendar";
+import { connectShopify } from "../businesses/support/connection";
+import { expectPlainWords } from "../businesses/support/plain-words";
+import { type Order, orderBody, refundBody } from "../businesses/support/shopify";
+import { blankCanvas, button, chooseOption, field, fillField, group, startPlainEmail } from "../support/canvas";
+import { pickSuggestion } from "../support/picker";
+import { saveScreenshot } from "../support/screens";
+
+const fern = { name: "Fern", domain: "fern.example", address: "12 Mill Lane, Leeds", colour: "#0f766e" };
+
+test("a shop thanks its customers for each large order that is not refunded", { tags: ["slow"] }, async () => {
+  const business = await openBusiness(fern);
+  const { calendar, server } = business;
+  const send = await connectShopify(business);
+
+  const { user, page, panel, block } = await blankCanvas(workspace, { base: server.page });
+  await fillField(panel, "Name", "Thank you");
+  await field(panel, "Signal").click();
+  await page.getByRole("option", { name: /^Places an order in Shopify/ }).waitFor();
+  await saveScreenshot(user, "signal-picker");
+  expect(await user.accessibilityViolations()).toEqual([]);
+  await user.type("places");
+  await user.press("Enter");
+
+  const filter = group(panel, "Signal filter");
+  await button(filter, "Add condition").click();
+  await chooseOption(filter, "Field", "Total");
+  await chooseOption(filter, "Operator", "is greater than");
+  await fillField(filter, "Value", "100");
+  await user.sees("Places an order in Shopify, if the order’s total is over 100");
+  await chooseOption(panel, "How often", "Once per order");
+  await saveScreenshot(user, "trigger-by-meaning");
+
+  await button(panel, "Add exit rule").click();
+  await pickSuggestion(field(group(panel, "Exit rules"), "Signal"), /^Gets a refund in Shopify/);
+  await chooseOption(panel, "What counts as success?", "Places an order in Shopify");
+  await chooseOption(panel, "Which signals count?", "Any from the customer, such as their next order");
+  expect(await field(panel, "Revenue").inputValue()).toBe("Order: Total");
+  await field(panel, "Revenue").scrollIntoViewIfNeeded();
+  await saveScreenshot(user, "goal-by-meaning");
+  await expectPlainWords(user);
+
+  await block("Wait").click();
+  await fillField(panel, "Wait", "1");
+  await block("Email").click();
+  await startPlainEmail(panel, "Thank you for");
+  await field(panel, "Subject").press("End");
+  await pickSuggestion(field(panel, "Insert field").first(), "Total");
+  await fillField(panel, "Message", "We hope that you like it.");
+  await button(page, "Publish…").click();
+  await user.sees("Leaves as soon as they get a refund.");
+  await saveScreenshot(user, "review-in-words");
+  await button(page.getByRole("dialog"), "Publish").click();
+  await user.sees("Version 1 is live");
+  expect(user.errors).toEqual([]);
+
+  const ann = { id: 1, email: "ann@example.com", firstName: "Ann" };
+  const order = (number: number, price: number): Order => ({
+    number,
+    buyer: ann,
+    lines: [["Olive tree", null, 1, price]],
+    placedAt: calendar.now(),
+  });
+  const [small, kept, refunded] = [order(1, 99.5), order(2, 150), order(3, 300)];
+  for (const one of [small, kept, refunded]) await send("orders/create", orderBody(one, calendar.now()));
+  await send("refunds/create", refundBody(refunded, 300, calendar.now()));
+  await calendar.advanceBy(DAY + HOUR);
+  expect(business.inbox().map(({ to, subject }) => [to, subject])).toEqual([[ann.email, "Thank you for £150.00"]]);
+  await user.leave();
+});
