@@ -12,6 +12,7 @@ mod incidents;
 mod mcp;
 mod migrations;
 mod out_of_order;
+mod ready;
 mod reminders;
 mod timers;
 mod why;

@@ -1,0 +1,65 @@
+//! Ready journeys on a real node, from the command to the relay.
+
+use crate::support::mailing::{Shop, eventually};
+use crate::support::publish;
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::process::Setup;
+
+const MEANINGS: &str = r#"
+signals:
+  - type: shop.cart
+    means:
+      checkout.updated:
+        items: 'signal.data.lines.map(i, {"name": i.title, "quantity": i.quantity, "total": double(i.price)})'
+        total: double(signal.data.total)
+        currency: GBP
+        link: signal.data.url
+  - { type: shop.ordered, means: { order.placed: { order: signal.data.id, total: double(signal.data.total), currency: GBP } } }
+  - { type: shop.refunded, means: { order.refunded: { order: signal.data.order } } }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shop_creates_its_ready_journeys_and_a_new_subscriber_is_welcomed() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let client = &shop.client;
+    let listed = shop.run(&["journey", "ready", "list"]).await?;
+    ensure!(listed.contains("needs checkout.updated"), "{listed}");
+
+    client.put_meanings(MEANINGS, "test").await?;
+    let own_email = "Subject: Mine\n\nKeep this.";
+    client.put_template("win_back_first", own_email, None, "test").await?;
+    for (name, answer) in [
+        ("welcome_series", "website=https://fern.test/"),
+        ("abandoned_checkout", "recipients=everyone"),
+        ("review_request", "review_link=https://reviews.test/fern"),
+        ("win_back", "days=60"),
+    ] {
+        for _repeat in 0..2 {
+            shop.run(&["journey", "ready", "create", name, "--answer", answer]).await?;
+        }
+        ensure!(client.draft(&format!("{name}_2")).await?.is_none(), "{name} was created twice");
+
+        // The server's tests also render every email.
+        let draft = client.draft(name).await?.context("there is no draft")?;
+        let problems = client.validate(&draft.text).await?.problems;
+        ensure!(
+            problems.iter().all(|one| one.message.contains("unsubscribe links")),
+            "{problems:?}"
+        );
+        let tried = client.try_journey(&draft.text, &draft.tests).await?;
+        ensure!(tried.passed && tried.tests.len() >= 3, "{name}: {tried:?}");
+    }
+    let kept = client.template("win_back_first").await?.context("the template is gone")?;
+    ensure!(kept.text == own_email, "{}", kept.text);
+
+    let welcome = client.draft("welcome_series").await?.context("there is no draft")?;
+    publish(client, &welcome.text).await?;
+    let ada = json!({ "email": "ada@example.org", "first_name": "Ada" });
+    shop.send_with_attributes("email.subscribed", "ada", ada).await?;
+    eventually("the welcome arrives", || shop.relay.count() == 1).await?;
+
+    let text = shop.relay.received()[0].part("text/plain");
+    ensure!(text.contains("Hi Ada,") && text.contains("https://fern.test/"), "{text}");
+    Ok(())
+}

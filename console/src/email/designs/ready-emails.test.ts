@@ -1,0 +1,40 @@
+// The server writes the emails of the ready journeys, and the visual editor has to open them as blocks.
+import { readFileSync, readdirSync } from "node:fs";
+import { expect, test } from "vitest";
+import { tryParseDesign } from "../blocks/parse";
+
+const FOLDER = new URL("../../../../formats/ready/", import.meta.url);
+
+const read = (path: string) => readFileSync(new URL(path, FOLDER), "utf8");
+const emails = readdirSync(FOLDER, { recursive: true, encoding: "utf8" }).filter(
+  (path) => path.endsWith(".mjml") && read(path).includes("<mjml>"),
+);
+
+/** Keeps the lines for a workspace that has every optional value, or none. */
+function selectLines(text: string, hasValues: boolean): string {
+  const conditions: boolean[] = [];
+  const isSelected = (line: string) => {
+    if (line.startsWith("#if ")) conditions.push(hasValues);
+    else if (line === "#else") conditions.push(!conditions.pop());
+    else if (line === "#end") conditions.pop();
+    else return conditions.every(Boolean);
+    return false;
+  };
+  return text.split("\n").filter(isSelected).join("\n");
+}
+
+function fillIn(path: string, hasValues: boolean): string {
+  const sharedBlocks = (_: string, name: string) => read(path.replace(/\w+\.mjml$/, `${name}.mjml`));
+  const whole = read(path).replaceAll(/ *\$\{(items|details)\??\}/g, sharedBlocks);
+  return selectLines(whole, hasValues).replaceAll(/\$\{[\w.]+\}/g, "8");
+}
+
+test("every email of the ready journeys can be parsed into blocks", () => {
+  expect(emails).toHaveLength(18);
+  for (const path of emails) {
+    for (const hasValues of [true, false]) {
+      const text = fillIn(path, hasValues);
+      expect(tryParseDesign(text.slice(text.indexOf("<mjml>"))).unsupported, path).toBeUndefined();
+    }
+  }
+});

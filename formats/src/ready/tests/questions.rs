@@ -1,0 +1,119 @@
+//! What a ready journey asks, says and names.
+
+use super::*;
+
+fn asked(workspace: &Workspace, name: &str) -> Vec<String> {
+    summary(workspace, name).questions.into_iter().map(|question| question.name).collect()
+}
+
+fn refused_question(workspace: &Workspace, name: &str, given: &Answers) -> String {
+    match plan(workspace, name, name, given).and_then(|plan| plan.draft()) {
+        Err(Error::Answer { question, .. }) => question,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn a_connected_shop_has_to_enter_only_the_link_for_reviews() {
+    let shop = workspace(&["shopify"], "");
+    let questions = ["welcome_series", "abandoned_checkout", "review_request", "win_back"]
+        .into_iter()
+        .flat_map(|name| summary(&shop, name).questions);
+    let open = Vec::from_iter(questions.filter(|one| one.default.is_empty()).map(|one| one.name));
+
+    assert_eq!(open, ["review_link"]);
+    assert_eq!(refused_question(&shop, "review_request", &Answers::new()), "review_link");
+}
+
+#[test]
+fn it_asks_which_shop_to_use_and_takes_the_stops_from_the_same_one() {
+    let shops = workspace(&["shopify", "woocommerce"], "");
+    assert_eq!(refused_question(&shops, "review_request", &answers(&[])), "order_source");
+
+    let text = draft(&shops, "review_request", &[("order_source", "woocommerce")]).text;
+    assert!(text.contains("woocommerce.order.updated") && !text.contains("shopify"), "{text}");
+    assert_eq!(asked(&shops, "abandoned_checkout"), ["recipients"]);
+}
+
+#[test]
+fn a_missing_stop_is_never_left_out_silently() {
+    let own = "signals: [{ type: a.cart, means: { checkout.updated: {} } }]";
+    let checkout = summary(&workspace(&[], own), "abandoned_checkout");
+    assert_eq!(checkout.missing_meanings, ["order.placed"]);
+    assert!(checkout.unavailable.contains("“Order placed”"), "{}", checkout.unavailable);
+
+    let own = "signals: [{ type: a.sent, means: { order.fulfilled: { order: signal.data.id } } }]";
+    let shop = workspace(&[], own);
+    assert_eq!(refused_question(&shop, "review_request", &answers(&[])), "without_refunds");
+    assert_tests_pass(&draft(&shop, "review_request", &[("without_refunds", "ask")]));
+}
+
+#[test]
+fn an_unavailable_journey_says_why_and_still_has_an_outline_and_emails() {
+    let shop = workspace(&["woocommerce"], "");
+    let why = summary(&shop, "abandoned_checkout").unavailable;
+    assert!(why.starts_with("WooCommerce does not report abandoned checkouts"), "{why}");
+
+    let empty = Workspace::default();
+    let none = Answers::new();
+    for name in names() {
+        let plan = plan(&empty, name, name, &none).unwrap();
+        assert!(plan.summary().outline.len() >= 3, "{name}");
+        assert!(!plan.emails().unwrap().is_empty(), "{name}");
+    }
+}
+
+#[test]
+fn invalid_answers_are_refused() {
+    let shop = workspace(&["shopify", "zoho_crm", "zoho_books"], "");
+    for (name, question, answer) in [
+        ("review_request", "review_link", "javascript:alert(1)"),
+        ("review_request", "review_link", "https://a.test/\nSubject: x"),
+        ("review_request", "days", "0"),
+        ("review_request", "days", "7d }"),
+        ("review_request", "recipients", "all"),
+        ("birthday", "birthday", "a || b"),
+        ("onboarding", "owner_email", "\"{{ x }}\"@a.test"),
+    ] {
+        assert_eq!(refused_question(&shop, name, &answers(&[(question, answer)])), question);
+    }
+    assert_eq!(plan(&shop, "birthday", "a: b", &Answers::new()).err(), Some(Error::InvalidName));
+}
+
+#[test]
+fn answers_and_the_brand_never_become_markup() {
+    let mut shop = workspace(&["shopify"], "");
+    shop.company.name = "{{ customer.email }} <b>".to_owned();
+    shop.company.website = "https://a.test/?a=\"><i>&b={%x%}${days}".to_owned();
+
+    let welcome = &draft(&shop, "welcome_series", &[]).templates[0].text;
+    assert!(welcome.contains("Subject: Welcome! We’re glad you’re here\n"), "{welcome}");
+    let link = r#"href="https://a.test/?a=%22%3E%3Ci%3E&amp;b=%7B%x%%7D$%7Bdays%7D""#;
+    assert!(welcome.contains(link), "{welcome}");
+}
+
+#[test]
+fn a_name_is_reused_only_for_the_same_text() {
+    let mut shop = workspace(&["shopify"], "");
+    let first = draft(&shop, "win_back", &[]);
+    let audience = first.audience.clone().unwrap();
+    shop.audiences.insert(audience.name, audience.text);
+    shop.templates.insert("win_back_first".to_owned(), first.templates[0].text.clone());
+    assert_eq!(draft(&shop, "win_back", &[]).files(), first.files());
+
+    shop.templates.insert("win_back_first".to_owned(), "Subject: Mine".to_owned());
+    let second = draft(&shop, "win_back", &[("days", "60")]);
+    assert_eq!(second.templates[0].name, "win_back_first_2");
+    assert_eq!(second.audience.as_ref().unwrap().name, "lapsed_customers_2");
+    assert_tests_pass(&second);
+}
+
+#[test]
+fn the_greeting_and_the_birthday_use_the_attributes_that_customers_have() {
+    let attributes = ["firstName", "Date of Birth"].map(str::to_owned).into();
+    let draft = draft(&Workspace { attributes, ..Workspace::default() }, "birthday", &[]);
+
+    assert!(draft.templates[0].text.contains(r#"Hi {{ customer.firstName | default: "there" }},"#));
+    assert!(draft.text.contains(r#"customer["Date of Birth"]"#), "{}", draft.text);
+    assert_tests_pass(&draft);
+}

@@ -1,0 +1,126 @@
+//! Every ready journey compiles without warnings and passes its own tests, with every source.
+
+use super::*;
+
+/// Signals with the kinds of fields that the Signals page offers: nested, quoted, in cents and as text.
+const OWN_SHOP: &str = r#"
+signals:
+  - type: web.cart
+    means:
+      checkout.updated:
+        items: 'signal.data["Cart Lines"].map(i, {"name": i["Product Name"], "quantity": int(i.qty), "total": double(i.cents) / 100.0})'
+        total: double(signal.data.sum.cents) / 100.0
+        currency: EUR
+        link: signal.data["Resume URL"]
+  - type: erp.order
+    means:
+      order.placed: { where: signal.data.state == "paid", order: 'signal.data["Order No."]', total: double(signal.data.gross), currency: signal.data.cur }
+      order.fulfilled: { where: signal.data.shipped == true, order: 'signal.data["Order No."]', items: signal.data.lines }
+      order.refunded: { where: double(signal.data.refunded) > 0, order: 'signal.data["Order No."]' }
+"#;
+
+/// Signals with nothing but what a meaning requires.
+const BARE: &str = "
+signals:
+  - { type: a.cart, means: { checkout.updated: {} } }
+  - { type: a.ordered, means: { order.placed: { order: signal.data.id } } }
+  - { type: a.refunded, means: { order.refunded: { order: signal.data.order } } }
+  - { type: a.trial, means: { trial.updated: { subscription: signal.data.id, trial_end: timestamp(signal.data.until) } } }
+  - { type: a.quit, means: { subscription.cancelled: { subscription: signal.data.id } } }
+  - { type: a.paid, means: { payment.received: { invoice: signal.data.id } } }
+  - { type: a.declined, means: { payment.failed: { invoice: signal.data.bill } } }
+  - { type: a.booked, means: { appointment.booked: { booking: signal.data.id, start: timestamp(signal.data.at) } } }
+  - { type: a.unbooked, means: { appointment.cancelled: { booking: signal.data.id } } }
+  - { type: a.won, means: { deal.won: { deal: signal.data.id } } }
+";
+
+const FOR_ANYONE: [&str; 2] = ["welcome_series", "birthday"];
+
+/// Checks that exactly these journeys, and those for anyone, are available, and that they work.
+fn assert_supports(workspace: &Workspace, expected: &[&str]) {
+    for name in names() {
+        let summary = summary(workspace, name);
+        let is_expected = FOR_ANYONE.contains(&name) || expected.contains(&name);
+        assert_eq!(summary.unavailable.is_empty(), is_expected, "{name}: {}", summary.unavailable);
+        if is_expected {
+            assert_tests_pass(&draft(workspace, name, &[]));
+        }
+    }
+}
+
+#[test]
+fn an_empty_workspace_can_welcome_and_congratulate() {
+    assert_supports(&Workspace::default(), &[]);
+}
+
+#[test]
+fn shopify() {
+    let expected = ["abandoned_checkout", "review_request", "win_back"];
+    assert_supports(&workspace(&["shopify"], ""), &expected);
+}
+
+#[test]
+fn woocommerce() {
+    assert_supports(&workspace(&["woocommerce"], ""), &["review_request", "win_back"]);
+}
+
+#[test]
+fn segment() {
+    let expected = ["abandoned_checkout", "review_request", "win_back"];
+    assert_supports(&workspace(&["segment"], ""), &expected);
+}
+
+#[test]
+fn stripe() {
+    assert_supports(&workspace(&["stripe"], ""), &["trial_ending", "failed_payment"]);
+}
+
+#[test]
+fn zoho_and_calendly() {
+    let workspace = workspace(&["zoho_crm", "zoho_books", "zoho_desk", "calendly"], "");
+    assert_supports(&workspace, &["appointment_reminder", "onboarding"]);
+}
+
+#[test]
+fn hubspot_and_zendesk() {
+    assert_tests_pass(&draft(&workspace(&["hubspot"], ""), "onboarding", &[]));
+    assert_tests_pass(&draft(&workspace(&["zoho_crm", "zendesk"], ""), "onboarding", &[]));
+}
+
+#[test]
+fn a_shop_with_signals_of_its_own() {
+    let expected = ["abandoned_checkout", "review_request", "win_back"];
+    assert_supports(&workspace(&[], OWN_SHOP), &expected);
+}
+
+#[test]
+fn signals_without_any_optional_field() {
+    assert_supports(&workspace(&[], BARE), &Vec::from_iter(names()));
+}
+
+#[test]
+fn the_tests_follow_the_answers() {
+    let shop = workspace(&["shopify"], "");
+    assert_tests_pass(&draft(&shop, "abandoned_checkout", &[("recipients", "everyone")]));
+    assert_tests_pass(&draft(
+        &shop,
+        "review_request",
+        &[("recipients", "everyone"), ("days", "1")],
+    ));
+    assert_tests_pass(&draft(&shop, "review_request", &[("days", "90")]));
+    assert_tests_pass(&draft(&shop, "win_back", &[("days", "21")]));
+    assert_tests_pass(&draft(&shop, "win_back", &[("days", "730")]));
+}
+
+#[test]
+fn a_test_is_left_out_with_a_reason_if_no_signal_can_be_made_up_for_it() {
+    let own = BARE.replace(
+        "checkout.updated: {}",
+        r#"checkout.updated: { where: 'signal.source == "web"' }"#,
+    );
+    let draft = draft(&workspace(&[], &own), "abandoned_checkout", &[]);
+
+    compile(&draft);
+    assert_eq!(draft.tests, "");
+    assert!(draft.omitted[0].contains("an abandoned checkout gets two reminders"));
+}
