@@ -19,6 +19,7 @@ mod tests;
 mod text;
 
 pub use draft::{Definition, Draft};
+pub use field_paths::fields_read_by;
 pub use plan::Plan;
 pub use preview::PreviewData;
 pub use text::numbered_names;

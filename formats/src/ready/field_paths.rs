@@ -64,3 +64,8 @@ pub(super) fn item_lists(source: &str) -> Vec<FieldRead> {
     });
     reads
 }
+
+/// The paths below `signal.data` that an expression reads. It is not parsed, so this is cheap.
+pub fn fields_read_by(source: &str) -> Vec<Vec<String>> {
+    field_reads(source, SIGNAL_DATA).into_iter().map(|read| read.path).collect()
+}

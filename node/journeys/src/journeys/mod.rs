@@ -12,6 +12,7 @@ pub mod drafts;
 pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
+mod known_names;
 pub mod messages;
 mod order_warnings;
 pub mod pictures;
@@ -147,7 +148,13 @@ impl JourneysService {
                 .filter(|t| text.contains(&t.name))
                 .filter(|t| templates.lacks_unsubscribe_link(&t.name));
             known.without_unsubscribe = lacking.map(|t| t.name.clone()).collect();
+            let meanings = crate::meanings::list(&api, &space);
+            if let Some(seen) = &mut known.seen {
+                known_names::add_fields(seen, &meanings);
+            }
+
             let mut checked = Journey::compile(&text, &known)?;
+            known_names::remove_type_warnings(&mut checked.warnings, &meanings);
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
             order_warnings::add_to_journey(&api, &space, &text, &mut checked);
