@@ -16,7 +16,8 @@ const allowedImports: Record<string, string[]> = {
   email: ["styles", "format", "routing", "api", "components", "document"],
   consent: ["styles", "format", "routing", "api", "components", "document"],
   enrolment: ["styles", "format", "routing", "api", "components", "document", "email"],
-  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent", "enrolment"],
+  steps: ["styles", "format", "routing", "api", "components", "document", "email"],
+  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent", "enrolment", "steps"],
   frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 

@@ -40,7 +40,7 @@ const SEND_TIMEOUT_MS = 60_000;
 const LEGACY_FOOTER_PLACEHOLDER = "Your postal address";
 const LAST_RECIPIENT_KEY = "test recipient";
 
-function SendTestDialog({
+export function SendTestDialog({
   preview,
   messageClass,
   sent,

@@ -18,7 +18,7 @@ export interface ReviewedEmail {
 }
 
 /** Only an address, so that the review finds every other attribute that has no fallback. */
-const SAMPLE_ATTRIBUTES = JSON.stringify({ email: "sample@example.org" });
+export const SAMPLE_ATTRIBUTES = JSON.stringify({ email: "sample@example.org" });
 
 /** The warnings of a saved template's translations, of which a preview renders at most one. */
 async function translationWarnings({ workspace, name, text }: PreviewRequest): Promise<string[]> {

@@ -9,6 +9,11 @@ export interface Identifier {
 
 export const journeyMetrics = ["customers", "time", "flow"] as const;
 export type JourneyMetric = (typeof journeyMetrics)[number];
+/** `drawing` shows the stages. */
+export const journeyViews = ["steps", "drawing", "table"] as const;
+export type JourneyView = (typeof journeyViews)[number];
+export const canvasViews = ["steps", "stages"] as const;
+export type CanvasView = (typeof canvasViews)[number];
 export const timelineFilters = ["all", "moves", "signals", "actions", "by-hand"] as const;
 export type TimelineFilter = (typeof timelineFilters)[number];
 /** The calendar week, or a number of days up to today. */
@@ -158,10 +163,10 @@ export type Route =
   | { page: "journeys" }
   // The gallery of ready journeys. `name`: the one that is open.
   | { page: "new-journey"; name?: string }
-  | { page: "journey"; name: string; version?: number; show?: JourneyMetric; as?: "drawing" | "table"; at?: string }
+  | { page: "journey"; name: string; version?: number; show?: JourneyMetric; as?: JourneyView; at?: string }
   // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
-  // `template`: an email template that the builder offers to add.
-  | { page: "builder"; name?: string; draft?: string; at?: string; try?: number; template?: string }
+  // `template`: an email template that the builder offers to add. Without a `view`, it shows steps if it can.
+  | { page: "builder"; name?: string; draft?: string; at?: string; try?: number; template?: string; view?: CanvasView }
   // Email templates. `name` may be that of a template that has not been saved yet.
   | { page: "templates" }
   | { page: "template"; name: string }
@@ -269,7 +274,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "builder":
       return [
         place.name === undefined ? "/draw" : `/journeys/${name(place.name)}/edit`,
-        paramsToPairs({ draft: place.draft, at: place.at, try: place.try, template: place.template }),
+        paramsToPairs({ draft: place.draft, at: place.at, try: place.try, template: place.template, view: place.view }),
       ];
     case "executions": {
       const { order, newest } = place;
@@ -439,6 +444,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       at: taker.text("at"),
       try: taker.whole("try"),
       template: taker.text("template"),
+      view: taker.one("view", canvasViews),
     };
   }
   if (first === "paths" && second === "definitions" && more.length <= 1) {
@@ -479,6 +485,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       at: taker.text("at"),
       try: taker.whole("try"),
       template: taker.text("template"),
+      view: taker.one("view", canvasViews),
     };
   if (first === undefined) return { page: "home", period: taker.one("period", homePeriods) };
   if (first === "alerts" && second === undefined) return { page: "alerts" };
@@ -504,7 +511,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       name: second,
       version: taker.whole("version"),
       show: taker.one("show", journeyMetrics),
-      as: taker.one("as", ["drawing", "table"]),
+      as: taker.one("as", journeyViews),
       at: taker.text("at"),
     };
   }

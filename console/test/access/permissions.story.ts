@@ -199,6 +199,8 @@ test("a Developer can open every page without an error, and sees neither custome
   expect(seen.get("/templates/hello")).not.toContain("Save template");
   // The canvas is drawn although the journey's metrics are out of reach.
   await user.open("/w/default/journeys/welcome");
+  await user.page.locator("[data-steps] [data-kind=wait]").first().waitFor();
+  await user.button("Stages").click();
   await user.page.locator(".react-flow__node").getByText("New").waitFor();
   await saveScreenshot(user, "developer-canvas");
 });

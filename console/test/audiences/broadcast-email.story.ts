@@ -140,7 +140,7 @@ test(
 
     await scheduleAndCorrect(user);
     await api.journeys.publish({ workspace, text: followUpJourney, actor: "Ada" });
-    await user.open(`/w/${workspace}/journeys/follow/edit#at=sent/1`);
+    await user.open(`/w/${workspace}/journeys/follow/edit#at=sent/1&view=stages`);
     await chooseOption(page, "Link", "Coats (https://shop.test/coats)");
     await expect.poll(() => field(group(page, "Condition 2"), "Value").inputValue()).toBe("https://shop.test/coats");
     await checkAccessibility(user, "journey-link");

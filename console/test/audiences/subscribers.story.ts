@@ -48,7 +48,7 @@ async function publishWelcomeJourney(user: User) {
   await button(page, "Create a welcome journey").click();
   await addBlock(page, "Add tag");
   await fillField(page, "Tags", "gardener");
-  await user.sees("Add tag: gardener");
+  await user.sees("Add tag gardener");
   await saveScreenshot(user, "welcome-journey");
   await button(page, "Publish…").click();
   await button(page.getByRole("dialog"), "Publish").click();

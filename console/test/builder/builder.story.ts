@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
+import { stepButton } from "../support/canvas";
 import { type Api, apiOf, consoleDirectory } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { send } from "../support/world";
@@ -61,11 +62,11 @@ describe("the builder", () => {
     await user.link("Edit").waitFor();
     user.resetClickCount();
     await user.click(user.link("Edit"));
-    await user.click(row(user.page, "applied", 2));
+    await user.click(stepButton(user.page, /within 3 days/));
     await user.click(user.page.getByLabel("Within", { exact: true }));
     await user.page.keyboard.press("Control+A");
     await user.type("5");
-    await row(user.page, "applied", 2).getByText("within 5 days").waitFor();
+    await stepButton(user.page, /within 5 days/).waitFor();
     expect(user.clicks).toBeLessThanOrEqual(3);
     user.resetClickCount();
     await user.click(user.button("Publish…"));
@@ -83,7 +84,7 @@ describe("the builder", () => {
 
   test("transitions are added and redirected by dragging", async () => {
     const user = await User.create(browser, inject("console"), { width: 1900, height: 1400 });
-    await user.open(`${await publishExample("arrows")}/edit`);
+    await user.open(`${await publishExample("arrows")}/edit#view=stages`);
     const { page } = user;
     await waitForCanvas(page);
     await card(page, "live").hover();
@@ -121,7 +122,7 @@ describe("the builder", () => {
 
   test("stages and transitions can be added, edited and undone using only the keyboard", async () => {
     const user = await User.create(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(`${await publishExample("keys")}/edit`);
+    await user.open(`${await publishExample("keys")}/edit#view=stages`);
     const { page } = user;
     const drawing = page.getByRole("tree", { name: "Stages of Quick loan" });
     await drawing.focus();
@@ -159,7 +160,7 @@ describe("the builder", () => {
     { tags: ["slow"] },
     async () => {
       const user = await User.create(browser, inject("console"), { width: 1600, height: 1000, developer: true });
-      const address = `${await publishExample("wrong")}/edit`;
+      const address = `${await publishExample("wrong")}/edit#view=stages`;
       await user.open(address);
       const { page } = user;
       await user.click(user.button("Code"));
@@ -171,7 +172,7 @@ describe("the builder", () => {
       await page.keyboard.type("wen");
       await page.keyboard.type(": vars.amount / 2 > 1");
       await user.sees("1 problem");
-      await user.click(user.button("Canvas"));
+      await user.click(user.button("Stages"));
       await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
       await user.click(user.button("1 problem"));
       await user.click(user.button(/^Line 40 wen /));
@@ -191,7 +192,7 @@ describe("the builder", () => {
 
   test("publishing does not overwrite a version that went live meanwhile", async () => {
     const user = await User.create(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(`${await publishExample("conflict")}/edit#at=live`);
+    await user.open(`${await publishExample("conflict")}/edit#at=live&view=stages`);
     await user.page.getByLabel("Name", { exact: true }).fill("Running");
     await user.page.keyboard.press("Enter");
     await user.click(user.button("Publish…"));
@@ -238,7 +239,7 @@ describe("the builder", () => {
 
   test("a test customer's run is saved as a journey test, which fails after the journey changes", async () => {
     const user = await User.create(browser, inject("console"), { width: 1600, height: 1400 });
-    await user.open(`${await publishExample("try")}/edit`);
+    await user.open(`${await publishExample("try")}/edit#view=stages`);
     const { page } = user;
     await user.button("Publish…").waitFor();
     user.resetClickCount();
@@ -294,7 +295,7 @@ describe("the builder", () => {
     "when two people edit the same draft, both versions are shown and neither is overwritten",
     { tags: ["slow"] },
     async () => {
-      const address = `${await publishExample("shared")}/edit#at=live`;
+      const address = `${await publishExample("shared")}/edit#at=live&view=stages`;
       const kim = await User.create(browser, inject("console"), { width: 1600, height: 1000 });
       await kim.open(address);
       await kim.page.getByLabel("Name", { exact: true }).waitFor();
@@ -335,7 +336,7 @@ describe("the builder", () => {
       "replay",
     );
     const user = await User.create(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(`${address}/edit#at=applied/2`);
+    await user.open(`${address}/edit#at=applied/2&view=stages`);
     await user.page.getByLabel("Within", { exact: true }).fill("9");
     await user.click(user.button("Publish…"));
     await user.sees("The 3 customers in progress stay on their current version.");

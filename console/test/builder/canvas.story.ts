@@ -2,7 +2,16 @@
 import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../../src/document";
-import { blankCanvas, button, chooseOption, fillField, field, group, startPlainEmail } from "../support/canvas";
+import {
+  addToStage,
+  blankCanvas,
+  button,
+  chooseOption,
+  fillField,
+  field,
+  group,
+  startPlainEmail,
+} from "../support/canvas";
 import { pickValue, suggestedValues } from "../support/picker";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, type User } from "../support/user";
@@ -34,7 +43,9 @@ test("an abandoned cart journey that emails every three days until purchase is b
     text: 'Subject: Your cart is waiting, {{ customer.name | default: "friend" }}\n\nCome back!',
     actor: "Ada",
   });
-  const { user, page, panel, card, tests, addBlock, select, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, tests, select, publish, addStage, addTransition } = await blankCanvas(workspace, {
+    stages: true,
+  });
   await fillField(panel, "Name", "Abandoned cart");
   await fillField(panel, "Signal", "cart.updated");
   const filter = group(panel, "Signal filter");
@@ -49,9 +60,8 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await fillField(panel, "Wait before re-entry", "1");
   await chooseOption(panel, "Wait before re-entry: unit", "weeks");
 
-  await addBlock("Stage");
-  await page.keyboard.type("Cart open\n");
-  await addBlock("Repeat");
+  await addStage("Cart open");
+  await addToStage(page, "repeat");
   await fillField(panel, "Every", "3");
   await fillField(panel, "Maximum number of times", "3");
   await chooseOption(panel, "Add to repeated actions", "Send email");
@@ -60,10 +70,10 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await card("cart_open").getByText("every 3 days, up to 3 times").waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
 
-  await addBlock("Signal received");
+  await addTransition();
   await fillField(panel, "Signal", "order.placed");
   await chooseOption(panel, "Next stage", "New end stage: converted");
-  await addBlock("Time delay");
+  await addTransition("Time delay");
   await fillField(panel, "Wait", "14");
   await chooseOption(panel, "Next stage", "New end stage: lost");
   await select("converted");
@@ -124,7 +134,10 @@ test(
   { tags: ["slow"], timeout: 240_000 },
   async () => {
     const workspace = `webinar-${runId}`;
-    const { user, page, panel, card, tests, addBlock, select, publish } = await blankCanvas(workspace);
+    const { user, page, panel, card, tests, addBlock, select, publish, addStage, addTransition } = await blankCanvas(
+      workspace,
+      { stages: true },
+    );
     await fillField(panel, "Name", "Webinar 2027");
     await fillField(panel, "Signal", "webinar.registered");
     await panel.getByText("More options").last().click();
@@ -134,12 +147,11 @@ test(
     await fillField(panel, "Value from", "signal.data.starts");
     await fillField(panel, "Time zone", "Europe/Amsterdam");
 
-    await addBlock("Stage");
-    await page.keyboard.type("Registered\n");
+    await addStage("Registered");
     await addBlock("Email");
     await startPlainEmail(panel, "You are registered");
     await fillField(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
-    await addBlock("Reminder");
+    await addToStage(page, "reminder");
     await fillField(panel, "Date field", "vars.starts");
     await button(panel, "Add another time").click();
     await fillField(panel, "Time before (2)", "1");
@@ -151,7 +163,8 @@ test(
     await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
     expect(await user.accessibilityViolations()).toEqual([]);
 
-    await addBlock("Act and stay");
+    await addTransition();
+    await chooseOption(panel, "Next stage", "None: act and stay");
     await fillField(panel, "Signal", "webinar.moved");
     await button(panel, "Update starts too").click();
     await chooseOption(panel, "Add to actions on transition", "Send email");
@@ -161,14 +174,14 @@ test(
     await fillField(panel, "To", "events@example.com");
     await card("registered").getByText("stay", { exact: true }).waitFor();
 
-    await addBlock("Time delay");
+    await addTransition("Time delay");
     await chooseOption(panel, "Wait: type", "Date from a field");
     await fillField(panel, "Date field", "vars.starts");
     await fillField(panel, "Offset", "3");
     await chooseOption(panel, "Offset: unit", "hours");
     await chooseOption(panel, "Offset: direction", "after");
     await chooseOption(panel, "Next stage", "New end stage: lost");
-    await addBlock("Signal received");
+    await addTransition();
     await fillField(panel, "Signal", "webinar.attended");
     await chooseOption(panel, "Next stage", "New end stage: converted");
     await chooseOption(panel, "Add to actions on transition", "Create task");
@@ -271,7 +284,7 @@ test(
     await readFirstEmail(user, workspace, "You are registered", "Thanks for registering, Ann.");
 
     // The journey's page draws the same rows, with counts.
-    await user.open(`/w/${workspace}/journeys/webinar_2027`);
+    await user.open(`/w/${workspace}/journeys/webinar_2027#as=drawing`);
     await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
     await card("registered").getByText("stay", { exact: true }).waitFor();
     await expect
@@ -303,7 +316,9 @@ test(
       ],
       workspace,
     );
-    const { user, page, panel, card, addBlock, select, publish } = await blankCanvas(workspace);
+    const { user, page, panel, card, select, publish, addStage, addTransition } = await blankCanvas(workspace, {
+      stages: true,
+    });
     const expectSuggestions = (input: Locator) => expect.poll(() => suggestedValues(input), { timeout: 40_000 });
     await fillField(panel, "Name", "Loan");
     await expectSuggestions(field(panel, "Signal")).toContain("loan.applied");
@@ -314,9 +329,8 @@ test(
     await chooseOption(panel, "Operator", "did not happen");
     await fillField(panel, "In the last", "30");
 
-    await addBlock("Stage");
-    await page.keyboard.type("Documents\n");
-    await addBlock("Signal received");
+    await addStage("Documents");
+    await addTransition();
     await chooseOption(panel, "Trigger", "All signals received");
     for (const [index, kind] of ["passport", "payslip"].entries()) {
       await fillField(panel, "Add a signal", "file.uploaded");
@@ -376,7 +390,7 @@ test(
         { stage: "converted", end: "converted" },
       ],
     });
-    await user.open(`/w/${workspace}/journeys/loan`);
+    await user.open(`/w/${workspace}/journeys/loan#as=drawing`);
     await user.sees("until 31 Dec 2040, 0 of 500");
     expect(user.errors).toEqual([]);
   },
@@ -413,7 +427,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
   await user.click(user.link("Win-back"));
   await fillField(panel, "ID", "deleted");
   await fillField(panel, "Signal", "a");
-  await addBlock("End: lost");
+  await addBlock("End");
   await button(page, "Publish…").click();
   await user.sees(/already uses the ID/);
   expect(await button(page.getByRole("dialog"), "Publish").isDisabled()).toBe(true);
@@ -434,7 +448,7 @@ stages:
 `;
   await api.journeys.publish({ workspace, text, actor: "Ada" });
   const { user, page, panel } = await blankCanvas(workspace);
-  await user.open(`/w/${workspace}/journeys/shop/edit#at=open/1`);
+  await user.open(`/w/${workspace}/journeys/shop/edit#at=open/1&view=stages`);
   await fillField(panel, "Signal", "Invite Sent");
   await panel.getByText(/^A signal name cannot contain spaces/).waitFor();
   await user.sees("No changes");

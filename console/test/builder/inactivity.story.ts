@@ -19,9 +19,10 @@ async function saveScreenshot(page: Page, name: string) {
 
 test("an inactivity timer moves a customer who stops logging in, and their timeline shows the reason", async () => {
   const workspace = `idle-${runId}`;
-  const { user, page, panel, card, addBlock, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, publish, addStage, addTransition } = await blankCanvas(workspace, { stages: true });
   await fillField(panel, "Signal", "web.signup");
-  await addBlock("No activity for…");
+  await addStage();
+  await addTransition("No activity for…");
   await fillField(panel, "Activity", "app.login");
   await fillField(panel, "Inactive for", "14");
   await chooseOption(panel, "Next stage", "New end stage: lost");
@@ -45,10 +46,13 @@ test("an inactivity timer moves a customer who stops logging in, and their timel
 
 test("delays and dates use the customer's time zone and chosen weekdays", { tags: ["slow"] }, async () => {
   const workspace = `local-${runId}`;
-  const { user, page, panel, card, addBlock, select, publish } = await blankCanvas(workspace);
+  const { user, page, panel, card, select, publish, addStage, addTransition } = await blankCanvas(workspace, {
+    stages: true,
+  });
   const inCustomersZone = () => field(panel, "Use the customer’s time zone").check();
   await fillField(panel, "Signal", "web.signup");
-  await addBlock("Time delay");
+  await addStage();
+  await addTransition("Time delay");
   await chooseOption(panel, "Wait: type", "Day of the week");
   await field(panel, "Thu").check();
   await inCustomersZone();
@@ -57,7 +61,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await saveScreenshot(page, "weekday-form");
 
   await select("new_stage");
-  await addBlock("Time delay");
+  await addTransition("Time delay");
   await chooseOption(panel, "Wait: type", "Calendar period");
   await fillField(panel, "Period", "3");
   await field(panel, "Fri").check();
@@ -65,7 +69,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await chooseOption(panel, "Next stage", "New end stage: lost");
 
   await select("new_stage");
-  await addBlock("Wait until date");
+  await addTransition("Wait until date");
   await fillField(panel, "Date and time", "2040-12-24T09:00");
   await field(panel, "Tue").check();
   await inCustomersZone();

@@ -1,6 +1,6 @@
 // Giving a journey an owner, and finding customers by the application of their stage.
 import { afterEach, expect, inject, test } from "vitest";
-import { blankCanvas, button, chooseOption, fillField, field } from "../support/canvas";
+import { blankCanvas, button, chooseOption, fillField, field, openAdvanced } from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers } from "../support/user";
 import { runId } from "../support/world";
@@ -11,14 +11,14 @@ const api = apiOf(inject("server"));
 
 test("an owner set in the builder is assigned the journey's task, and records can be filtered by application", async () => {
   const workspace = `owner-${runId}`;
-  const { user, page, panel, addBlock, card, publish } = await blankCanvas(workspace);
+  const { user, page, panel, addBlock, card, publish, addStage } = await blankCanvas(workspace, { stages: true });
   await fillField(panel, "Name", "Deal");
   await fillField(panel, "Signal", "deal.created");
   await fillField(panel, "Owner", "rita@example.org");
   await button(panel, "Email the owner on every move").click();
   expect(await field(panel, "Recipient").inputValue()).toBe("owner");
-  await addBlock("Stage");
-  await page.keyboard.type("Lead\n");
+  await addStage("Lead");
+  await openAdvanced(page);
   await panel.getByText("More options").click();
   await fillField(panel, "Application", "CRM");
   await card("lead").getByText("CRM").waitFor();

@@ -152,7 +152,7 @@ test(
     const { server, clock, received } = await startSendingServer();
     const scored = (who: string, score: number) => ({ who, type: "survey.answered", data: { score } });
     await send(server.api, [scored("first@example.com", 7)], workspace);
-    const { user, page, panel, addBlock, select, publish } = await blankCanvas(workspace, { base: server.page });
+    const { user, page, panel, addBlock, step, publish } = await blankCanvas(workspace, { base: server.page });
     await fillField(panel, "Name", "Survey");
     await fillField(panel, "Signal", "survey.answered");
     await addBlock("Set attribute");
@@ -165,7 +165,7 @@ test(
     await addBlock("Email");
     await startPlainEmail(panel, "Thank you");
     await fillField(panel, "Message", "You gave us {{ customer.score }}.");
-    await select("set_attribute_1");
+    await step(/^Set score to/).click();
     await addBlock("Branch");
     await fillField(panel, "Field", "customer.score");
     await chooseOption(panel, "Operator", "is less than");

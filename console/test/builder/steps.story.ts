@@ -79,11 +79,14 @@ cards:
 });
 
 test(
-  "the + button on an arrow inserts a step there, and deleting a step connects its neighbours",
+  "on the canvas of stages, the + button on an arrow inserts a step there, and deleting a stage connects its neighbours",
   { tags: ["slow"] },
   async () => {
     const { server } = await startSendingServer();
-    const { user, page, panel, card, block, select } = await blankCanvas(workspace, { base: server.page });
+    const { user, page, panel, card, block, select } = await blankCanvas(workspace, {
+      base: server.page,
+      stages: true,
+    });
     const addStepButton = (place: string) => page.getByTitle(`Add a step ${place}`, { exact: true });
     const insert = async (place: string, step: string) => {
       await page.locator('[data-settled="true"]').waitFor();

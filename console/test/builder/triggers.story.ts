@@ -20,20 +20,21 @@ const draftOf = (workspace: string, journey: string) =>
 test("a duplicated stage waits for its own task, and a date is picked in the workspace's time zone", async () => {
   const workspace = `tasks-${runId}`;
   await workspaces.create({ workspace, settings: { timeZone: "Europe/Berlin" } });
-  const { user, page, panel, card, addBlock, select } = await blankCanvas(workspace);
-  await addBlock("Stage");
-  await page.keyboard.type("Review\n");
+  const { user, panel, card, addBlock, select, addStage, addTransition } = await blankCanvas(workspace, {
+    stages: true,
+  });
+  await addStage("Review");
   await addBlock("Create task");
   await fillField(panel, "Outcomes", "Approved");
   await fillField(panel, "Outcomes", "Declined");
-  await addBlock("Task completed as…");
+  await addTransition("Task completed as…");
   await card("review").getByText("Task completed as Approved").waitFor();
   await chooseOption(panel, "Completed as", "Declined");
   await chooseOption(panel, "Next stage", "New end stage: lost");
   await select("review");
   await button(panel, "Duplicate stage").click();
   await card("review_copy").getByText("Task completed as Declined").waitFor();
-  await addBlock("Wait until date");
+  await addTransition("Wait until date");
   await user.sees("In the journey’s time zone, Europe/Berlin.");
   await fillField(panel, "Date and time", "2040-12-24T09:00");
   await chooseOption(panel, "If the date has already passed", "Skip this transition");
@@ -52,15 +53,16 @@ test("a duplicated stage waits for its own task, and a date is picked in the wor
 
 test("a test run starts at the current time, explains a refused entry, and takes Otherwise if a value is missing", async () => {
   const workspace = `otherwise-${runId}`;
-  const { user, page, panel, card, tests, addBlock } = await blankCanvas(workspace);
+  const { user, page, panel, card, tests, addStage, addTransition } = await blankCanvas(workspace, { stages: true });
   await fillField(panel, "Signal", "joined");
   await panel.getByText("More options").first().click();
   await fillField(panel, "First day", "2040-01-01");
-  await addBlock("Condition is met");
+  await addStage();
+  await addTransition("Condition is met");
   await fillField(panel, "Field", "language");
   await fillField(panel, "Value", "de");
   await chooseOption(panel, "Next stage", "New end stage: converted");
-  await card("new_stage").getByText("Otherwise").click();
+  await addTransition("Otherwise");
   await chooseOption(panel, "Next stage", "New end stage: lost");
 
   await button(page, "Test").click();

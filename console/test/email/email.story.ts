@@ -185,7 +185,7 @@ stages: [{ stage: sent, end: done }]
   await publish(api, sale, "Ada", workspace);
   await user.click(user.button("Use in a journey…"));
   await user.click(user.link("Sale"));
-  await user.click(user.button("Send it in Sent"));
+  await user.click(user.button("Add the email"));
   await user.click(user.button("Publish…"));
   await user.click(user.button("Publish version 2"));
   await user.sees("Version 2 is live");

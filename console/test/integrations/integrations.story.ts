@@ -58,12 +58,11 @@ test("an application is connected from a preset, and the builder offers its sign
   await page.getByRole("row", { name: /twilio_webhook_secret.*hook twilio/ }).waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
 
-  const builder = await blankCanvas(workspace);
+  const builder = await blankCanvas(workspace, { stages: true });
   await builder.panel.locator('option[value="twilio.message.received"]').first().waitFor({ state: "attached" });
   await fillField(builder.panel, "Name", "Reply");
   await fillField(builder.panel, "Signal", "twilio.message.received");
-  await builder.addBlock("Stage");
-  await builder.page.keyboard.type("Replied\n");
+  await builder.addStage("Replied");
   await chooseOption(builder.panel, "Add to actions on entry", "Twilio: Send a text message to the customer");
   await fillField(builder.panel, "To", "{{ customer.phone }}");
   await builder.user.sees(/needs the input text/);

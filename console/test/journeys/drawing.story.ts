@@ -23,13 +23,18 @@ test("the journey diagram shows counts per stage and lists a stage's customers, 
   await journey.getByRole("link", { name: /^Confirmed \d+$/ }).waitFor();
   user.resetClickCount();
   await user.click(journey.getByRole("link", { name: "From sign-up to first order" }));
-  const confirmed = user.page.locator('[data-stage="confirmed"]');
-  const here = Number(await confirmed.locator("a").textContent());
+  const waiting = user.page.locator('[data-box="choice confirmed"] [data-figure=waiting] a');
+  const here = Number(await waiting.locator("b").textContent());
   expect(here).toBeGreaterThan(0);
-  await user.click(confirmed.locator("a"));
+  await user.click(waiting);
   expect(user.clicks).toBe(2);
   await user.sees(`${here} records`);
   expect(await user.page.locator("tbody tr").count()).toBe(here);
+
+  await user.page.goBack();
+  await user.button("Stages").click();
+  await user.page.locator('[data-stage="confirmed"] a', { hasText: String(here) }).click();
+  await user.sees(`${here} records`);
   expect(user.errors).toEqual([]);
 });
 
@@ -79,7 +84,7 @@ test("an end stage with many incoming transitions is drawn only when selected, a
   const text = `journey: ends\nentry: [{ on: x }]\nstages:\n${stages.join("\n")}\n  - { stage: won, end: converted }\n  - { stage: lost, end: lost }\n`;
   await apiOf(inject("server")).journeys.publish({ workspace: "ends", text, actor: "Ada" });
   const user = await User.create(browser, inject("console"), { width: 1500, height: 900 });
-  await user.open("/w/ends/journeys/ends");
+  await user.open("/w/ends/journeys/ends#as=drawing");
   const { page } = user;
   await page.locator('[data-stage="a"]').waitFor();
   expect(await page.locator('[data-stage="lost"]').count()).toBe(0);

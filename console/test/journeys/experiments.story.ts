@@ -2,7 +2,7 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../../src/document";
 import { sharedBrowser } from "../support/browser";
-import { blankCanvas, button, chooseOption, fillField, field } from "../support/canvas";
+import { blankCanvas, button, chooseOption, fillField, field, openAdvanced, stepButton } from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -20,17 +20,18 @@ test("a split is built on the canvas, and a test customer is put in each group",
     panel,
     card,
     tests,
-    block,
     addBlock,
     select,
     publish: publishDraft,
-  } = await blankCanvas(workspace);
+  } = await blankCanvas(workspace, { stages: true });
   await fillField(panel, "Name", "Offer");
   await fillField(panel, "Signal", "trial.started");
   await addBlock("Split");
   await page.keyboard.type("Choose\n");
   await fillField(panel, "Experiment ID", "discount");
-  expect(await block("Time delay").isDisabled()).toBe(true);
+  await openAdvanced(page);
+  await field(panel, "Stage type").waitFor();
+  expect(await button(panel, "Add transition").count()).toBe(0);
 
   await panel.getByRole("button", { name: /^Control: 50%/ }).click();
   await fillField(panel, "Share (%)", "20");
@@ -214,7 +215,7 @@ test("a sandbox workspace shows its captured messages, and its journey can be co
   await user.sees("Missing endpoints: warehouse.");
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.button("Open draft").click();
-  await page.locator('[data-stage="placed"]').waitFor();
+  await stepButton(page, /^Email/).waitFor();
   expect(page.url()).toContain(`/w/${real}/`);
   expect(user.errors).toEqual([]);
 });

@@ -1,7 +1,7 @@
 // A goal is chosen in the builder, and the journey's page shows whether it was reached.
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
-import { button, chooseOption, fillField } from "../support/canvas";
+import { button, chooseOption, fillField, stepsCanvas } from "../support/canvas";
 import { pickValue } from "../support/picker";
 import { expectFitsPhone, saveScreenshot } from "../support/screens";
 import { type Api, startSojournWithPublicUrl } from "../support/server";
@@ -51,7 +51,7 @@ test("a goal that is added later counts orders after the last email, with their 
   const { page } = user;
   await user.open(`/w/${workspace}/journeys/reminder`);
   await user.sees("5 entered");
-  expect(await page.getByText("5 entered").textContent()).not.toContain("%");
+  expect(await page.getByRole("group", { name: "Results" }).textContent()).not.toContain("%");
 
   await user.link("Edit").click();
   await button(page, "Journey settings").click();
@@ -68,7 +68,8 @@ test("a goal that is added later counts orders after the last email, with their 
   await user.sees("Version 2 is live");
 
   await user.open(`/w/${workspace}/journeys/reminder`);
-  await user.sees("reached the goal 40% (2 of 5)");
+  await user.sees(/^40% .* within 7 days \(2 of 5\)$/);
+  await stepsCanvas(page).getByText("€40.50 and £25.00").waitFor();
   const goal = page.getByRole("region", { name: "Goal" });
   await goal.getByText("order.placed within 7 days of the entry.").waitFor();
   expect(await goal.getByRole("definition").allTextContents()).toEqual([

@@ -64,7 +64,7 @@ test("a user migrates customers and rolls back from the list of versions", async
   await publish(api, secondVersion, "Bo", workspace);
   const address = `/w/${workspace}/journeys/trial`;
   await user.open(address);
-  await user.page.locator(".react-flow__node").first().waitFor();
+  await user.page.locator('[data-settled="true"]').waitFor();
   await user.click(user.button("Migrate to live version…"));
   await user.page.getByLabel("Waiting continues as").selectOption("trying");
   await user.page.getByLabel("Reason").fill("Longer trial");

@@ -32,11 +32,37 @@ export async function addBlock(page: Page, name: string) {
   await button(palette(page), name).click();
 }
 
-export async function blankCanvas(workspace: string, { base = inject("console"), developer = false } = {}) {
+const sidePanel = (page: Page) => page.getByRole("region", { name: "Side panel" });
+
+/** The canvas of steps. */
+export const stepsCanvas = (page: Page) => page.locator("[data-steps]");
+
+/** The title of a card on the canvas of steps, or one of its lines or answers. */
+export const stepButton = (page: Page, name: string | RegExp) =>
+  stepsCanvas(page).getByRole("button", { name, exact: true });
+
+export async function openAdvanced(page: Page) {
+  const details = sidePanel(page).locator("details", { has: page.locator("> summary", { hasText: "Advanced" }) });
+  if ((await details.getAttribute("open")) === null) await details.locator("> summary").click();
+}
+
+/** Adds a transition, repeat, reminder or deadline to the stage that is selected on the canvas of stages. */
+export async function addToStage(page: Page, what: "transition" | "repeat" | "reminder" | "deadline") {
+  const back = sidePanel(page).getByRole("button", { name: /^Back to / });
+  if (await back.isVisible()) await back.click();
+  await openAdvanced(page);
+  await button(sidePanel(page), `Add ${what}`).click();
+}
+
+/** With `stages`, the builder shows stages instead of steps. */
+export async function blankCanvas(
+  workspace: string,
+  { base = inject("console"), developer = false, stages = false } = {},
+) {
   const user = await User.create(await sharedBrowser(), base, { width: 1440, height: 900, developer });
   const { page } = user;
-  await user.open(`/w/${workspace}/draw`);
-  const panel = page.getByRole("region", { name: "Side panel" });
+  await user.open(`/w/${workspace}/draw${stages ? "#view=stages" : ""}`);
+  const panel = sidePanel(page);
   const card = (stage: string) => page.locator(`[data-stage="${stage}"]`);
   return {
     user,
@@ -46,6 +72,16 @@ export async function blankCanvas(workspace: string, { base = inject("console"),
     tests: page.getByRole("region", { name: "Test", exact: true }),
     block: (name: string) => button(palette(page), name),
     addBlock: (name: string) => addBlock(page, name),
+    step: (name: string | RegExp) => stepButton(page, name),
+    /** Adds a stage that nothing leads to, and names it. */
+    addStage: async (name?: string) => {
+      await button(page, "Add a stage").click();
+      if (name !== undefined) await page.keyboard.type(`${name}\n`);
+    },
+    addTransition: async (trigger?: string) => {
+      await addToStage(page, "transition");
+      if (trigger !== undefined) await chooseOption(panel, "Trigger", trigger);
+    },
     select: async (stage: string) => {
       await page.locator('[data-settled="true"]').waitFor();
       // A long journey does not fit, so the canvas is scrolled until the card's title is in the middle.

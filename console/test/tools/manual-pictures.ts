@@ -46,7 +46,7 @@ const guidePictures: Record<string, Picture> = {
   "cart-journey.png": {
     address: "journeys/cart",
     prepare: (user) => user.sees("skipped"),
-    parts: (page) => [page.locator("[data-stage], .react-flow__viewport path")],
+    parts: (page) => [page.locator("[data-box], [data-stage], .react-flow__viewport path")],
   },
   "win-back-audience.png": {
     address: "audiences/inactive#customer=cleo@example.com",
@@ -219,7 +219,12 @@ test("readme", async () => {
       ready: "main:has(svg text):is(:has-text('Needs attention'), :has-text('No issues'))",
     },
     { file: "path-finder.png", address: "paths", height: 1160, ready: "[data-settled=true] [data-activity]" },
-    { file: "builder.png", address: "journeys/webinar/edit#at=registered", height: 1064, ready: "[data-stage]" },
+    {
+      file: "builder.png",
+      address: "journeys/webinar/edit#at=registered",
+      height: 1064,
+      ready: "[data-settled=true] [data-step]",
+    },
   ];
   for (const { file, address, height, ready } of pictures) {
     const user = await User.create(browser, demo.page, { width: 1440, height });

@@ -43,9 +43,11 @@ test("every demo journey's diagram opens at a readable size, with signal titles 
     webinar: "invited",
   };
   for (const [journey, stage] of Object.entries(firstStages))
-    await expectNoSmallText(user, `journeys/${journey}`, `[data-stage="${stage}"]`);
+    await expectNoSmallText(user, `journeys/${journey}#as=drawing`, `[data-stage="${stage}"]`);
   await user.sees(/Stage counts also include imported history/);
-  await expectNoSmallText(user, "journeys/webinar/edit#try=1", '[data-full-window] [data-stage="invited"]');
+  await expectNoSmallText(user, "journeys/webinar", "[data-settled=true] [data-figure=sent], [data-figure=waiting]");
+  await user.sees(/Stage counts also include imported history/);
+  await expectNoSmallText(user, "journeys/webinar/edit#try=1&view=stages", '[data-full-window] [data-stage="invited"]');
   await user.page.locator('[data-stage="invited"]').getByText("Registered for webinar").waitFor();
   await user.page.getByRole("region", { name: "Test" }).getByText("Invited to webinar").first().waitFor();
   await user.sees(/Stage counts also include imported history/);

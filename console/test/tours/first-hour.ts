@@ -105,7 +105,7 @@ async function publishWelcomeSeries(user: User, onPicture: ScreenshotCallback) {
   await onPicture("journey.png", [
     panel(page, "Palette").getByRole("heading"),
     button(page, "Email"),
-    page.locator("[data-stage]"),
+    page.locator("[data-box]"),
   ]);
 
   await button(page, "Test").click();

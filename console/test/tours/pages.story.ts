@@ -57,7 +57,8 @@ describe("every page", () => {
       await user.page.getByRole("status", { name: "Loading" }).first().waitFor({ state: "detached" });
       await user.page.locator("[data-loading]").first().waitFor({ state: "detached" });
       // A canvas appears once it has been laid out.
-      if (pagesWithCanvas.includes(title)) await user.page.locator("[data-stage], [data-activity]").first().waitFor();
+      if (pagesWithCanvas.includes(title))
+        await user.page.locator("[data-stage], [data-step], [data-activity]").first().waitFor();
       expect(await user.accessibilityViolations()).toEqual([]);
       // 320 px wide, which is also a screen of 1280 at 400%.
       await user.page.setViewportSize({ width: 320, height: 640 });

@@ -2,14 +2,14 @@
 import { Handle, type Node, type NodeProps, Position, useUpdateNodeInternals } from "@xyflow/react";
 import { type CSSProperties, createContext, memo, useContext, useEffect } from "react";
 import type { Action, Path } from "../../document";
-import type { ActionKind } from "../../document/actions";
 import { formatCompact, formatNumber, formatPercent } from "../../format/numbers";
-import { Icon, type IconName } from "../icon";
+import { Icon } from "../icon";
 import counting from "./counts.module.css";
 import style from "./drawing.module.css";
 import { type StageCard, type CardRow, ROW_HEIGHT, CARD_WIDTH, actionHeight, isMessage, labelWraps } from "./graph";
 import type { DiagramSelection, ProblemMarker, MessageCounts, DisplayedMetric, StageMetrics } from "./types";
 import {
+  actionIcons,
   describeActionWithCounts,
   describeEnd,
   countKeysForAction,
@@ -56,21 +56,6 @@ export const CardCallbacksContext = createContext<CardCallbacks>({
   open: () => undefined,
   edits: false,
 });
-
-export const actionIcons: Record<ActionKind, IconName> = {
-  add_tags: "tag",
-  remove_tags: "tag",
-  email: "email",
-  task: "tasks",
-  webhook: "action",
-  signal: "signal",
-  call: "code",
-  update: "record",
-  create: "record",
-  convert: "record",
-  tag: "tag",
-  log: "executions",
-};
 
 function subtitleText({ card, figures, fresh, show, role }: CardData): string {
   const { stage } = card;

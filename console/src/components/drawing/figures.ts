@@ -30,21 +30,31 @@ interface DiagramReport {
 }
 
 /** In an edited journey, actions may have moved, so they are recognised by what they send. */
-function messageCountLookup(
-  { messages = [] }: DiagramReport,
+export function findMessageCounts<T extends Record<"place" | "stage" | "kind" | "label", string>>(
+  messages: readonly T[],
   edited: boolean,
   stage: string,
   action: Action,
-): MessageCounts | undefined {
+): T | undefined {
   const candidates = messages.filter(
     (one) =>
       one.stage === stage &&
       one.place !== "" &&
       (!edited || (one.kind === action.kind && one.label === action.reportedAs)),
   );
-  const found =
+  return (
     candidates.find(({ place }) => actionKey(place) === actionKey(action.path.slice(2))) ??
-    (edited && candidates.length === 1 ? candidates[0] : undefined);
+    (edited && candidates.length === 1 ? candidates[0] : undefined)
+  );
+}
+
+function messageCountLookup(
+  { messages = [] }: DiagramReport,
+  edited: boolean,
+  stage: string,
+  action: Action,
+): MessageCounts | undefined {
+  const found = findMessageCounts(messages, edited, stage, action);
   if (!found) return undefined;
   const { sent, opened, clicked, skipped, failed } = found;
   return {

@@ -9,10 +9,9 @@ import { Canvas } from "./canvas";
 import style from "./drawing.module.css";
 import type { DiagramSelection, JourneyDiagramProps } from "./types";
 
-export { actionIcons } from "./card";
 export { diagramMetrics } from "./figures";
 export { FullHeightContainer } from "./full-height";
-export { triggerDisplay } from "./words";
+export { actionIcons, triggerDisplay } from "./words";
 export type {
   DiagramSelection,
   JourneyDiagramProps,

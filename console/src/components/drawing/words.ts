@@ -1,7 +1,23 @@
 import type { Action, Trigger } from "../../document";
+import type { ActionKind } from "../../document/actions";
 import { formatDecimal, formatNumber } from "../../format/numbers";
 import type { IconName } from "../icon";
 import type { MessageCounts } from "./types";
+
+export const actionIcons: Record<ActionKind, IconName> = {
+  add_tags: "tag",
+  remove_tags: "tag",
+  email: "email",
+  task: "tasks",
+  webhook: "action",
+  signal: "signal",
+  call: "code",
+  update: "record",
+  create: "record",
+  convert: "record",
+  tag: "tag",
+  log: "executions",
+};
 
 export const triggerDisplay: Record<Trigger, { icon: IconName; word: string }> = {
   signal: { icon: "signal", word: "Signal" },

@@ -8,7 +8,7 @@ import {
   withResultsRenamed,
 } from "../../document/results";
 import { type Edit, appendAndOpenItem, setOrRemove, combineEdits } from "./edits";
-import { newTransition, findStageInText } from "./gestures";
+import { findStageInText } from "./gestures";
 
 /**
  * Renames the result of the action at `path`. Conditions are updated too, unless another action shares the old name.
@@ -71,10 +71,3 @@ export const waitForFirstTask = (stageName: string, transition: Path): Edit =>
       return stage && task ? waitForTask(stage, transition, task)(text) : { changes: [] };
     },
   );
-
-export const newTaskTransition =
-  (stage: Stage): Edit =>
-  (text) => {
-    const added = newTransition(text, stage.name, "", "task");
-    return added.reveal ? combineEdits(() => added, waitForFirstTask(stage.name, added.reveal))(text) : added;
-  };

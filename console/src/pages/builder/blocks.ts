@@ -1,15 +1,16 @@
 // What the palette and the + buttons offer, and the edit that each block makes.
 import type { EndpointOperation } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
-import type { Journey, Stage, Transition, Value } from "../../document";
+import type { Journey, Stage, Transition } from "../../document";
 import { actionFeatureLevel, offeredActions } from "../../document/actions";
 import { type CustomerChange, customerChanges } from "../../document/customer-changes";
-import type { IconName } from "../../components";
+import type { Gap } from "../../document/steps/flow";
+import type { IconName, MenuItem } from "../../components";
 import { type InsertionPoint, actionIcons } from "../../components/drawing";
-import { newTaskTransition } from "./awaited";
-import { type Edit, appendAndOpenItem, combineEdits, planStageEdit } from "./edits";
+import { type Edit, appendAndOpenItem } from "./edits";
 import { newSms } from "./forms/sms";
-import { type TriggerKind, newAction, newBranch, newReminder, newStage, newTransition, triggerKinds } from "./gestures";
+import { newAction } from "./gestures";
+import { endAtGap, insertAtGap } from "./steps/at-gap";
 import { insertionPointAfter } from "./steps/flow";
 import { addTimeLimit, insertEnd, insertStep } from "./steps/insert";
 import {
@@ -17,7 +18,9 @@ import {
   actionStep,
   branchStep,
   customerChangeStep,
+  dateStep,
   emailStep,
+  inactivityStep,
   signalStep,
   splitStep,
   waitStep,
@@ -31,6 +34,8 @@ export interface BlockTarget {
   way?: Transition;
   /** The + that was used, if any. */
   point?: InsertionPoint;
+  /** The place on the canvas of steps. It replaces the three above. */
+  gap?: Gap;
   publishedStages: readonly string[];
   operations: readonly EndpointOperation[];
 }
@@ -48,10 +53,17 @@ const insertionPoint = ({ point, journey, stage, way }: BlockTarget) =>
   point ?? insertionPointAfter(journey, stage, way);
 
 const insertAt = (step: Step) => (target: BlockTarget) =>
-  insertStep(step, insertionPoint(target), target.publishedStages);
+  target.gap
+    ? insertAtGap(step, target.gap, target.publishedStages)
+    : insertStep(step, insertionPoint(target), target.publishedStages);
+
+function addEnd(target: BlockTarget): Edit | undefined {
+  if (target.gap) return endAtGap(target.gap, target.publishedStages);
+  return target.point?.atEntry ? undefined : insertEnd(insertionPoint(target), target.publishedStages);
+}
 
 /** In a stage that only waits for one of several signals, the series continues for those who send none. */
-function addWait(target: BlockTarget): Edit {
+function addWait(target: BlockTarget): Edit | undefined {
   const { stage, way, point, publishedStages } = target;
   const onlyListens = stage && stage.ways.length > 1 && stage.ways.every(({ trigger }) => trigger === "signal");
   return onlyListens && !way && !point ? addTimeLimit(stage, publishedStages) : insertAt(waitStep)(target);
@@ -62,53 +74,15 @@ export const mainBlocks: Block[] = [
   { label: "Wait", icon: "clock", add: addWait },
   { label: "Wait for a signal", icon: "signal", add: insertAt(signalStep) },
   { label: "Branch", icon: "condition", add: insertAt(branchStep) },
-  {
-    label: "End",
-    icon: "stop",
-    add: (target) => (target.point?.atEntry ? undefined : insertEnd(insertionPoint(target), target.publishedStages)),
-  },
+  { label: "End", icon: "stop", add: addEnd },
 ];
 
-const addStageAndEdit =
-  (edit: (stage: Stage) => Edit, after?: Stage, outcome?: string): Edit =>
-  (text) => {
-    const added = newStage(text, after?.name, outcome);
-    return combineEdits(() => added, planStageEdit(added.chosen?.stage ?? "", edit))(text);
-  };
-
-const revealTitle =
-  (stage: Stage): Edit =>
-  () => ({ changes: [], reveal: [...stage.path, "title"] });
-
-const stageBlock = (label: string, icon: IconName, outcome?: string): Block => ({
-  label,
-  icon,
-  add: ({ stage }) => addStageAndEdit(revealTitle, stage, outcome),
-});
-
-/** Sends a template on entry to a stage, or as the first step of a blank journey. */
-export function addEmail(template: string, stage: Stage | undefined): Edit {
+/** Sends a template as the next step. On the canvas of stages, it is sent on entry to the selected or first stage. */
+export function addEmail(template: string, target: BlockTarget): Edit | undefined {
   const email = newAction("email", { template });
-  return stage
-    ? appendAndOpenItem([...stage.path, "enter"], email)
-    : insertStep({ ...emailStep, enter: email }, undefined);
+  const stage = target.gap ? undefined : (target.stage ?? target.journey.stages[0]);
+  return stage ? appendAndOpenItem([...stage.path, "enter"], email) : insertAt({ ...emailStep, enter: email })(target);
 }
-
-/** A block that changes a stage in which customers wait: the selected one, or else the first. */
-const stagePartBlock = (label: string, icon: IconName, edit: (stage: Stage) => Edit): Block => ({
-  label,
-  icon,
-  add: ({ journey, stage = journey.stages[0] }) => {
-    if (!stage) return addStageAndEdit(edit);
-    return stage.end === undefined && stage.split === undefined ? edit(stage) : undefined;
-  },
-});
-
-const transitionBlock = (kind: TriggerKind, icon: IconName) =>
-  stagePartBlock(triggerKinds[kind], icon, (stage) => (text) => newTransition(text, stage.name, "", kind));
-
-const timerBlock = (label: string, icon: IconName, key: string, timer: Value) =>
-  stagePartBlock(label, icon, (stage) => appendAndOpenItem([...stage.path, key], timer));
 
 // The actions for developers are only in a stage's "Add action" menu.
 const actionBlocks = offeredActions
@@ -128,6 +102,8 @@ const customerChangeBlock = (change: CustomerChange, icon: IconName): Block => (
 
 export const otherStepBlocks: Block[] = [
   { label: "Send SMS", icon: "sms", add: (target) => insertAt(actionStep("SMS", newSms(target.operations)))(target) },
+  { label: "Wait until a date", icon: "calendar", add: insertAt(dateStep) },
+  { label: "Wait for inactivity", icon: "clock", add: insertAt(inactivityStep) },
   customerChangeBlock("set_attribute", "edit"),
   customerChangeBlock("unsubscribe", "stop"),
   ...actionBlocks,
@@ -136,30 +112,16 @@ export const otherStepBlocks: Block[] = [
 
 export const isBlockAvailable = ({ featureLevel = 0 }: Block) => featureLevel <= clusterFeatureLevel();
 
-/** The blocks under "More", by heading. */
-export const moreBlocks: Record<string, Block[]> = {
-  "Other steps": otherStepBlocks,
-  "Add to a stage": [
-    transitionBlock("on", "signal"),
-    transitionBlock("after", "clock"),
-    transitionBlock("idle", "clock"),
-    transitionBlock("at", "calendar"),
-    stagePartBlock(triggerKinds.when, "condition", (stage) => (text) => newBranch(text, stage)),
-    stagePartBlock(triggerKinds.task, "tasks", newTaskTransition),
-    stagePartBlock("Act and stay", "undo", (stage) => (text) => newTransition(text, stage.name, null)),
-    timerBlock("Repeat", "repeat", "repeat", { every: "", do: [] }),
-    timerBlock("Reminder", "calendar", "remind", newReminder),
-    timerBlock("Deadline", "flag", "deadline", { after: "" }),
-  ],
-  "Unconnected stages": [
-    stageBlock("Stage", "stage"),
-    stageBlock("End: converted", "check", "converted"),
-    stageBlock("End: lost", "stop", "lost"),
-  ],
-};
-
 /** The drag data type. Its value is a block's label. */
 export const BLOCK_DRAG_TYPE = "application/x-sojourn-block";
 
 export const findBlockByLabel = (label: string) =>
-  [...mainBlocks, ...Object.values(moreBlocks).flat()].find((block) => block.label === label);
+  [...mainBlocks, ...otherStepBlocks].find((block) => block.label === label);
+
+/** The items of a + button's menu. Steps that don't fit there are left out. */
+export const stepMenuItems = (target: BlockTarget, act: (edit: Edit) => void): MenuItem[] =>
+  [...mainBlocks, ...otherStepBlocks].filter(isBlockAvailable).flatMap((block) => {
+    const edit = block.add(target);
+    const group = mainBlocks.includes(block) ? undefined : "More";
+    return edit ? { label: block.label, icon: block.icon, group, run: () => act(edit) } : [];
+  });

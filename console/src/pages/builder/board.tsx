@@ -1,124 +1,87 @@
-// The editable canvas, which also accepts blocks dropped from the palette.
-import { type DragEvent, type ReactNode, useMemo, useState } from "react";
-import type { Journey, ParseError } from "../../document";
+// The editable canvas, of steps or of stages. It also accepts blocks dropped from the palette.
+import type { DragEvent, ReactNode } from "react";
+import type { ParseError } from "../../document";
+import type { Gap } from "../../document/steps/flow";
+import { findStageByName } from "../../document/steps/stages";
 import { Button, EmptyState, Icon, announce } from "../../components";
-import {
-  type DiagramSelection,
-  JourneyDiagram,
-  type EditCallbacks,
-  type InsertionPoint,
-  type TestRoute,
-  diagramMetrics,
-} from "../../components/drawing";
-import { AnchoredMenu } from "../../components/menu";
-import { type EndpointOperation, Journeys, useRead } from "../../api";
+import type { InsertionPoint } from "../../components/drawing";
 import { useMessagePeriod } from "../../api/analytics/daily";
-import {
-  BLOCK_DRAG_TYPE,
-  type Block,
-  type BlockTarget,
-  findBlockByLabel,
-  isBlockAvailable,
-  mainBlocks,
-  otherStepBlocks,
-} from "./blocks";
+import { NoSteps } from "../../steps/no-steps";
+import { BLOCK_DRAG_TYPE, type BlockTarget, findBlockByLabel } from "./blocks";
+import type { BoardProps } from "./board-props";
 import style from "./builder.module.css";
-import type { Edit } from "./edits";
-import { connectStages } from "./gestures";
-import { editForCanvasKey } from "./shortcuts";
-import { insertionPointAfter } from "./steps/flow";
-import type { LocatedProblem } from "./use-problems";
-import type { useSelection } from "./use-selection";
+import { AddStageButton, StagesBoard } from "./stages-board";
+import { StepsBoard } from "./steps-board";
+import { updateRoute } from "./use-selection";
+import type { StepsView } from "./use-steps-view";
 
-interface BuilderCanvasProps {
-  workspace: string;
-  operations: readonly EndpointOperation[];
-  publishedStages: readonly string[];
+interface BuilderCanvasProps extends Omit<BoardProps, "target" | "note" | "isOld"> {
+  /** Undefined if the text has never been readable. */
+  target: BlockTarget | undefined;
+  steps: StepsView;
   /** The published journey whose customers the cards count. */
   counted: string | undefined;
-  journey: Journey | undefined;
   unreadable: ParseError | undefined;
-  problems: readonly LocatedProblem[];
-  selection: ReturnType<typeof useSelection>;
-  route: TestRoute | undefined;
-  act: (edit: Edit) => void;
   /** Shown on a blank canvas, below the button that adds the first step. */
   children?: ReactNode;
 }
 
-export function BuilderCanvas({
-  workspace,
-  operations,
-  publishedStages,
-  counted,
-  journey,
-  unreadable,
-  problems,
-  selection,
-  route,
-  act,
-  children,
-}: BuilderCanvasProps) {
-  const { chosen, stage, way, select, reveal } = selection;
-  const [narrow] = useState(() => globalThis.matchMedia?.("(max-width: 640px)").matches);
-  const marks = useMemo(() => problems.flatMap(({ mark }) => mark ?? []), [problems]);
-  const counting = counted !== undefined;
-  const report = useRead(
-    Journeys.method.report,
-    { workspace, journey: counted ?? "" },
-    { when: counting, every: 10_000 },
-  );
-  const period = useMessagePeriod(workspace, counted);
-  const figures = useMemo(
-    () => (counting && report.data ? diagramMetrics(report.data, true) : undefined),
-    [counting, report.data],
-  );
-
-  const [menu, setMenu] = useState<{ point: InsertionPoint; anchor: Element }>();
-  const nextPoint = useMemo(
-    () => menu?.point ?? (journey && insertionPointAfter(journey, stage, way)),
-    [menu, journey, stage, way],
-  );
-  const edits = useMemo<EditCallbacks>(
-    () => ({
-      nextPoint,
-      offerSteps: (point, anchor) => setMenu({ point, anchor }),
-      reveal,
-      connect: (from, to) => act((text) => connectStages(text, from, to)),
-      key: (event) => {
-        const edit = editForCanvasKey(event, stage, way);
-        if (edit) act(edit);
-        return edit !== undefined;
-      },
-    }),
-    [act, reveal, stage, way, nextPoint],
-  );
-  const findStageByName = (name: string | undefined) => journey?.stages.find((one) => one.name === name);
-  const openForm = (next: DiagramSelection) => {
-    const owner = findStageByName(next.stage);
-    if (owner) reveal(owner.ways.find(({ number }) => number === next.way)?.path ?? [...owner.path, "title"]);
+/** On steps, a block goes to the nearest +. On stages, it goes to the + or the card under the pointer. */
+function dropTarget(event: DragEvent, target: BlockTarget): BlockTarget {
+  const distanceTo = (element: Element) => {
+    const { x, y, width, height } = element.getBoundingClientRect();
+    return Math.hypot(x + width / 2 - event.clientX, y + height / 2 - event.clientY);
   };
-  const editFor = (block: Block | undefined, at: Pick<BlockTarget, "stage" | "point">) =>
-    journey && block?.add({ journey, operations, publishedStages, ...at });
-  const menuItems = [...mainBlocks, ...otherStepBlocks].filter(isBlockAvailable).flatMap((block) => {
-    const group = mainBlocks.includes(block) ? undefined : "More";
-    const edit = menu && editFor(block, { point: menu.point });
-    return edit ? { label: block.label, icon: block.icon, group, run: () => act(edit) } : [];
-  });
-  const add = (label: string, stageName?: string, point?: InsertionPoint) => {
-    const edit = editFor(findBlockByLabel(label), { stage: findStageByName(stageName), point });
+  const buttons = [...event.currentTarget.querySelectorAll<HTMLElement>("[data-gap]")];
+  const gap = buttons.toSorted((a, b) => distanceTo(a) - distanceTo(b))[0]?.dataset["gap"];
+  if (gap !== undefined) return { ...target, gap: JSON.parse(gap) as Gap };
+
+  const under =
+    event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage], [data-point]") : null;
+  const written = under?.dataset["point"];
+  const point = written === undefined ? undefined : (JSON.parse(written) as InsertionPoint);
+  const stage = findStageByName(target.journey, point?.stage ?? under?.dataset["stage"]);
+  return { ...target, stage, way: undefined, point };
+}
+
+export function BuilderCanvas({ target, steps, counted, unreadable, children, ...shared }: BuilderCanvasProps) {
+  const { workspace, act } = shared;
+  const note = useMessagePeriod(workspace, counted);
+  const add = (label: string, at: BlockTarget) => {
+    const edit = findBlockByLabel(label)?.add(at);
     if (edit) act(edit);
     else announce(`“${label}” cannot be added here.`);
   };
   const drop = (event: DragEvent) => {
-    if (!event.dataTransfer.types.includes(BLOCK_DRAG_TYPE)) return;
+    if (!target || !event.dataTransfer.types.includes(BLOCK_DRAG_TYPE)) return;
     event.preventDefault();
-    const under =
-      event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage], [data-point]") : null;
-    const written = under?.dataset["point"];
-    const point = written === undefined ? undefined : (JSON.parse(written) as InsertionPoint);
-    add(event.dataTransfer.getData(BLOCK_DRAG_TYPE), point?.stage ?? under?.dataset["stage"], point);
+    add(event.dataTransfer.getData(BLOCK_DRAG_TYPE), dropTarget(event, target));
   };
+
+  function renderCanvas() {
+    if (!target)
+      return <EmptyState title="The code cannot be read">Correct it in the Code tab to see the canvas.</EmptyState>;
+    if (target.journey.stages.length === 0) {
+      const addEmail = (
+        <Button look="primary" onClick={() => add("Email", target)}>
+          <Icon name="plus" /> Add an email
+        </Button>
+      );
+      return (
+        <div className={style.blank}>
+          <EmptyState title="Start with the first step" action={addEmail}>
+            Customers enter when the trigger fires, and then take one step after another.
+          </EmptyState>
+          {children}
+        </div>
+      );
+    }
+
+    const board = { ...shared, target, note, isOld: unreadable !== undefined };
+    if (steps.canvas === "stages") return <StagesBoard {...board} isCounted={counted !== undefined} />;
+    if (steps.flow) return <StepsBoard {...board} flow={steps.flow} selected={steps.step} />;
+    return <NoSteps reason={steps.reason ?? ""} showStages={() => updateRoute({ view: "stages" })} />;
+  }
 
   return (
     // Dragging is a shortcut for the palette's buttons.
@@ -128,39 +91,8 @@ export function BuilderCanvas({
       onDragOver={(event) => event.dataTransfer.types.includes(BLOCK_DRAG_TYPE) && event.preventDefault()}
       onDrop={drop}
     >
-      {!journey ? (
-        <EmptyState title="The code cannot be read">Correct it in the Code tab to see the canvas.</EmptyState>
-      ) : journey.stages.length === 0 ? (
-        <div className={style.blank}>
-          <EmptyState
-            title="Start with the first step"
-            action={
-              <Button look="primary" onClick={() => add("Email")}>
-                <Icon name="plus" /> Add an email
-              </Button>
-            }
-          >
-            Customers enter when the entry trigger fires, and then take one step after another.
-          </EmptyState>
-          {children}
-        </div>
-      ) : (
-        <JourneyDiagram
-          journey={journey}
-          as={narrow ? "table" : "drawing"}
-          figures={figures}
-          counted={counting}
-          note={period}
-          selected={chosen}
-          onSelect={select}
-          onOpen={openForm}
-          marks={marks}
-          route={route}
-          edits={edits}
-          old={unreadable !== undefined}
-        />
-      )}
-      <AnchoredMenu label="Add a step" anchor={menu?.anchor} items={menuItems} close={() => setMenu(undefined)} />
+      {renderCanvas()}
+      {target && steps.canvas === "stages" && <AddStageButton after={target.stage} act={act} />}
       {unreadable && (
         <p className={style.unreadable} role="status">
           <Icon name="warning" size={14} /> Editing is paused until line {unreadable.line} of the code is corrected.{" "}

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { applyChanges, parsePlainValue, valueAt } from "../../document";
-import { newTaskTransition, renameResult } from "./awaited";
+import { renameResult, waitForFirstTask } from "./awaited";
 import { duplicateStage } from "./copy-stage";
-import type { Edit } from "./edits";
-import { newBranch, findStageInText } from "./gestures";
+import { type Edit, combineEdits } from "./edits";
+import { findStageInText, newTransition } from "./gestures";
 
 const text = `journey: loan
 stages:
@@ -40,7 +40,11 @@ test("a duplicated stage waits for its own task, and the original is unchanged",
 });
 
 test("a task trigger adds a task with an unused result name", () => {
-  expect(valueAfterEdit(newTaskTransition(stage("empty")), 2)).toEqual({
+  const edit = combineEdits(
+    (now) => newTransition(now, "empty", "", "task"),
+    waitForFirstTask("empty", ["stages", 2, "transitions", 0]),
+  );
+  expect(valueAfterEdit(edit, 2)).toEqual({
     stage: "empty",
     enter: [{ task: { await: "task_3" } }],
     transitions: [{ to: "", when: 'action.task_3.status == "done"' }],
@@ -52,14 +56,4 @@ test("renaming an action's result updates the conditions that use it", () => {
   expect(valueAfterEdit(edit, 0, "transitions", 0, "when")).toBe(
     'action.check.result == "good" && action.score.status == "done"',
   );
-});
-
-test("adding a conditional transition also adds Otherwise, unless the stage waits for something else", () => {
-  const branches = (name: string, index: number) =>
-    valueAfterEdit((now) => newBranch(now, stage(name)), index, "transitions");
-  expect(branches("empty", 2)).toEqual([
-    { to: "", when: "==" },
-    { to: "", otherwise: true },
-  ]);
-  expect(branches("other", 1)).toEqual([{ to: "", when: "==" }]);
 });

@@ -24,8 +24,10 @@ import type { DiagramSelection } from "../../components/drawing";
 /** One user action, as changes to the text. It is one step in the undo history. */
 export interface EditResult {
   changes: TextChange[];
-  /** What to select afterwards. */
-  chosen?: DiagramSelection;
+  /** What to select afterwards. Null clears the selection. */
+  chosen?: DiagramSelection | null;
+  /** What to open in the side panel afterwards, without moving the focus. */
+  show?: Path;
   /** What to open and focus in the side panel afterwards. */
   reveal?: Path;
   /** Shown as a toast and announced to screen readers. */

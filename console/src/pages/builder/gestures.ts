@@ -106,21 +106,6 @@ export function newTransition(
   };
 }
 
-/**
- * Adds a conditional transition. A stage that waits for nothing else also gets `otherwise`, so that no customer gets
- * stuck.
- */
-export function newBranch(text: string, stage: Stage): EditResult {
-  const waits =
-    stage.ways.length > 0 ||
-    ["repeat", "remind", "deadline"].some((key) => valueAt(parsePlainValue(text), [...stage.path, key]));
-  const awaits = stage.actions.some(({ awaited }) => awaited !== undefined);
-  return combineEdits(
-    (now) => (waits || awaits ? emptyEditResult : newTransition(now, stage.name, "", "otherwise")),
-    (now) => newTransition(now, stage.name, "", "when"),
-  )(text);
-}
-
 /** Adds a group without a share, so that the others still add up to 100. */
 function newGroup(text: string, stage: Stage, to: string): EditResult {
   const group = firstUnusedId(

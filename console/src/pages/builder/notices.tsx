@@ -1,14 +1,14 @@
 // The list of problems, and the banners below the toolbar.
 import { Link, useRoute } from "../../routing";
 import { nudgeOrigin } from "../../routing/nudge-origin";
-import { type Journey, type Stage, humaniseId } from "../../document";
+import { type Journey, humaniseId } from "../../document";
 import { Button, IconButton, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
 import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { InlineCode } from "../../components/inline-code";
-import { addEmail } from "./blocks";
+import { type BlockTarget, addEmail } from "./blocks";
 import { ExistingMembersLinks } from "./ready/members-link";
 import type { LocatedProblem, ProblemsState } from "./use-problems";
 
@@ -39,24 +39,26 @@ export function PublishedNotice({ response, close }: { response: PublishResponse
 
 interface TemplateOfferProps {
   template: string;
-  target: Stage | undefined;
+  target: BlockTarget;
   act: (edit: Edit) => void;
   close: () => void;
 }
 
 /** Shown to somebody who came from a template's page to use it here. */
 export function TemplateOffer({ template, target, act, close }: TemplateOfferProps) {
+  const stage = target.gap ? undefined : (target.stage ?? target.journey.stages[0]);
+  const edit = addEmail(template, target);
   const add = () => {
     close();
-    act(addEmail(template, target));
+    if (edit) act(edit);
   };
   return (
     <div className={style.published} role="status">
       <span>
-        Select the stage that should send <b>{humaniseId(template)}</b>.
+        Select the {stage ? "stage that should send" : "step after which to send"} <b>{humaniseId(template)}</b>.
       </span>
       <Button small look="primary" onClick={add}>
-        Send it in {target?.title ?? "a new stage"}
+        {stage ? `Send it in ${stage.title}` : "Add the email"}
       </Button>
       <IconButton small icon="close" label="Dismiss" onClick={close} />
     </div>

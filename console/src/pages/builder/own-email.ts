@@ -100,6 +100,14 @@ const rewriteFilters =
 
 const parseJourneyName = (text: string) => textOf(valueAt(parsePlainValue(text), ["journey"]));
 
+/** Makes the filters for one stage's emails also match those of another, to which some of them have moved. */
+export const withStageFiltersWidened =
+  (stage: string, other: string): Edit =>
+  (text) =>
+    rewriteFilters(parseJourneyName(text), (filter) => rewriteStageIds(filter, stage, (ids) => [stage, other, ...ids]))(
+      text,
+    );
+
 /** Makes filters follow an edit that renames the journey, or renames or copies a stage. A published ID stays in the filter, because sent emails carry it. */
 export const withEmailFiltersUpdated =
   (edit: Edit, published: readonly string[] = []): Edit =>

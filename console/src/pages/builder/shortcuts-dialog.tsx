@@ -1,8 +1,19 @@
 // The dialog that lists the keyboard shortcuts.
 import { Dialog } from "../../components";
+import type { CanvasView } from "../../routing";
 import style from "./dialogs.module.css";
 
-const shortcuts: readonly (readonly [string, string])[] = [
+type Shortcut = readonly [keys: string, action: string];
+
+const stepShortcuts: Shortcut[] = [
+  ["↑ ↓", "Previous or next step"],
+  ["Enter", "Edit the step"],
+  ["Tab, Enter", "Add a step at the next +"],
+  ["Alt ↑ ↓", "Move the step up or down"],
+  ["Del", "Delete the step"],
+];
+
+const stageShortcuts: Shortcut[] = [
   ["→ ←", "Follow a transition, go back"],
   ["↑ ↓", "Previous or next stage"],
   ["Shift ↑ ↓", "Previous or next transition"],
@@ -13,18 +24,21 @@ const shortcuts: readonly (readonly [string, string])[] = [
   ["Alt ↑ ↓", "Move the transition up or down"],
   ["F2", "Rename the stage"],
   ["Del", "Delete the selection"],
+  ["0, 1, +, −", "Fit to screen, actual size, zoom in, zoom out"],
+];
+
+const pageShortcuts: Shortcut[] = [
   ["F8", "Go to the next problem"],
   ["Ctrl Z, Ctrl Shift Z", "Undo, redo"],
   ["Ctrl S", "Save the draft"],
   ["Ctrl Space", "Show suggestions in the code"],
-  ["0, 1, +, −", "Fit to screen, actual size, zoom in, zoom out"],
   ["?", "Show these shortcuts"],
 ];
 
-export const ShortcutsDialog = ({ close }: { close: () => void }) => (
+export const ShortcutsDialog = ({ canvas, close }: { canvas: CanvasView; close: () => void }) => (
   <Dialog title="Shortcuts" close={close}>
     <dl className={style.keys}>
-      {shortcuts.map(([key, action]) => (
+      {[...(canvas === "steps" ? stepShortcuts : stageShortcuts), ...pageShortcuts].map(([key, action]) => (
         <div key={key}>
           <dt>
             <kbd>{key}</kbd>

@@ -1,6 +1,6 @@
-// The bar above the builder: title and save status, the Canvas and Code tabs, and the main actions.
+// The bar above the builder: title and save status, the choice of view, and the main actions.
 import { type ReactNode, useEffect } from "react";
-import { Link, useRoute } from "../../routing";
+import { type CanvasView, Link, useRoute } from "../../routing";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass, useDeveloperMode } from "../../components";
 import { pluralise } from "../../format/numbers";
@@ -8,7 +8,13 @@ import style from "./builder.module.css";
 import { type TestRun, TestRunTag } from "./tried";
 import type { ProblemsState } from "./use-problems";
 
-export type BuilderView = "canvas" | "code";
+export type BuilderView = CanvasView | "code";
+
+const viewLabels: (readonly [BuilderView, string])[] = [
+  ["steps", "Steps"],
+  ["stages", "Stages"],
+  ["code", "Code"],
+];
 
 interface ToolbarProps {
   title: string;
@@ -89,17 +95,12 @@ export function Toolbar(props: ToolbarProps) {
         </div>
         {props.children}
       </div>
-      {offersCode && (
-        <ChoiceGroup
-          label="View"
-          value={props.view}
-          options={[
-            ["canvas", "Canvas"],
-            ["code", "Code"],
-          ]}
-          choose={props.showView}
-        />
-      )}
+      <ChoiceGroup
+        label="View"
+        value={props.view}
+        options={viewLabels.filter(([view]) => view !== "code" || offersCode)}
+        choose={props.showView}
+      />
       <div className={style.tools}>
         <IconButton icon="undo" label="Undo (Ctrl Z)" disabled={!undo} onClick={undo} />
         <IconButton icon="redo" label="Redo (Ctrl Shift Z)" disabled={!redo} onClick={redo} />

@@ -10,7 +10,7 @@ import type { useSelection } from "./use-selection";
 
 export function useApplyEdit(
   editor: RefObject<EditorHandle | null>,
-  { select, reveal }: ReturnType<typeof useSelection>,
+  { select, show, reveal }: ReturnType<typeof useSelection>,
   setTests: Dispatch<SetStateAction<string>>,
   publishedStages: readonly string[],
   setQuestion: (question: EditQuestion | undefined) => void,
@@ -23,10 +23,11 @@ export function useApplyEdit(
       setQuestion(gesture.question);
       editor.current?.change(changes, join);
       if (renamed) setTests((now) => withStageRenamed(now, renamed.from, renamed.to));
-      if (gesture.reveal) reveal(gesture.reveal);
-      else if (gesture.chosen) select(gesture.chosen);
+      if (gesture.show) show(gesture.show);
+      else if (gesture.reveal) reveal(gesture.reveal);
+      else if (gesture.chosen !== undefined) select(gesture.chosen ?? undefined);
       if (notice !== undefined && changes.length > 0) announce(notice);
     },
-    [editor, select, reveal, setTests, publishedStages, setQuestion, signalData],
+    [editor, select, show, reveal, setTests, publishedStages, setQuestion, signalData],
   );
 }

@@ -38,8 +38,7 @@ function focusField(panel: HTMLElement, path: Path) {
   let target = panel;
   for (let length = path.length; length > 0 && target === panel; length -= 1)
     target = panel.querySelector(`[data-path="${CSS.escape(path.slice(0, length).join("."))}"]`) ?? panel;
-  const details = target.closest("details");
-  if (details) details.open = true;
+  for (const details of panel.querySelectorAll("details")) if (details.contains(target)) details.open = true;
   const control =
     target.querySelector<HTMLElement>(`[data-blank] ${CONTROL_SELECTOR}`) ??
     target.querySelector<HTMLElement>(CONTROL_SELECTOR);
@@ -66,21 +65,26 @@ export function useSelection(
     if (next) setPanelOpen(true);
   }, []);
 
+  const show = useCallback(
+    (path: Path) => {
+      select(selectionForPath(editor.current?.text() ?? "", path));
+      setPanelOpen(true);
+      open(path);
+    },
+    [select, editor],
+  );
+
   const reveal = useCallback(
     (path: Path) => {
-      flushSync(() => {
-        select(selectionForPath(editor.current?.text() ?? "", path));
-        setPanelOpen(true);
-        open(path);
-      });
+      flushSync(() => show(path));
       if (panel.current) focusField(panel.current, path);
     },
-    [select, editor, panel],
+    [show, panel],
   );
 
   useEffect(() => {
     editor.current?.mark(way?.span ?? stage?.span);
   }, [stage, way, editor]);
 
-  return { chosen, stage, way, select, reveal, opened, open, panelOpen, setPanelOpen };
+  return { chosen, stage, way, select, show, reveal, opened, open, panelOpen, setPanelOpen };
 }

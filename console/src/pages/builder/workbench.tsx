@@ -5,6 +5,9 @@ import { locateOffset, parseJourney } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
 import { useTitledJourney } from "../../api/signals/wording";
+import { useJourneyResults } from "../../steps/results";
+import { JourneySummary } from "../../steps/summary";
+import type { BlockTarget } from "./blocks";
 import { BuilderCanvas } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";
@@ -24,6 +27,7 @@ import { useProblems } from "./use-problems";
 import { usePublication } from "./use-publication";
 import { type BuilderRoute, updateRoute, useSelection } from "./use-selection";
 import { useTestPanel } from "./use-test-panel";
+import { useStepsView } from "./use-steps-view";
 import { useBuilderView } from "./use-view";
 
 const loadNotices = () => import("./notices");
@@ -60,7 +64,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const [question, setQuestion] = useState<EditQuestion>();
   const [listingProblems, setListingProblems] = useState(false);
   const [counting, setCounting] = useState(true);
-  const publication = usePublication(name);
+  const publication = usePublication(place);
   const { source, work, setTests, autosave, isNew, isChanged, publishedStages } = useDraft(workspace, session, opened);
   const { value } = source;
   const journey = useTitledJourney(workspace, source.journey);
@@ -71,6 +75,9 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
     { when: name !== undefined, every: 15_000 },
   );
 
+  const liveVersion = live.data?.journey?.liveVersion;
+  const counted = useJourneyResults({ workspace, journey: counting ? name : undefined, liveVersion, isDraft: true });
+
   const known = useWorkspaceVocabulary(workspace, journey, value);
   const signalData = useSignalData(workspace, value, known.received);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
@@ -79,7 +86,9 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
   const act = useApplyEdit(editor, selection, setTests, publishedStages, setQuestion, signalData);
+  const steps = useStepsView(place.view, journey, selection);
   const { view, showView, showProblem, nextProblem } = useBuilderView(
+    steps.canvas,
     editor,
     selection,
     problems.list,
@@ -112,6 +121,12 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
     autosave.abandon();
     reload(autosave.name);
   };
+  const target: BlockTarget | undefined = journey && {
+    journey,
+    ...(steps.flow ? { gap: steps.nextGap } : { stage, way }),
+    publishedStages,
+    operations: known.operations,
+  };
   const title = journey?.title ?? name ?? "New journey";
 
   return (
@@ -120,7 +135,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         title={title}
         name={name}
         version={base.version}
-        liveVersion={live.data?.journey?.liveVersion}
+        liveVersion={liveVersion}
         needsCode={source.unreadable !== undefined}
         view={view}
         showView={showView}
@@ -148,10 +163,10 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
       </Toolbar>
       <Suspense>
         {publication.response && <PublishedNotice response={publication.response} close={publication.dismiss} />}
-        {place.template !== undefined && journey && (
+        {place.template !== undefined && target && (
           <TemplateOffer
             template={place.template}
-            target={stage ?? journey.stages[0]}
+            target={target}
             act={act}
             close={() => updateRoute({ template: undefined })}
           />
@@ -162,10 +177,15 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           <ConflictDialog mine={work} theirs={autosave.state.theirs} take={startOver} overwrite={autosave.overwrite} />
         </Suspense>
       )}
+      {counted.results && (
+        <div className={style.results}>
+          <JourneySummary results={counted.results} live={counted.live} rate={counted.rate} />
+        </div>
+      )}
       <div className={style.columns}>
-        {view === "canvas" && journey && (
+        {view !== "code" && target && (
           <Palette
-            target={{ journey, stage, way, publishedStages, operations: known.operations }}
+            target={target}
             act={act}
             counting={isNew ? undefined : counting}
             setCounting={setCounting}
@@ -176,13 +196,13 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           <Suspense>
             {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
           </Suspense>
-          <div className={style.view} hidden={view !== "canvas"}>
+          <div className={style.view} hidden={view === "code"}>
             <BuilderCanvas
-              publishedStages={publishedStages}
-              operations={known.operations}
               workspace={workspace}
+              target={target}
+              steps={steps}
               counted={counting ? name : undefined}
-              journey={journey}
+              results={counted.results}
               unreadable={source.unreadable}
               problems={problems.list}
               selection={selection}
@@ -229,12 +249,14 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         </div>
         {journey && selection.panelOpen && (
           <FormContext value={{ ...form, journey }}>
-            <SidePanel ref={panel} stage={stage} way={way} close={() => selection.setPanelOpen(false)} />
+            <SidePanel ref={panel} stage={stage} way={way} steps={steps} close={() => selection.setPanelOpen(false)} />
           </FormContext>
         )}
       </div>
       {question && <QuestionDialog question={question} act={act} close={() => setQuestion(undefined)} />}
-      <Suspense>{dialog === "shortcuts" && <ShortcutsDialog close={() => setDialog(undefined)} />}</Suspense>
+      <Suspense>
+        {dialog === "shortcuts" && <ShortcutsDialog canvas={steps.canvas} close={() => setDialog(undefined)} />}
+      </Suspense>
       {dialog === "publish" && journey && (
         <Suspense>
           <PublishDialog

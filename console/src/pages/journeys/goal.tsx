@@ -12,8 +12,9 @@ import { signalGoalLabel } from "../../document/success";
 import { formatMoney, formatRevenue } from "../../format/money";
 import { formatNumber, formatPercent, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
+import { type MessageCounts, findEmailResults } from "../../steps/results";
 import style from "./goal.module.css";
-import { findEmailResults, findMessageAction, type MessageCounts } from "./messages";
+import { findMessageAction } from "./messages";
 
 const Figure = ({ title, value, note }: { title: string; value: string; note: string }) => (
   <div>

@@ -1,19 +1,19 @@
-// A published journey, with the metrics of its stages.
-import { lazy, Suspense, useCallback, useMemo, useState } from "react";
-import { navigate, Link, formatRoute } from "../../routing";
+// A published journey, with the results of its steps.
+import { lazy, Suspense, useMemo, useState } from "react";
+import { navigate, Link } from "../../routing";
 import { journeyFromJson } from "../../document/model";
+import { readSteps } from "../../document/steps/read";
 import { Button, buttonClass, EmptyState, ErrorBox, Menu, Page, Panel, ReadResult } from "../../components";
-import { type DiagramSelection, JourneyDiagram, diagramMetrics, FullHeightContainer } from "../../components/drawing";
 import { Notice } from "../../components/notice";
 import { humaniseId } from "../../format/states";
 import { Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
-import { useMessagePeriod } from "../../api/analytics/daily";
-import { successRateOf, useGoalResults } from "../../api/analytics/goals";
-import { useJourneys } from "../../api/journeys/journey";
 import { useSession } from "../../api/access/session";
 import { useTitledJourney } from "../../api/signals/wording";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
+import { useJourneyResults } from "../../steps/results";
+import { JourneySummary } from "../../steps/summary";
+import { JourneyCanvas, defaultView } from "./canvas";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
 import { type JourneyRoute, Toolbar } from "./toolbar";
@@ -32,16 +32,8 @@ const RestoreVersionDialog = lazy(async () => ({ default: (await import("./copie
 
 export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const { workspace, name, version, show = "customers", at } = place;
-  const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
-  const Frame = as === "drawing" ? FullHeightContainer : "div";
   const read = useRead(Journeys.method.get, { workspace, journey: name, version, values: true });
-  const report = useRead(
-    Journeys.method.report,
-    { workspace, journey: name, version, inside: true, partial: true },
-    { every: 10_000 },
-  );
   const seesReports = useCan("reports.read");
-  const seesRecords = useCan("executions.read");
   const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "copy" | "restore">();
   const close = () => setDialog(undefined);
   const { can } = useSession();
@@ -53,33 +45,14 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const values = read.data?.values ?? "";
   const written = useMemo(() => journeyFromJson(values), [values]);
   const journey = useTitledJourney(workspace, written);
-  // Every version is measured by the live version's goal.
-  const liveVersion = { name, version: info?.liveVersion ?? 0 };
-  const live = useJourneys(workspace, info && seesReports ? [liveVersion] : [])(liveVersion);
-  const hasSignalGoal = live?.goalSignals !== undefined;
-  const goal = useGoalResults(workspace, name, version, hasSignalGoal);
-  const goalResults = hasSignalGoal ? goal.data : undefined;
-  const period = useMessagePeriod(workspace, name);
-  const figures = useMemo(() => report.data && diagramMetrics(report.data), [report.data]);
-  const selected = useMemo(() => (at === undefined ? undefined : { stage: at }), [at]);
-  const [way, setWay] = useState<DiagramSelection>();
-  const select = useCallback(
-    (chosen: DiagramSelection | undefined) => {
-      setWay(chosen);
-      navigate({ ...place, at: chosen?.stage }, true);
-    },
-    [place],
-  );
-  const href = (stage: string) => {
-    const ended = journey?.stages.find((one) => one.name === stage)?.end !== undefined;
-    const filter = {
-      journey: [name],
-      stage: [stage],
-      ...(!ended && { status: ["active", "held"] }),
-      ...(version !== undefined && { version: [String(version)] }),
-    };
-    return formatRoute({ workspace, page: "executions", filter });
-  };
+  const { report, goal, live, results, rate } = useJourneyResults({
+    workspace,
+    journey: name,
+    liveVersion: info?.liveVersion,
+    version,
+  });
+  const reading = useMemo(() => journey && readSteps(journey), [journey]);
+  const as = place.as ?? defaultView(place, reading);
   const title = journey?.title ?? info?.title ?? humaniseId(name);
   const shownVersion = read.data?.version ?? 0;
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
@@ -160,15 +133,8 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
           journey, then migrate the customers who are in it.
         </Notice>
       )}
-      <Toolbar
-        place={place}
-        show={show}
-        as={as}
-        info={info}
-        report={report.data}
-        rate={successRateOf(live, report.data, goalResults)}
-        goalResults={goalResults}
-      />
+      {results && <JourneySummary results={results} live={live} rate={rate} />}
+      {read.data && <Toolbar place={place} show={show} as={as} info={info} />}
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{
@@ -181,22 +147,10 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       )}
       <ReadResult read={read} lines={8}>
         {() =>
-          journey ? (
+          journey && reading ? (
             <div className={style.view}>
               <Panel flush>
-                <Frame className={as === "drawing" ? style.drawing : undefined}>
-                  <JourneyDiagram
-                    journey={journey}
-                    show={show}
-                    figures={figures}
-                    counted={seesReports}
-                    note={period}
-                    as={as}
-                    selected={way?.stage === at ? way : selected}
-                    onSelect={select}
-                    href={seesRecords ? href : undefined}
-                  />
-                </Frame>
+                <JourneyCanvas place={place} as={as} journey={journey} reading={reading} results={results} />
               </Panel>
               {at !== undefined && seesReports && (
                 <Suspense>
@@ -204,9 +158,9 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
                     place={place}
                     journey={journey}
                     report={report.data}
-                    goalResults={goalResults}
+                    goalResults={results?.goal}
                     at={at}
-                    close={() => select(undefined)}
+                    close={() => navigate({ ...place, at: undefined }, true)}
                   />
                 </Suspense>
               )}
@@ -220,7 +174,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
         }
       </ReadResult>
       <Suspense>
-        {live && journey && (hasSignalGoal || live.goal) && (
+        {live && journey && (live.goalSignals ?? live.goal) && (
           <GoalPanel workspace={workspace} live={live} journey={journey} report={report.data} results={goal} />
         )}
       </Suspense>

@@ -10,9 +10,8 @@ import type { ReportResponse } from "../../api";
 import type { GetGoalResponse } from "../../api/analytics/goals";
 import { parsePlace } from "../../document/place";
 import { trackedCount } from "../../api/messaging/tracking";
+import { type MessageCounts, findEmailResults } from "../../steps/results";
 import style from "./stage-panel.module.css";
-
-export type MessageCounts = ReportResponse["messages"][number];
 
 function skipReasons({ kind, skippedNoRelay, skippedNoAddress }: MessageCounts): string {
   const address = kind === "email" ? "an email address" : "a number or address";
@@ -43,13 +42,6 @@ const isOnMoveAction = ({ place }: MessageCounts) => parsePlace(place).part === 
 /** Undefined if only an earlier version has the message, or if it belongs to no stage. */
 export const findMessageAction = (stage: Stage | undefined, { place }: MessageCounts) =>
   stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
-
-/** The goal signals that followed an email, and their revenue. */
-export const findEmailResults = ({ emails }: GetGoalResponse, { place, stage, label }: MessageCounts) =>
-  emails.find((email) => email.place === place && email.stage === stage && email.label === label) ?? {
-    conversions: 0n,
-    revenue: [],
-  };
 
 function GoalLines({ results, counts }: { results: GetGoalResponse; counts: MessageCounts }) {
   const { conversions, revenue } = findEmailResults(results, counts);

@@ -134,7 +134,8 @@ function ResultFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
 
 const contentKeys = ["subject", "text", "html"];
 
-function EmailFields({ path }: ActionBodyProps) {
+/** `isBelowPreview`: the panel already has the subject and the button that edits the email. */
+export function EmailFields({ path, isBelowPreview }: ActionBodyProps & { isBelowPreview?: boolean }) {
   const { known, act, value } = useForm();
   const [body] = useValue(path);
   const passFields = usePassFields();
@@ -158,11 +159,13 @@ function EmailFields({ path }: ActionBodyProps) {
   };
   return (
     <>
-      <EditEmailButton
-        path={path}
-        choose={chooseTemplate}
-        writePlainText={foldsPlainText ? showPlainText : undefined}
-      />
+      {!isBelowPreview && (
+        <EditEmailButton
+          path={path}
+          choose={chooseTemplate}
+          writePlainText={foldsPlainText ? showPlainText : undefined}
+        />
+      )}
       <DropdownField
         path={keyPath("template")}
         label="Template"
@@ -183,7 +186,9 @@ function EmailFields({ path }: ActionBodyProps) {
       />
       <MissingFieldsButton path={path} />
       <RecipientFields path={path} foldsAddress={foldsAddress} />
-      {isFieldShown("subject") && <PersonalisedText path={keyPath("subject")} label="Subject" spellCheck />}
+      {isFieldShown("subject") && !isBelowPreview && (
+        <PersonalisedText path={keyPath("subject")} label="Subject" spellCheck />
+      )}
       {isFieldShown("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />
       <AdvancedFields
@@ -414,7 +419,7 @@ const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode
 
 const formsByCustomerChange = { set_attribute: SetAttributeFields, unsubscribe: UnsubscribeFields };
 
-function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
+function ActionBodyFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const [body] = useValue(path);
   const problems = useProblemsAt(path, false);
   // The short form, as in `log: "a message"`.
@@ -433,6 +438,14 @@ function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
     </>
   );
 }
+
+/** The form of the action at `path`. */
+export const ActionFields = ({ path, kind }: { path: Path; kind: ActionKind }) => (
+  <>
+    {isRecordKind(kind) && <RecordKindField action={path} kind={kind} />}
+    <ActionBodyFields key={kind} path={[...path, kind]} kind={kind} />
+  </>
+);
 
 export function ActionsSection({ path, title, hint }: { path: Path; title: string; hint?: string }) {
   const { value, act, known } = useForm();
@@ -474,8 +487,7 @@ export function ActionsSection({ path, title, hint }: { path: Path; title: strin
             icon={kind ? actionIcons[kind] : "question"}
             title={actionLabel(action)}
           >
-            {kind && isRecordKind(kind) && <RecordKindField action={item} kind={kind} />}
-            {kind && <ActionFields key={kind} path={[...item, kind]} kind={kind} />}
+            {kind && <ActionFields path={item} kind={kind} />}
           </SectionItem>
         );
       })}

@@ -1,34 +1,34 @@
-// The side panel: the form of the selected transition or stage, or else the journey's settings.
+// The side panel: the form of the selected step, transition or stage, or else the journey's settings.
 import { type Ref, useEffect } from "react";
 import type { Stage, Transition } from "../../../document";
 import { IconButton } from "../../../components";
 import { duplicateStage } from "../copy-stage";
 import { deleteStep } from "../steps/delete";
+import type { StepsView } from "../use-steps-view";
 import { useForm } from "./context";
 import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { JourneyForm } from "./journey";
 import { loadForms } from "./on-demand";
 import { GroupForm } from "./split";
-import { StageForm, TransitionForm } from "./stage";
+import { StageForm } from "./stage";
+import { StepPanel } from "./step/panel";
 import { DeadlineFields } from "./timers";
+import { TransitionForm } from "./transition";
 
-interface SidePanelProps {
-  ref?: Ref<HTMLElement>;
+interface StagePanelProps {
   stage: Stage | undefined;
   way: Transition | undefined;
   close: () => void;
 }
 
-export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
+function StagePanel({ stage, way, close }: StagePanelProps) {
   const { act, select } = useForm();
-  // A new condition takes the focus at once, so its fields must be there by then.
-  useEffect(() => void loadForms().catch(() => undefined), []);
   const path = way?.path ?? stage?.path ?? [];
   const problems = useProblemsAt(path, false);
   const noun = way ? (way.deadline ? "deadline" : way.trigger === "split" ? "group" : "transition") : "stage";
   return (
-    <section ref={ref} className={style.panel} aria-label="Side panel">
+    <>
       <div className={style.head}>
         {stage && way && (
           <IconButton
@@ -68,6 +68,21 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
           <TransitionForm stage={stage} way={way} />
         )}
       </div>
+    </>
+  );
+}
+
+export function SidePanel({ ref, steps, ...props }: StagePanelProps & { ref?: Ref<HTMLElement>; steps?: StepsView }) {
+  // A new condition takes the focus at once, so its fields must be there by then.
+  useEffect(() => void loadForms().catch(() => undefined), []);
+  const { flow, step } = steps ?? {};
+  return (
+    <section ref={ref} className={style.panel} aria-label="Side panel">
+      {flow && step && step.kind !== "trigger" && props.way?.trigger !== "split" ? (
+        <StepPanel flow={flow} step={step} close={props.close} />
+      ) : (
+        <StagePanel {...props} />
+      )}
     </section>
   );
 }

@@ -46,7 +46,7 @@ const deleteStage = (name: string): Edit =>
   });
 
 /** Deletes a stage in which nothing is left but the link to the next. */
-const deleteIfEmpty = (name: string): Edit =>
+export const deleteIfEmpty = (name: string): Edit =>
   planStageEdit(name, (stage, journey, root) => {
     const isEmpty =
       passThroughTransition(root, stage) && hasOnlyKeys(root, stage.path, ["stage", "title", "transitions"]);

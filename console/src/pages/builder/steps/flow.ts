@@ -1,22 +1,11 @@
-// Reads a journey as a series of steps, and finds where the next one belongs.
-import { type Journey, type Path, type Stage, type Transition, type Value, isMap, valueAt } from "../../../document";
+// Finds what leads to a stage, and where the next step belongs on the canvas of stages.
+import { type Journey, type Path, type Stage, type Transition, type Value, valueAt } from "../../../document";
+import { findStageByName, hasOnlyKeys, isEndWithoutActions, onwardTransitions } from "../../../document/steps/stages";
 import type { InsertionPoint } from "../../../components/drawing";
 
-export const findStageByName = (journey: Journey, name: string | undefined) =>
-  journey.stages.find((stage) => stage.name === name);
-
-/** The transitions that leave a stage, including those whose target is still to be chosen. */
-export const onwardTransitions = (stage: Stage) => stage.ways.filter(({ stays, to }) => !stays && to !== stage.name);
-
-/** An end stage without actions. Steps go before it, because it is not a step itself. */
-export const isEndWithoutActions = (stage: Stage) => stage.end !== undefined && stage.actions.length === 0;
+export { findStageByName, hasOnlyKeys, isEndWithoutActions, onwardTransitions };
 
 export const immediateTransition = (to: string) => ({ to, otherwise: true });
-
-export function hasOnlyKeys(root: Value, path: Path, keys: readonly string[]): boolean {
-  const value = valueAt(root, path);
-  return isMap(value) && Object.keys(value).every((key) => keys.includes(key));
-}
 
 /** Whether a stage does something during a visit, which leaving at once would prevent. */
 export const actsWhileWaiting = (root: Value, stage: Stage) =>

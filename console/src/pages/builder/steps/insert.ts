@@ -28,9 +28,9 @@ import {
 import type { Step } from "./kinds";
 
 /** The IDs of published stages. A new stage must not take one, or it would inherit that stage's customers and counts. */
-type ReservedIds = readonly string[];
+export type ReservedIds = readonly string[];
 
-function unusedName(journey: Journey, reserved: ReservedIds, titleFor: (count: number) => string) {
+export function unusedName(journey: Journey, reserved: ReservedIds, titleFor: (count: number) => string) {
   for (let count = 1; ; count += 1) {
     const title = titleFor(count);
     const stage = slugify(title, "stage");
@@ -48,7 +48,7 @@ const addStage = (index: number, stage: ValueMap): Edit =>
 const revealStageField = (stage: string, path: Path): Edit =>
   planStageEdit(stage, (found) => () => ({ changes: [], reveal: [...found.path, ...path] }));
 
-const stageIndex = (stage: Stage) => Number(stage.path[1]);
+export const stageIndex = (stage: Stage) => Number(stage.path[1]);
 
 /** Adds an end stage, and then makes the edit that leads to it. */
 const withNewEnd = (outcome: string, reserved: ReservedIds, leadTo: (end: string) => Edit, title = "Finished"): Edit =>
@@ -58,7 +58,7 @@ const withNewEnd = (outcome: string, reserved: ReservedIds, leadTo: (end: string
   });
 
 /** Like `withNewEnd`, but uses the journey's neutral end if it has one. */
-const withNeutralEnd = (reserved: ReservedIds, leadTo: (end: string) => Edit): Edit =>
+export const withNeutralEnd = (reserved: ReservedIds, leadTo: (end: string) => Edit): Edit =>
   planJourneyEdit(({ stages, goal }) => {
     const end = stages.find(
       (stage) => isEndWithoutActions(stage) && stage.end === NEUTRAL_OUTCOME && stage.name !== goal?.stage,
@@ -88,6 +88,14 @@ const addStepStage = (step: Step, from: readonly Path[], index: number, next: st
     return combineEdits(...redirects, addStage(index, stage), revealStageField(name.stage, step.focus));
   });
 
+/** Puts transitions in the place of a stage's only one, which leads on at once. Its comments stay. */
+const replaceLink = (link: Path, [first = {}, ...others]: readonly ValueMap[]): Edit =>
+  combineEdits(
+    ...Object.entries(first).map(([key, value]) => setOrRemove([...link, key], value)),
+    setOrRemove([...link, "otherwise"], undefined),
+    ...others.map((transition) => appendAndOpenItem(link.slice(0, -1), transition)),
+  );
+
 const insertOnArrow = (step: Step, point: InsertionPoint, reserved: ReservedIds): Edit =>
   planStageEdit(point.stage, (stage, _, root) => {
     const way = stage.ways.find(({ number }) => number === point.way);
@@ -95,10 +103,7 @@ const insertOnArrow = (step: Step, point: InsertionPoint, reserved: ReservedIds)
 
     const leadTo = (next: string) =>
       step.transitions && passThroughTransition(root, stage)
-        ? combineEdits(
-            setOrRemove([...stage.path, "transitions"], step.transitions(next)),
-            revealStageField(stage.name, step.focus),
-          )
+        ? combineEdits(replaceLink(way.path, step.transitions(next)), revealStageField(stage.name, step.focus))
         : addStepStage(step, [targetPath(way)], stageIndex(stage) + 1, next, reserved);
     return way.to === "" ? withNeutralEnd(reserved, leadTo) : leadTo(way.to);
   });
@@ -132,15 +137,21 @@ const moveOutcomeToNewEnd = (stage: Stage, outcome: string, reserved: ReservedId
     combineEdits(addOnwardTransition(stage.name, end), setOrRemove([...stage.path, "end"], undefined)),
   );
 
+/** Inserts a step for everyone who is on the way to a stage. */
+export const insertBeforeStage = (step: Step, name: string, reserved: ReservedIds): Edit =>
+  planStageEdit(name, (stage, journey) =>
+    addStepStage(step, incomingReferences(journey, name), stageIndex(stage), name, reserved),
+  );
+
 /** Without a point, the step is the first of a blank journey. */
 export function insertStep(step: Step, point: InsertionPoint | undefined, reserved: ReservedIds = []): Edit {
   if (!point) return withNeutralEnd(reserved, (end) => addStepStage(step, [], 0, end, reserved));
   if (point.way !== undefined) return insertOnArrow(step, point, reserved);
 
   return planStageEdit(point.stage, (stage, journey) => {
-    const insertBeforeStage = (from: Path[]) => addStepStage(step, from, stageIndex(stage), stage.name, reserved);
-    if (point.atEntry) return insertBeforeStage(entryReferences(journey, stage.name));
-    if (isEndWithoutActions(stage)) return insertBeforeStage(incomingReferences(journey, stage.name));
+    if (point.atEntry)
+      return addStepStage(step, entryReferences(journey, stage.name), stageIndex(stage), stage.name, reserved);
+    if (isEndWithoutActions(stage)) return insertBeforeStage(step, stage.name, reserved);
 
     if (stage.end !== undefined)
       return combineEdits(

@@ -36,6 +36,9 @@ const waitingStep = (title: string, trigger: TriggerKind): Step => ({
 
 export const waitStep = waitingStep("Wait", "after");
 export const signalStep = waitingStep("Wait for signal", "on");
+export const inactivityStep = waitingStep("Wait for inactivity", "idle");
+
+export const dateStep: Step = { ...waitStep, transitions: (to) => [{ to, after: { field: "" } }] };
 
 /** Both paths lead to the next step, until the author puts something on them. */
 export const branchStep: Step = {

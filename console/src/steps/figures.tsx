@@ -1,0 +1,66 @@
+// The figures of a live journey. Each opens the people whom it counts.
+import { Suspense, lazy, useState } from "react";
+import { useCan } from "../api/access/can";
+import { Link } from "../routing";
+import type { Figure, JourneyResults } from "./results";
+import style from "./steps.module.css";
+
+const RecipientsDialog = lazy(() => import("./recipients"));
+
+interface FigureLinkProps {
+  results: JourneyResults;
+  figure: Figure;
+  /** What the figure is about, for screen readers and for the title of its list. */
+  subject?: string;
+}
+
+export function FigureLink({ results, figure: { value, words, to, messages }, subject }: FigureLinkProps) {
+  const [isOpen, setOpen] = useState(false);
+  const seesPeople = useCan("executions.read");
+  const text = `${value} ${words}`.trim();
+  const label = subject === undefined ? text : `${text}: ${subject}`;
+  const content = (
+    <>
+      <b>{value}</b> {words}
+    </>
+  );
+  if (seesPeople && to) {
+    return (
+      <Link to={to} className="plain-link" aria-label={label}>
+        {content}
+      </Link>
+    );
+  }
+  if (!seesPeople || !messages) return content;
+
+  return (
+    <>
+      <button type="button" className="plain-link" aria-label={label} onClick={() => setOpen(true)}>
+        {content}
+      </button>
+      <Suspense>
+        {isOpen && <RecipientsDialog results={results} title={label} {...messages} close={() => setOpen(false)} />}
+      </Suspense>
+    </>
+  );
+}
+
+interface FiguresProps {
+  results: JourneyResults | undefined;
+  figuresOf: (results: JourneyResults) => Figure[];
+  subject: string;
+}
+
+export function Figures({ results, figuresOf, subject }: FiguresProps) {
+  const figures = results ? figuresOf(results) : [];
+  if (!results || figures.length === 0) return null;
+  return (
+    <div className={style.figures}>
+      {figures.map((figure) => (
+        <span key={figure.words} data-figure={figure.words} data-warning={figure.isWarning}>
+          <FigureLink results={results} figure={figure} subject={subject} />
+        </span>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,74 @@
+// A live journey's entries, goal and revenue, above its canvas.
+import type { SuccessRate } from "../api/analytics/goals";
+import { useWording } from "../api/signals/wording";
+import { Explanation } from "../components";
+import type { Journey } from "../document/model";
+import { firstStages } from "../document/steps/graph";
+import { isEndWithoutActions } from "../document/steps/stages";
+import { valueAt } from "../document/values";
+import { goalAchievement } from "../document/wording/sentences";
+import { formatMoney } from "../format/money";
+import { formatNumber, formatPercent, pluralise } from "../format/numbers";
+import { useRoute } from "../routing";
+import { FigureLink } from "./figures";
+import { type Figure, IN_PROGRESS, type JourneyResults, countFigure, recordsOf } from "./results";
+import style from "./summary.module.css";
+
+/** Leaves out the runs that a second trigger ends at once, such as a refund that came before its order. */
+function enteredFigures(results: JourneyResults, live: Journey | undefined): Figure[] {
+  const starts = live ? firstStages(live) : [];
+  const ends = starts.every(isEndWithoutActions) ? [] : starts.filter(isEndWithoutActions);
+  const endsAtOnce = (stage: string) => ends.some(({ name }) => name === stage);
+  const { started, flows, stages } = results.report;
+  const unused = flows
+    .filter(({ from, to }) => from === "" && endsAtOnce(to))
+    .reduce((sum, { count }) => sum + count, 0n);
+
+  const visited = stages.map(({ stage }) => stage).filter((stage) => !endsAtOnce(stage));
+  return countFigure(started - unused, "entered", { to: recordsOf(results, unused > 0n ? { visited } : {}) });
+}
+
+function successFigure(results: JourneyResults, rate: SuccessRate, achievement: string): Figure {
+  const { measure, successes, entries, mayBeLow } = rate;
+  return {
+    value: `${mayBeLow ? "At least " : ""}${formatPercent(successes, entries)}`,
+    words: `${measure === "goal" ? achievement : "converted"} (${formatNumber(successes)} of ${formatNumber(entries)})`,
+    to: measure === "converted" ? recordsOf(results, { outcome: ["converted"] }) : undefined,
+  };
+}
+
+interface SummaryProps {
+  results: JourneyResults;
+  /** The version whose goal applies. */
+  live: Journey | undefined;
+  rate: SuccessRate | undefined;
+}
+
+export function JourneySummary({ results, live, rate }: SummaryProps) {
+  const wording = useWording(useRoute().workspace, live?.definition);
+  const { report, goal, version } = results;
+  const achievement = goalAchievement(valueAt(live?.definition, ["goal"]), wording);
+  const figures: Figure[] = [
+    ...enteredFigures(results, live),
+    ...(rate && rate.entries > 0n ? [successFigure(results, rate, achievement)] : []),
+    ...(goal?.revenue ?? []).map((money) => ({ value: formatMoney(money), words: "revenue, before refunds" })),
+    ...countFigure(report.active, "in progress", { to: recordsOf(results, IN_PROGRESS) }),
+    ...(version === undefined ? [] : countFigure(report.migratedIn, "migrated in")),
+    ...(version === undefined ? [] : countFigure(report.migratedOut, "migrated out")),
+  ];
+  if (figures.length + report.missingShards.length === 0) return null;
+
+  return (
+    <div className={style.summary} role="group" aria-label="Results">
+      {figures.map((figure, index) => (
+        // A figure must keep its place, and any open list, while its value changes.
+        // oxlint-disable-next-line react/no-array-index-key
+        <p key={index}>
+          <FigureLink results={results} figure={figure} />
+        </p>
+      ))}
+      {report.missingShards.length > 0 && <p>Excludes {pluralise(report.missingShards.length, "unavailable shard")}</p>}
+      <Explanation />
+    </div>
+  );
+}
