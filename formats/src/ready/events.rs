@@ -18,6 +18,9 @@ use crate::meanings::{MeaningKind, OWN_SOURCE, SEGMENT_SOURCE, find_kind};
 use crate::presets::guide::Guide;
 use sojourn_proto::v1::{self, BusinessEvent, ReadyQuestion};
 
+/// The key of an event that concerns all of a customer's runs.
+pub(super) const NO_RECORD: &str = "null";
+
 /// How an event has to relate to the trigger.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Relation {
@@ -33,7 +36,7 @@ fn title_of(meaning: &str) -> &'static str {
 /// The expression for the order, invoice or other record that an event is about.
 pub(super) fn key_of(event: &BusinessEvent) -> &str {
     let key = find_kind(&event.meaning).and_then(MeaningKind::key);
-    key.and_then(|key| event.fields.get(key.name)).map_or("null", String::as_str)
+    key.and_then(|key| event.fields.get(key.name)).map_or(NO_RECORD, String::as_str)
 }
 
 /// An event with every field, so that a journey can be described although it is unavailable.

@@ -4,6 +4,7 @@ use sojourn_journey::customers::contact::state::{ConsentSource, ConsentState};
 use sojourn_journey::customers::contact::statement::{ConsentAnswers, ConsentStatement};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::simulate::Simulation;
 use std::sync::Arc;
@@ -61,7 +62,9 @@ fn a_signal_of_any_type_starts_the_journey_if_it_records_consent() {
 fn an_imported_subscriber_is_not_new_when_an_application_repeats_their_consent() {
     let mut simulation = simulation();
     let statement = says_yes(ConsentSource::Import);
-    simulation.send_signal_with_consent((&signal("1", "shop.contact.listed"), Some(&statement)));
+    let mut row = signal("1", "shop.contact.listed");
+    row.attributes.insert("name".to_owned(), Value::String("Ada".to_owned()));
+    simulation.send_signal_with_consent((&row, Some(&statement)));
     simulation.signal(&signal("2", "email.subscribed"));
     assert!(simulation.actions().is_empty());
 }

@@ -12,7 +12,7 @@ impl Client {
     /// Fails if the request cannot be completed.
     pub async fn ready_journeys(&self) -> Result<Vec<v1::ReadyJourney>, Error> {
         let request = v1::ListReadyJourneysRequest { workspace: self.workspace.to_string() };
-        Ok(self.call_patiently(rpc::ready_journeys::List, request).await?.journeys)
+        Ok(self.call_patiently(rpc::readyjourneys::List, request).await?.journeys)
     }
 
     /// Returns a ready journey and its files as these answers would make them, and saves nothing.
@@ -32,7 +32,7 @@ impl Client {
             answers,
             journey: journey.to_owned(),
         };
-        self.call_patiently(rpc::ready_journeys::Get, request).await
+        self.call_patiently(rpc::readyjourneys::Get, request).await
     }
 
     /// Saves a ready journey as a draft, with its tests, emails and audience. `journey` is the
@@ -54,6 +54,6 @@ impl Client {
             journey: journey.to_owned(),
             actor: actor.to_owned(),
         };
-        self.call_patiently(rpc::ready_journeys::Create, request).await
+        self.call_patiently(rpc::readyjourneys::Create, request).await
     }
 }

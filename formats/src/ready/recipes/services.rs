@@ -1,7 +1,7 @@
 //! The ready journeys about appointments and deals.
 
 use crate::ready::answers::question;
-use crate::ready::events::{Relation, key_of};
+use crate::ready::events::{NO_RECORD, Relation, key_of};
 use crate::ready::text::{as_clause, count_of_days, is_plain_address, literal, yaml};
 use crate::ready::{Error, Plan};
 use sojourn_proto::v1::ReadyQuestion;
@@ -43,7 +43,9 @@ pub(super) fn onboarding(plan: &mut Plan<'_>) -> Result<(), Error> {
     } else if payment.is_none() {
         plan.omit("It does not wait for billing, because nothing reports payments.");
     }
-    plan.run_once_per_record(&[(&deal, key_of(&deal))]);
+    let mut keyed = vec![(&deal, key_of(&deal))];
+    keyed.extend(payment.iter().chain(&ticket).map(|event| (event, NO_RECORD)));
+    plan.run_once_per_record(&keyed);
 
     let mut variables = Vec::new();
     let mut clauses = Vec::new();

@@ -1,7 +1,7 @@
 //! The ready journeys about subscriptions and invoices.
 
 use crate::ready::answers::question;
-use crate::ready::events::{Relation, any_of, key_of};
+use crate::ready::events::{NO_RECORD, Relation, any_of, key_of};
 use crate::ready::text::as_clause;
 use crate::ready::{Error, Plan};
 use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
@@ -25,7 +25,7 @@ pub(super) fn trial_ending(plan: &mut Plan<'_>) -> Result<(), Error> {
     let mut keyed = Vec::from_iter(events.map(|event| (event, key_of(event))));
     if let Some(payment) = &payment {
         // A payment that names no subscription stops all of the customer's reminders.
-        keyed.extend(payment.fields.get("subscription").map(|key| (payment, key.as_str())));
+        keyed.push((payment, payment.fields.get("subscription").map_or(NO_RECORD, String::as_str)));
         let is_stripe = plan.source_of(payment).is_some_and(|source| source.preset == "stripe");
         plan.set_expression("not_setup_fee", is_stripe.then(|| NOT_STRIPE_SETUP_FEE.to_owned()));
     }

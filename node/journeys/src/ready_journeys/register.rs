@@ -5,7 +5,7 @@ use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
-    rpcs!(registry, ReadyJourneysService::from(registry.api.clone()) => ready_journeys {
+    rpcs!(registry, ReadyJourneysService::from(registry.api.clone()) => readyjourneys {
         List => ReadyJourneysService::list, Receiver, JourneysRead;
         Get => ReadyJourneysService::get, Receiver, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
         Create => create::create, CatalogOwner, JourneysPublish, needs Meanings, limit MAX_SMALL_MESSAGE_BYTES;
