@@ -50,7 +50,7 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
   const { errors, rest } = fieldErrors(state.error ?? refusal, fields);
   const unanswered = unansweredQuestions(questions, typed);
   const isAnswered = created !== undefined || (isCurrent && unanswered.length === 0);
-  const isReady = isAnswered && !busy && who.needs.length === 0;
+  const isReady = mayPublish && isAnswered && !busy && who.needs.length === 0;
 
   const request = () => ({ answers: answersToSend(questions, typed), actor: who.actor(), seen: warnings });
   // Pressing Enter in a field must not start sending email.
@@ -84,7 +84,7 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
         {findings.length > 0 && <Findings findings={findings} />}
         {rest && <ErrorBox error={rest} />}
         <div className={style.buttons}>
-          {mayPublish && !findings.some(({ isError }) => isError) && (
+          {!findings.some(({ isError }) => isError) && (
             <Button look="primary" disabled={!isReady} onClick={() => state.switchOn(request())}>
               <Icon name="play" size={14} />
               {state.isSwitchingOn ? "Testing and publishing…" : verb}
@@ -93,7 +93,8 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
           <Button disabled={!isReady} onClick={() => state.edit(request())}>
             {created ? "Edit the draft" : "Edit it first"}
           </Button>
-          {!created && unanswered[0] && <MutedText>Required: {unanswered[0].title}</MutedText>}
+          {!mayPublish && <MutedText>You need permission to publish journeys, because this saves emails.</MutedText>}
+          {mayPublish && !created && unanswered[0] && <MutedText>Required: {unanswered[0].title}</MutedText>}
         </div>
       </form>
     </Panel>
