@@ -41,7 +41,7 @@ const ledger: Ledger = {
 /** Its amounts are in pence, and its refunds call the order something else. */
 const basket = { total_cents: 3_150, currency: "GBP", lines: [{ product: "Tea rose", qty: 3, price_cents: 1_050 }] };
 const signalData = {
-  cart_updated: () => ({ ...basket, cart_url: "https://fern.example/basket/81" }),
+  cart_updated: () => ({ ...basket, cart_url: "https://fern.test/basket/81" }),
   order_placed: (id: string) => ({ ...basket, id }),
   order_shipped: (id: string) => ({ ...basket, id }),
   order_refunded: (id: string) => ({ id: `refund-${id}`, order_id: id }),

@@ -18,7 +18,7 @@ export const workspace = "default";
 
 export interface Company {
   name: string;
-  /** Of its website and its email addresses, such as `fern.example`. */
+  /** Of its website and its email addresses, such as `fern.test`. */
   domain: string;
   address: string;
   colour: string;

@@ -8,12 +8,12 @@ import { switchOn } from "./gallery";
 
 export const fern: Company = {
   name: "Fern & Field",
-  domain: "fern.example",
+  domain: "fern.test",
   address: "12 Mill Lane, Leeds",
   colour: "#0f766e",
 };
 
-export const reviewLink = "https://reviews.example/fern";
+export const reviewLink = "https://reviews.test/fern";
 
 export const subjects = {
   confirm: "Please confirm your subscription",
@@ -73,7 +73,7 @@ export function expectLedger({ inbox, calendar }: Business, ledger: Ledger) {
   expect(received.toSorted()).toEqual(expected.toSorted());
 
   for (const { from, text, html } of inbox()) {
-    expect(from).toMatch(/^"?Fern & Field"? <hello@fern\.example>$/);
+    expect(from).toMatch(/^"?Fern & Field"? <hello@fern\.test>$/);
     expect(text).toContain(fern.address);
     expect(html).toContain(fern.colour);
     expect(text).not.toMatch(/\{[{%]|Granny|&amp;/);
