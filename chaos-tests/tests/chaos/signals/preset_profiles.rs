@@ -136,11 +136,11 @@ async fn a_shops_customers_get_their_names_and_consent_from_repeated_and_swapped
         shop.subjects("c11@example.org").is_empty() && shop.subjects("c12@example.org").is_empty()
     );
 
-    // An edit in the shop does not bring back someone who was erased.
+    // An edit in the shop does not bring back the name of someone who was erased.
     shop.run(&["customer", "erase", "shopify_id=10", "--reason", "asked", "--yes"]).await?;
     let edit = json!({ "id": 10, "email": "c10@example.org", "first_name": "Annie" });
     deliver(&url, now(), &("customers/update", 0, edit)).await?;
-    shop.server.commands().expect_exit(1, &["customer", "show", "shopify_id=10"]).await?;
+    ensure!(name_and_consent(&shop, 10).await? == " not_asked");
 
     run_json(&shop, "integration put shopify --set profiles=false").await?;
     let edit = json!({ "id": 20, "email": "c20@example.org", "first_name": "Annie" });

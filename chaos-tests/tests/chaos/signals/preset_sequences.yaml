@@ -197,7 +197,8 @@ woocommerce:
       body: { id: 21 }
     - headers: { x-wc-webhook-topic: product.updated }
       body: { id: 30, status: publish }
-    - body: webhook_id=3
+    - headers: { content-type: application/x-www-form-urlencoded }
+      body: webhook_id=3
   signals:
     - woocommerce.customer.created email=ann@example.org
     - woocommerce.order.created email=ann@example.org /status=pending
