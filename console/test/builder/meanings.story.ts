@@ -19,7 +19,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   const { user, page, panel, block } = await blankCanvas(workspace, { base: server.page });
   await fillField(panel, "Name", "Thank you");
   await field(panel, "Signal").click();
-  await page.getByRole("option", { name: /^Places an order in Shopify/ }).waitFor();
+  await page.getByRole("listbox").getByText("Places an order in Shopify").waitFor();
   await saveScreenshot(user, "signal-picker");
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.type("places");
