@@ -20,6 +20,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await fillField(panel, "Name", "Thank you");
   await field(panel, "Signal").click();
   await page.getByRole("listbox").getByText("Places an order in Shopify").waitFor();
+  await page.getByRole("listbox").getByText("Order paid").waitFor();
   await saveScreenshot(user, "signal-picker");
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.type("places");
@@ -51,7 +52,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await pickSuggestion(field(panel, "Insert field").first(), "Total");
   await fillField(panel, "Message", "We hope that you like it.");
   await button(page, "Publish…").click();
-  await user.sees("Leaves as soon as they get a refund.");
+  await user.sees("Leaves as soon as they get a refund");
   await saveScreenshot(user, "review-in-words");
   await button(page.getByRole("dialog"), "Publish").click();
   await user.sees("Version 1 is live");

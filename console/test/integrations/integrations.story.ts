@@ -3,6 +3,7 @@ import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { blankCanvas, button, chooseOption, fillField, field } from "../support/canvas";
 import { apiOf, startReceiver } from "../support/server";
+import { suggestedValues } from "../support/picker";
 import { releaseAllUsers, User } from "../support/user";
 import { runId } from "../support/world";
 
@@ -59,7 +60,7 @@ test("an application is connected from a preset, and the builder offers its sign
   expect(await user.accessibilityViolations()).toEqual([]);
 
   const builder = await blankCanvas(workspace, { stages: true });
-  await builder.panel.locator('option[value="twilio.message.received"]').first().waitFor({ state: "attached" });
+  await expect.poll(() => suggestedValues(field(builder.panel, "Signal"))).toContain("twilio.message.received");
   await fillField(builder.panel, "Name", "Reply");
   await fillField(builder.panel, "Signal", "twilio.message.received");
   await builder.addStage("Replied");

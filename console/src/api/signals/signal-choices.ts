@@ -36,10 +36,12 @@ export function useSignalChoices(workspace: string, named: readonly string[] = [
   return useMemo(() => {
     const sourceTitle = (name: string) =>
       name === OWN_SOURCE ? "Your own signals" : (sources?.find((source) => source.name === name)?.title ?? "Sojourn");
+    // Until an application has sent anything, saying so of each of its events would be noise.
+    const active = new Set(vocabulary.events.filter((event) => event.received).map(({ source }) => source));
     const events = vocabulary.events.filter(isInUse).map((event) => ({
       value: eventChoiceValue(event),
       title: event.sentence,
-      detail: event.received ? undefined : NOT_RECEIVED,
+      detail: event.received || !active.has(event.source) ? undefined : NOT_RECEIVED,
       group: sourceTitle(event.source),
       event,
     }));
@@ -56,7 +58,7 @@ export function useSignalChoices(workspace: string, named: readonly string[] = [
     const types = [...new Set([...others, ...groups.keys()])].map((type) => ({
       value: type,
       title: signalTitle(type, { vocabulary }),
-      detail: arrived.has(type) || emailSignalTitles.has(type) || !received ? undefined : NOT_RECEIVED,
+      detail: arrived.has(type) || groups.has(type) || !received ? undefined : NOT_RECEIVED,
       group: groups.get(type) ?? (events.length > 0 || presets.length > 0 ? "Other signals" : "Signals"),
     }));
     return [...events, ...types];

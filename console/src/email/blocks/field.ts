@@ -46,6 +46,6 @@ export function printField({ expression, format, fallback }: Field): string {
 /** `customer.first_name` becomes "First name", and `item.price` "Item price". */
 export function fieldTitle(expression: string): string {
   if (!isValuePath(expression)) return expression;
-  const path = expression.replace(/^(?:customer|vars)(?=[.[])/, "");
+  const path = expression.replace(/^(?:customer|vars)(?=[.[])/, "").replace(/^\.(?:trigger|on_\w+?)__/, "");
   return humaniseId(path.replaceAll(/[.[\]"]+/g, " ").trim());
 }

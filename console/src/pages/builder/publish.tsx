@@ -206,12 +206,23 @@ function JourneyOutline({
     .map(({ path }) => triggerSentence(valueAt(definition, path), wording));
   const goal = valueAt(definition, ["goal"]);
   return (
-    <p>
-      This publishes a new journey. {entry.length === 0 && "It has no entry trigger yet. "}
-      {triggers.length > 0 && `${triggers.length === 1 ? "Entry trigger" : "Entry triggers"}: ${triggers.join("; ")}. `}
-      {exit.map(({ path }) => `${exitSentence(valueAt(definition, path), wording)}. `).join("")}
-      {goal !== undefined && `Goal: ${goalSentence(goal, wording)}.`}
-    </p>
+    <dl className={style.outline}>
+      <dt>Entry</dt>
+      {triggers.length === 0 && <dd>It has no entry trigger yet.</dd>}
+      {[...new Set(triggers)].map((sentence) => (
+        <dd key={sentence}>{sentence}</dd>
+      ))}
+      {exit.length > 0 && <dt>Exit</dt>}
+      {exit.map(({ path }) => (
+        <dd key={path.join()}>{exitSentence(valueAt(definition, path), wording)}</dd>
+      ))}
+      {goal !== undefined && (
+        <>
+          <dt>Goal</dt>
+          <dd>{goalSentence(goal, wording)}</dd>
+        </>
+      )}
+    </dl>
   );
 }
 
