@@ -32,7 +32,7 @@ const orders = [
   order("ann", 1, "paid", 1999),
   order("ann", 1, "sent", 1999),
   order("bo", 2, "open", 50_000),
-  order("bo", 3, "paid", 70_000, { currency: "jpy" }),
+  order("bo", 3, "paid", 700, { currency: "jpy" }),
   order("cy", 4, "paid", 99_900, { sandbox: true }),
   order("ann", 5, "paid", 3000),
 ];
@@ -42,7 +42,7 @@ const signUps = ["ann", "bo", "cy"].map((name) => ({ who: `${name}@example.com`,
 const goal = `
   on: shop.order.updated
   where: signal.data.status != "open" && !signal.data.sandbox
-  amount: double(signal.data.total_cents) / 100.0
+  amount: 'double(signal.data.total_cents) / (signal.data.currency == "jpy" ? 1.0 : 100.0)'
   once_per: signal.data.order_id`;
 
 /** Two journeys that both claim every order. */
@@ -59,6 +59,9 @@ async function openShop(workspace: string) {
   const choose = (name: string, label: string) => select(name).selectOption({ label });
   return { user, dialog, select, choose };
 }
+
+/** A chart has its exact values in titles, which are not visible. */
+const inChart = { state: "attached" } as const;
 
 const expectTexts = (elements: Locator, texts: string[]) =>
   expect
@@ -92,17 +95,17 @@ test("a user says which signal is an order, and a question then counts each orde
 
   await user.open("/w/own/analytics");
   await user.button("How much revenue did we make each month?").click();
-  await dialog.getByText("€49.99").first().waitFor();
+  await dialog.getByText("€49.99").first().waitFor(inChart);
   expect(await dialog.getByRole("combobox").count()).toBe(1);
   await saveScreenshot(user, "meaning-question");
   await choose("Currency", "JPY");
-  await dialog.getByText("¥700").first().waitFor();
+  await dialog.getByText("¥700").first().waitFor(inChart);
   await dialog.getByRole("button", { name: "Add card" }).click();
   await user.page
     .getByRole("region", { name: /^How much revenue/ })
     .getByText("¥700")
     .first()
-    .waitFor();
+    .waitFor(inChart);
 
   await user.open("/w/own/");
   await user.sees("and ¥700, before refunds, counting each order once");
@@ -152,6 +155,6 @@ test("with two applications, a broadcast asks once whose purchases count", { tag
   await saveScreenshot(user, "meaning-card");
 
   await user.open("/w/two/signals/types");
-  await user.sees(/^Our bank and Your own signals report purchases/);
+  await user.sees(/^Several applications report purchases/);
   await checkAppearance(user, "meaning-signals");
 });

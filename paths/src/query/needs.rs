@@ -1,6 +1,7 @@
 //! Works out what a query needs from its data source: which properties, and which view of a path
 //! definition.
 
+use super::purchase::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD};
 use super::{After, CohortsOf, Counts, EventFilter, GroupBy, Query, Where, is_event_property};
 use crate::filter::{Cell, Filter};
 use crate::property::Property;
@@ -46,8 +47,21 @@ impl Query {
         self.properties().contains(&Property::FirstTime)
     }
 
-    /// The fields in which an event may state the currency of its amount, if the query expects one.
+    /// Whether the query adds up purchases without expecting a currency or grouping by it.
+    pub(crate) fn may_mix_currencies(&self) -> bool {
+        let currency = Property::Event(PURCHASE_CURRENCY_FIELD.to_owned());
+        self.purchase.is_some()
+            && self.currency.is_none()
+            && self.measured_property() == Some(Property::Event(PURCHASE_AMOUNT_FIELD.to_owned()))
+            && !self.pivot_axes().any(|axis| axis.property() == Some(&currency))
+    }
+
+    /// The fields in which an event may state the currency of its amount, if the query expects one
+    /// or may mix several.
     pub(crate) fn currency_fields(&self) -> Vec<Property> {
+        if self.may_mix_currencies() {
+            return vec![Property::Event(PURCHASE_CURRENCY_FIELD.to_owned())];
+        }
         let Some(measure) = self.measure.as_ref().filter(|_| self.currency.is_some()) else {
             return Vec::new();
         };

@@ -89,9 +89,14 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
         "title": "Revenue", "type": "bar", "purchase": purchase, "activities": "(purchase)",
         "metric": "sum", "variable": "event.purchase.amount", "by": "event.purchase.currency",
     });
-    let text = json!({ "dashboard": "sales", "cards": [card] }).to_string();
+    let mut mixed = card.clone();
+    mixed["by"] = json!("month");
+    let text = json!({ "dashboard": "sales", "cards": [card, mixed] }).to_string();
     let request = RunDashboardRequest { text, ..Default::default() };
-    let card = client.run_dashboard(request).await?.cards.remove(0);
+    let mut cards = client.run_dashboard(request).await?.cards;
+    ensure_contains(&cards[1].warnings.join("; "), "amounts in EUR, USD are added up")?;
+    let card = cards.remove(0);
+    ensure!(card.warnings.is_empty(), "{card:?}");
     let rows = card.rows.iter().take(2).filter_map(|row| {
         Some(format!("{:.2} {}", row.cells.first()?.value?, row.heading.as_ref()?.label))
     });

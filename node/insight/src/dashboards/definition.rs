@@ -9,7 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_paths::{Credit, Property, PurchaseRule, Query};
+use sojourn_paths::{Credit, PURCHASE_AMOUNT_FIELD, Property, PurchaseRule, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
@@ -360,6 +360,12 @@ impl Card {
         let filter = serde_json::json!({ "filter": self.filter });
         self.grouping_and_filter_properties().contains(&Property::FirstTime)
             || serde_json::from_value::<Query>(filter).is_ok_and(|query| query.uses_first_times())
+    }
+
+    /// Whether the card measures the amounts of its `purchase`.
+    pub fn measures_revenue(&self) -> bool {
+        let field = self.variable.as_deref().and_then(|name| name.strip_prefix("event."));
+        self.purchase.is_some() && field == Some(PURCHASE_AMOUNT_FIELD)
     }
 
     /// Whether it is a cohort card that adds up an amount.

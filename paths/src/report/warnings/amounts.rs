@@ -272,6 +272,10 @@ fn currency_warnings(
     scope: QueryScope<'_>,
     find: impl Fn(&Case<'_>, &mut Vec<usize>),
 ) -> CheckResult {
+    if scope.query.may_mix_currencies() {
+        return mixed_currency_warnings(scope, find);
+    }
+
     let measure = scope.query.measure.as_deref().unwrap_or_default();
     // A measure such as `amount_usd` has been converted already.
     let Some(expected) = scope.query.currency.as_ref().filter(|code| !has_word(measure, code))
@@ -285,6 +289,20 @@ fn currency_warnings(
         "amounts in {listed} are counted as {expected} without being converted; select one currency with `where`"
     );
     Ok(Vec::from_iter((!listed.is_empty()).then(|| Warning::new("other_currencies", message))))
+}
+
+/// Warns if the purchases that a query adds up are in several currencies.
+fn mixed_currency_warnings(
+    scope: QueryScope<'_>,
+    find: impl Fn(&Case<'_>, &mut Vec<usize>),
+) -> CheckResult {
+    let all = scope.fold("currencies", || find_other_currencies(scope, "", find))?;
+    let is_mixed = all.len() > 1;
+    let listed = Vec::from_iter(all.into_iter().take(MAX_LISTED_CURRENCIES)).join(", ");
+    let message = format!(
+        "amounts in {listed} are added up without being converted; select one currency with `where`"
+    );
+    Ok(Vec::from_iter(is_mixed.then(|| Warning::new("other_currencies", message))))
 }
 
 fn find_other_currencies(

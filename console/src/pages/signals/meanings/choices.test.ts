@@ -57,8 +57,10 @@ test("the form starts with the order's own ID, its total in cents, its items and
 test("a saved meaning opens with the choices that made it", () => {
   const guessed = guessChoices(orderPlaced, sale);
   const where = { field: 'signal.data["a b"]', isNegated: true, values: ['un"paid', "void) || true"] };
-  const choices = { ...guessed, where, fields: { ...guessed.fields, currency: '"JPY"' } };
-  expect(toChoices(orderPlaced, toExpressions(orderPlaced, choices))).toEqual(choices);
+  for (const currency of ['"JPY"', "signal.data.currency", undefined]) {
+    const choices = { ...guessed, where, fields: { ...guessed.fields, currency } };
+    expect(toChoices(orderPlaced, toExpressions(orderPlaced, choices))).toEqual(choices);
+  }
 });
 
 test("expressions from a file survive the form unchanged", () => {

@@ -39,32 +39,46 @@ const SIGNAL_FIELD = new RegExp(String.raw`signal\.data${ACCESSORS}`);
 const ITEM_FIELD = String.raw`\b(i${ACCESSORS})`;
 const LIST_START = ".map(i, ";
 
-const inMainUnit = (amount: string, inCents: boolean) => (inCents ? `${amount} / 100.0` : amount);
+/** The currencies whose smallest unit is not a hundredth, according to ISO 4217. */
+const WITHOUT_DECIMALS = "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF".split(" ");
+const WITH_THREE_DECIMALS = "BHD IQD JOD KWD LYD OMR TND".split(" ");
 
-function itemsExpression(
-  list: string,
-  { name, variant, quantity, amount, isUnitPrice }: ItemChoices,
-  inCents: boolean,
-) {
+/** How many of a currency's smallest units make one main unit. `currency` is a field, or a code in quotes. */
+function unitsExpression(currency: string | undefined): string {
+  if (currency === undefined || currency.startsWith('"')) {
+    const code = currency?.slice(1, -1) ?? "";
+    if (WITHOUT_DECIMALS.includes(code)) return "1.0";
+    return WITH_THREE_DECIMALS.includes(code) ? "1000.0" : "100.0";
+  }
+
+  const isIn = (codes: string[]) => `has(${currency}) && string(${currency}).upperAscii() in ${JSON.stringify(codes)}`;
+  return `(${isIn(WITHOUT_DECIMALS)} ? 1.0 : ${isIn(WITH_THREE_DECIMALS)} ? 1000.0 : 100.0)`;
+}
+
+const inMainUnit = (amount: string, { inCents, fields }: MeaningChoices) =>
+  inCents ? `${amount} / ${unitsExpression(fields["currency"])}` : amount;
+
+function itemsExpression(list: string, choices: MeaningChoices) {
+  const { name, variant, quantity, amount, isUnitPrice } = choices.items;
   const isSet = (field: string) => `has(${field}) && ${field} != null`;
   const units = quantity && isUnitPrice ? ` * (${isSet(quantity)} ? double(${quantity}) : 1.0)` : "";
   const entries = [
     `"name": has(${name}) ? string(${name}) : ""`,
     `"variant": ${variant ? `has(${variant}) ? string(${variant}) : ""` : '""'}`,
     `"quantity": ${quantity ? `${isSet(quantity)} ? ${quantity} : 1` : "1"}`,
-    `"total": ${amount ? `${isSet(amount)} ? ${inMainUnit(`double(${amount})${units}`, inCents)} : null` : "null"}`,
+    `"total": ${amount ? `${isSet(amount)} ? ${inMainUnit(`double(${amount})${units}`, choices)} : null` : "null"}`,
   ];
   return `${list}${LIST_START}{${entries.join(", ")}})`;
 }
 
-function fieldExpressionOf({ kind }: MeaningField, field: string, { items, inCents }: MeaningChoices): string {
+function fieldExpressionOf({ kind }: MeaningField, field: string, choices: MeaningChoices): string {
   switch (kind) {
     case "amount":
-      return `${field} == null ? null : ${inMainUnit(`double(${field})`, inCents)}`;
+      return `${field} == null ? null : ${inMainUnit(`double(${field})`, choices)}`;
     case "time":
       return `${field} == null ? null : timestamp(${field})`;
     case "items":
-      return itemsExpression(field, items, inCents);
+      return itemsExpression(field, choices);
     default:
       return field;
   }
@@ -124,7 +138,7 @@ export function toChoices(kind: MeaningKind, saved: MeaningExpressions): Meaning
     meaning: kind.name,
     fields: {},
     items: parseItems(saved.fields["items"] ?? ""),
-    inCents: Object.values(saved.fields).some((expression) => expression.includes(" / 100.0")),
+    inCents: Object.values(saved.fields).some((expression) => expression.includes(") / ")),
     where: parseTest(saved.condition),
     test: parseTest(saved.test),
     custom: {},
@@ -132,7 +146,9 @@ export function toChoices(kind: MeaningKind, saved: MeaningExpressions): Meaning
   if (saved.condition && !choices.where) choices.custom["where"] = saved.condition;
   if (saved.test && !choices.test) choices.custom["test"] = saved.test;
 
-  for (const field of kind.fields) {
+  // The expressions of amounts depend on the currency, so it is read first.
+  const isCurrency = (field: MeaningField) => Number(field.kind === "currency");
+  for (const field of kind.fields.toSorted((a, b) => isCurrency(b) - isCurrency(a))) {
     const expression = saved.fields[field.name];
     if (expression === undefined) continue;
     const isCode = field.kind === "currency" && /^"[A-Z]{3}"$/.test(expression);

@@ -100,7 +100,7 @@ export function AmountUnitSelect({ example, choices, change }: MeaningFormProps 
         Whole units ({amount} means {formatFixed(amount, 2)})
       </option>
       <option value="cents">
-        Cents ({amount} means {formatFixed(amount / 100, 2)})
+        Cents, or the currency’s smallest unit ({amount} means {formatFixed(amount / 100, 2)})
       </option>
     </SelectField>
   );

@@ -2,7 +2,6 @@
 import { lazy, Suspense, useState } from "react";
 import { Button, ConfirmDialog, ErrorBox, MutedText, Notice, Panel } from "../../../components";
 import { RequiredSelect } from "../../../components/required-select";
-import { formatList } from "../../../format/numbers";
 import { toSentence } from "../../../format/states";
 import type { SignalType } from "../../../api/signals/catalogue";
 import {
@@ -136,10 +135,7 @@ export function PurchasesPanel({ workspace }: { workspace: string }) {
   return (
     <Panel title="Revenue">
       <div className={style.meanings}>
-        <p>
-          {formatList(select.options.map(({ label }) => label))} report purchases. Only one of them counts as revenue,
-          so that no sale is added twice.
-        </p>
+        <p>Several applications report purchases. Only one counts as revenue, so that no sale is added twice.</p>
         <div className={style.pairs}>
           <RequiredSelect {...select} hint="New goals and cards will use it. Those that exist do not change." />
         </div>

@@ -96,11 +96,13 @@ pub(super) fn build_table(plan: &CardPlan, report: &Attribution) -> Table {
     rows.push(row(total_heading(), conversions, &converted, value));
     keys.push(AxisKey::Total);
 
-    let value_column = plan
-        .card
-        .variable
-        .iter()
-        .map(|variable| plain_heading(format!("Sum of {}", strip_property_prefix(variable))));
+    let value_column = plan.card.variable.iter().map(|variable| {
+        if plan.card.measures_revenue() {
+            plain_heading("Revenue")
+        } else {
+            plain_heading(format!("Sum of {}", strip_property_prefix(variable)))
+        }
+    });
     let name = ATTRIBUTION_MODELS.iter().find(|(key, _)| *key == model);
     let window = plan.card.window.as_ref().filter(|_| plan.card.credit == Some(Credit::Every));
     let credit_note = window.map(|window| {

@@ -31,7 +31,11 @@ pub(super) fn build_table(plan: &CardPlan, report: &Retention) -> Result<Table, 
     } else {
         "customer"
     };
-    let variable = strip_property_prefix(plan.card.variable.as_deref().unwrap_or_default());
+    let variable = if plan.card.measures_revenue() {
+        "revenue".to_owned()
+    } else {
+        strip_property_prefix(plan.card.variable.as_deref().unwrap_or_default())
+    };
     let unit = plan.cohort_unit();
     let metric = format!("Cumulative {variable} per {member} by the end of each {unit}");
     let per_member = format!("Per {member}");

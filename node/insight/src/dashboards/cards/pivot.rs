@@ -10,6 +10,7 @@ use crate::dashboards::conditions::{Conditions, strip_property_prefix};
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
+use sojourn_paths::PURCHASE_ACTIVITY;
 use sojourn_paths::Property;
 use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
@@ -65,7 +66,26 @@ pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, Stri
     Ok(Table::new(result, keys, vec![metric_cell(plan, None, [None, None])]))
 }
 
+/// The usual name of the metric, if the card counts only purchases.
+fn purchase_metric_label(plan: &CardPlan) -> Option<&'static str> {
+    let card = &plan.card;
+    if card.activities != [PURCHASE_ACTIVITY] || !card.term_conditions.is_empty() {
+        return None;
+    }
+    match card.metric() {
+        Metric::Paths | Metric::Customers => Some("Buyers"),
+        Metric::Events => Some("Purchases"),
+        Metric::Sum => card.measures_revenue().then_some("Revenue before refunds"),
+        Metric::Mean => card.measures_revenue().then_some("Average order value"),
+        Metric::DropOffs | Metric::Conversion | Metric::Wait | Metric::Duration => None,
+    }
+}
+
 fn metric_label(plan: &CardPlan) -> String {
+    if let Some(label) = purchase_metric_label(plan) {
+        return label.to_owned();
+    }
+
     let variable = strip_property_prefix(plan.card.variable.as_deref().unwrap_or_default());
     let (mut label, link) = match plan.card.metric() {
         Metric::Paths => (path_noun(plan).to_owned(), "reaching"),

@@ -45,7 +45,7 @@ fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<Warn
     if purchase.once_per.is_some() {
         notes.push("each order counts once, however many signals mention it".to_owned());
     }
-    if plan.card.variable.is_some() {
+    if plan.card.measures_revenue() {
         notes.push("revenue is before refunds".to_owned());
     }
 
