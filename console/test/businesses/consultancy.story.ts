@@ -88,7 +88,7 @@ function hourPattern(time: number, timeZone: string) {
 test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 600_000 }, async () => {
   const company = {
     name: "Harbour Advisory",
-    domain: "harbour.example",
+    domain: "harbour.test",
     address: "2 Kade, Utrecht",
     colour: "#0f766e",
   };
@@ -109,7 +109,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
     start: meetingOn(count),
   });
   const win = (contact: Person, amount: number, owner = "sam") =>
-    crm("Deal won", dealRecord(contact, amount, `${owner}@harbour.example`, calendar.now()));
+    crm("Deal won", dealRecord(contact, amount, `${owner}@harbour.test`, calendar.now()));
   const pay = async (payer: Person, total: number) => {
     await books(invoicePayload(payer, "sent", total, calendar.now() - MINUTE));
     await books(invoicePayload(payer, "paid", total, calendar.now()));

@@ -66,7 +66,7 @@ async function connectApplications(business: Business) {
 }
 
 test("a software company's trials and failed payments", { tags: ["slow"], timeout: 600_000 }, async () => {
-  const company = { name: "Plotline", domain: "plotline.example", address: "8 Quay Street, Leeds", colour: "#4338ca" };
+  const company = { name: "Plotline", domain: "plotline.test", address: "8 Quay Street, Leeds", colour: "#4338ca" };
   const business = await openBusiness(company);
   const { calendar, user } = business;
   const { stripe, segment } = await connectApplications(business);

@@ -40,7 +40,7 @@ export function inviteeEvent(type: "created" | "canceled", booking: Booking, tim
         start_time: formatTime(start),
         end_time: formatTime(start + 1_800_000),
         location: { type: "zoom", status: "pushed", join_url: `https://zoom.example/j/${id}` },
-        event_memberships: [{ user: "https://api.calendly.com/users/HOST", user_email: "sam@harbour.example" }],
+        event_memberships: [{ user: "https://api.calendly.com/users/HOST", user_email: "sam@harbour.test" }],
       },
     },
   };
