@@ -19,6 +19,7 @@ mod loan;
 mod meanings;
 mod order;
 mod oversized;
+mod past_orders;
 mod preset_people;
 mod preset_profiles;
 mod preset_sequences;

@@ -128,6 +128,8 @@ impl ExportRows {
 
         let values = self.layout.order_values(order)?;
         let number = self.required(&values, "number")?;
+        // A row of totals is not an order that lacks a customer.
+        self.required(&values, "id")?;
         if let Some(reason) = self.reason_to_leave_out(&values) {
             count_left_out(&mut self.summary, reason);
             return Ok(None);

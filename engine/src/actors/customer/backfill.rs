@@ -42,7 +42,6 @@ pub(super) async fn duplicate_receipt(
     let moment = Moment::for_signal(signal, state.next_decision_time());
     Ok(scan.collector.is_found.then(|| v1::Receipt {
         duplicate: true,
-        no_match: false,
         position: None,
         ..state.unrecorded_receipt(sent, moment, &[])
     }))

@@ -1,0 +1,125 @@
+//! A shop's exports meet its webhooks: each order counts once, for the same customer, and starts
+//! nothing.
+
+use crate::support::senders::post;
+use crate::support::{ensure_contains, now, publish};
+use anyhow::{Context, Result, ensure};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::hmac;
+use serde_json::{Value, json};
+use sojourn_chaos_tests::process::{Server, Setup};
+
+const SECRET: &str = "0123456789abcdef";
+/// Its timer would still be ahead for an order from last week.
+const REVIEW_JOURNEY: &str = "
+journey: review
+entry: [{ on: shopify.orders.create }]
+stages:
+  - { stage: waiting, transitions: [{ after: 30d, to: asked }] }
+  - { stage: asked, end: done }
+";
+const WIN_BACK_JOURNEY: &str = "
+journey: win_back
+entry: [{ joins: lapsed }]
+stages: [{ stage: asked, end: done }]
+";
+
+fn save(server: &Server, name: &str, text: &str) -> Result<String> {
+    let path = server.scratch().join(name);
+    std::fs::write(&path, text)?;
+    Ok(path.display().to_string())
+}
+
+async fn run(server: &Server, line: &str) -> Result<Value> {
+    server.commands().json(&Vec::from_iter(line.split(' '))).await
+}
+
+async fn deliver_order(url: &str, order: &Value) -> Result<()> {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
+    let signature = BASE64_STANDARD.encode(hmac::sign(&key, order.to_string().as_bytes()));
+    let headers = [
+        ("x-shopify-topic", "orders/create"),
+        ("x-shopify-event-id", signature.as_str()),
+        ("x-shopify-hmac-sha256", signature.as_str()),
+    ];
+    post(url, &headers, order).await?.with_status(200).map(drop)
+}
+
+/// An export of orders, each given as its ID, its buyer, its age in days and its total.
+fn export(orders: &[(u64, &str, i64, &str)]) -> Result<String> {
+    let mut text =
+        "Name,Email,Accepts Marketing,Currency,Total,Created at,Lineitem name,Id".to_owned();
+    for (id, buyer, days, total) in orders {
+        let time = jiff::Timestamp::from_microsecond(now() - days * 86_400_000_000)?;
+        text += &format!("\n#{id},{buyer}@example.org,no,EUR,{total},{time},Mug,{id}");
+        text += &format!("\n#{id},{buyer}@example.org,,,,{time},Cap,");
+    }
+    Ok(text)
+}
+
+/// Saves an audience, and lists its members.
+async fn members(server: &Server, name: &str, condition: &str) -> Result<String> {
+    let file = save(
+        server,
+        "audience.yaml",
+        &format!("audience: {name}\nsettle: 0s\nwhen: '{condition}'"),
+    )?;
+    run(server, &format!("audience put {file} --wait")).await?;
+    server.commands().expect_exit(0, &["audience", "members", name]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shops_exported_orders_count_once_and_start_no_journey() -> Result<()> {
+    let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
+    let client = server.client()?;
+    run(&server, "identity put shopify_id email").await?;
+    let connect = "integration put shopify --only incoming --credential-env webhook_secret=VENDOR";
+    let url = run(&server, connect).await?["hook_url"].as_str().context("no URL")?.to_owned();
+
+    let lapsed = "happened(shopify.orders.create) && !happened(shopify.orders.create, 90d)";
+    members(&server, "lapsed", lapsed).await?;
+    publish(&client, REVIEW_JOURNEY).await?;
+    publish(&client, WIN_BACK_JOURNEY).await?;
+
+    // Ann orders as a guest. Her account, which has had no order, then takes over that record.
+    deliver_order(&url, &json!({ "id": 4, "email": "ann@example.org", "total_price": "40.00" }))
+        .await?;
+    let customers = "Customer ID,Email,Accepts Email Marketing\n'7001,ann@example.org,yes";
+    let file = save(&server, "customers.csv", customers)?;
+    let imported = run(&server, &format!("customer import {file} --yes")).await?;
+    ensure!(imported["columns"][0]["linked_identifier"] == "shopify_id", "{imported}");
+
+    let orders = [
+        (4, "ann", 0, "40.00"),
+        (3, "ann", 7, "2.50"),
+        (2, "cy", 7, "5.00"),
+        (1, "bo", 200, "9.00"),
+    ];
+    let file = save(&server, "orders.csv", &export(&orders)?)?;
+    let import = format!("signal import {file} --orders-of shopify");
+    let first = run(&server, &import).await?;
+    ensure!(first["fates"]["duplicate"] == 1 && first["fates"]["started"] == 0, "{first}");
+    let second = run(&server, &import).await?;
+    ensure!(second["fates"]["duplicate"] == 4, "{second}");
+
+    let spent = "sum(shopify.orders.create, 365d, double(signal.data.total_price)) == 42.5";
+    ensure_contains(&members(&server, "spent", spent).await?, "7001")?;
+    let ann = run(&server, "customer show shopify_id=7001").await?;
+    ensure!(ann["consent"]["state"] == "subscribed", "{ann}");
+
+    let lapsed = members(&server, "lapsed", lapsed).await?;
+    ensure!(lapsed.contains("bo@example.org") && !lapsed.contains("cy@example.org"), "{lapsed}");
+    for buyer in ["bo", "cy"] {
+        let customer = run(&server, &format!("customer show email={buyer}@example.org")).await?;
+        ensure!(customer["consent"]["state"] == "not_asked", "{customer}");
+    }
+
+    let executions = server.commands().expect_exit(0, &["execution", "list"]).await?;
+    ensure!(executions.matches("review").count() == 1, "only the webhook starts one: {executions}");
+    ensure!(!executions.contains("win_back"), "{executions}");
+
+    run(&server, "customer erase email=bo@example.org --now --yes --reason=asked").await?;
+    let words = Vec::from_iter(import.split(' '));
+    ensure_contains(&server.commands().expect_exit(1, &words).await?, "erased")
+}
