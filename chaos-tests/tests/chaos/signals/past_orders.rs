@@ -21,7 +21,7 @@ stages:
 ";
 const WIN_BACK_JOURNEY: &str = "
 journey: win_back
-entry: [{ joins: lapsed }]
+entry: [{ joins: lapsed, per_day: 100 }]
 stages: [{ stage: asked, end: done }]
 ";
 
