@@ -1,6 +1,7 @@
 //! A connected shop fills in its customers' names and consent, and an opt-out without an address
 //! raises an alert.
 
+use crate::compatibility::upgrade::start_on_fixture_with;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::post;
 use crate::support::{ensure_contains, now, publish};
@@ -180,4 +181,45 @@ async fn an_opt_out_raises_an_alert_until_its_address_arrives() -> Result<()> {
         Ok(shop.client.alerts(false).await?.is_empty().then_some(()))
     })
     .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_asked() -> Result<()> {
+    let server = start_on_fixture_with("0.5.0", Setup::default().env("VENDOR", SECRET)).await?;
+    let commands = server.commands();
+    let run = async |code: i32, line: &str| {
+        commands.expect_exit(code, &Vec::from_iter(line.split(' '))).await
+    };
+    let put = "--workspace shop integration put shopify";
+    let add = format!("{put} --only incoming --credential-env webhook_secret=VENDOR");
+    let added = commands.json(&Vec::from_iter(add.split(' '))).await?;
+    let url = added["hook_url"].as_str().context("no URL")?;
+    let stores_name = async |id: usize| -> Result<bool> {
+        let customer =
+            json!({ "id": id, "email": format!("c{id}@example.org"), "first_name": "Ann" });
+        deliver(url, now(), &("customers/create", 0, customer)).await?;
+        let show = format!("--workspace shop customer show email=c{id}@example.org");
+        let shown = commands.run(show.split(' ')).await?;
+        Ok(String::from_utf8_lossy(&shown.stdout).contains("first_name"))
+    };
+
+    let turn_on = format!("{put} --set profiles=true");
+    ensure_contains(&run(1, &turn_on).await?, "feature level 12")?;
+    run(0, "cluster upgrade --finish").await?;
+    ensure!(!run(0, "--workspace shop integration list").await?.contains("older"));
+    ensure!(!stores_name(1).await?);
+
+    let files = server.scratch().join("pulled").display().to_string();
+    run(0, &format!("--workspace shop pull {files}")).await?;
+    run(0, put).await?;
+    ensure!(!stores_name(2).await?);
+
+    run(0, &turn_on).await?;
+    ensure!(stores_name(3).await?);
+
+    // The file does not have the setting, so applying it restores the integration's own default.
+    run(0, &format!("--workspace shop apply {files}")).await?;
+    ensure!(!stores_name(4).await?);
+    Ok(())
 }
