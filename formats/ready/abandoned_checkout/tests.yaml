@@ -52,7 +52,7 @@
     customer: { email: ada@example.com }
     steps:
       - { signal: email.subscribed }
-      - ${signal checkout items=2 total currency link}
+      - ${signal checkout}
       - { after: 3d, expect: { sent: [${email.first}, ${email.second}] } }
       - ${signal checkout items=2 total currency link}
       - { after: 7d, expect: { sent: [] } }

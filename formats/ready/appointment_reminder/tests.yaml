@@ -11,7 +11,7 @@
   - test: a booking for the same day gets only the last reminder
     customer: { email: ada@example.com }
     steps:
-      - ${signal booking id=1001 start=2026-01-05T15:00:00Z title time_zone location reschedule_link}
+      - ${signal booking id=1001 start=2026-01-05T15:00:00Z}
         expect: { sent: [] }
       - { after: 5h, expect: { sent: [${email.hour}] } }
       - { after: 7d, expect: { sent: [] } }

@@ -49,5 +49,5 @@
     customer: { email: ada@example.com }
     steps:
       - { signal: email.unsubscribed }
-      - ${signal failure id=1001 total currency link}
+      - ${signal failure id=1001}
       - { after: 1h, expect: { sent: [${email.first}] } }

@@ -279,6 +279,10 @@ impl Plan<'_> {
             variables.insert("items".to_owned(), first);
             variables.insert("item_count".to_owned(), format!("size({items})"));
         }
+        // Liquid accepts null as a time zone, but fails if the variable has never been set.
+        if let Some(zone) = variables.get_mut("time_zone") {
+            *zone = expressions::or_null(zone);
+        }
         variables.insert("happened".to_owned(), "true".to_owned());
         for (name, value) in &variables {
             let from = yaml(&only_for_event(event, value));

@@ -46,6 +46,12 @@ pub(super) fn only_for_event(event: &BusinessEvent, value: &str) -> String {
     }
 }
 
+/// An expression's value, or null if that is missing or blank.
+pub(super) fn or_null(expression: &str) -> String {
+    let value = operand(expression);
+    format!("has({expression}) && {value} != \"\" ? {value} : null")
+}
+
 /// The first [`MAX_ITEMS`] of an event's items; `None` if it is unclear which list they come from.
 ///
 /// Macros cannot be nested, so the cut has to apply to the signal's own list, before it is mapped.

@@ -5,6 +5,7 @@ use crate::support::publish;
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::Setup;
+use std::collections::BTreeMap;
 
 const MEANINGS: &str = r#"
 signals:
@@ -17,10 +18,27 @@ signals:
         link: signal.data.url
   - { type: shop.ordered, means: { order.placed: { order: signal.data.id, total: double(signal.data.total), currency: GBP } } }
   - { type: shop.refunded, means: { order.refunded: { order: signal.data.order } } }
+  - type: app.trial
+    means:
+      trial.updated: { subscription: signal.data.id, trial_end: timestamp(signal.data.end), has_payment_method: signal.data.card }
+  - { type: app.quit, means: { subscription.cancelled: { subscription: signal.data.id } } }
+  - { type: app.paid, means: { payment.received: { invoice: signal.data.id } } }
+  - type: app.declined
+    means:
+      payment.failed: { invoice: signal.data.id, total: double(signal.data.due), currency: signal.data.currency, link: signal.data.url }
+  - type: diary.booked
+    means:
+      appointment.booked: { booking: signal.data.id, start: timestamp(signal.data.at), time_zone: signal.data.zone, location: signal.data.place }
+  - { type: diary.cancelled, means: { appointment.cancelled: { booking: signal.data.id } } }
+  - { type: crm.won, means: { deal.won: { deal: signal.data.id } } }
 "#;
 
+fn days(count: &str) -> BTreeMap<String, String> {
+    [("days".to_owned(), count.to_owned())].into()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_shop_creates_its_ready_journeys_and_a_new_subscriber_is_welcomed() -> Result<()> {
+async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     let client = &shop.client;
     let listed = shop.run(&["journey", "ready", "list"]).await?;
@@ -34,11 +52,17 @@ async fn a_shop_creates_its_ready_journeys_and_a_new_subscriber_is_welcomed() ->
         ("abandoned_checkout", "recipients=everyone"),
         ("review_request", "review_link=https://reviews.test/fern"),
         ("win_back", "days=60"),
+        ("birthday", "birthday=born_on"),
+        ("trial_ending", "account_link=https://fern.test/account"),
+        ("failed_payment", ""),
+        ("appointment_reminder", ""),
+        ("onboarding", "owner_email=sam@fern.test"),
     ] {
-        for _repeat in 0..2 {
-            shop.run(&["journey", "ready", "create", name, "--answer", answer]).await?;
+        let mut command = vec!["journey", "ready", "create", name];
+        if !answer.is_empty() {
+            command.extend(["--answer", answer]);
         }
-        ensure!(client.draft(&format!("{name}_2")).await?.is_none(), "{name} was created twice");
+        shop.run(&command).await?;
 
         // The server's tests also render every email.
         let draft = client.draft(name).await?.context("there is no draft")?;
@@ -50,6 +74,13 @@ async fn a_shop_creates_its_ready_journeys_and_a_new_subscriber_is_welcomed() ->
         let tried = client.try_journey(&draft.text, &draft.tests).await?;
         ensure!(tried.passed && tried.tests.len() >= 3, "{name}: {tried:?}");
     }
+
+    let again = client.create_ready_journey("win_back", days("60"), "", "test").await?;
+    ensure!((again.journey.as_str(), again.audience.as_str()) == ("win_back", "lapsed_customers"));
+    let other = client.create_ready_journey("win_back", days("120"), "", "test").await?;
+    ensure!(
+        (other.journey.as_str(), other.audience.as_str()) == ("win_back_2", "lapsed_customers_2")
+    );
     let kept = client.template("win_back_first").await?.context("the template is gone")?;
     ensure!(kept.text == own_email, "{}", kept.text);
 

@@ -2,7 +2,7 @@
 
 use crate::ready::answers::question;
 use crate::ready::events::{NO_RECORD, Relation, any_of, key_of};
-use crate::ready::text::as_clause;
+use crate::ready::text::{as_clause, link_attribute};
 use crate::ready::{Error, Plan};
 use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
 
@@ -78,7 +78,9 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
             "Only a payment stops the emails, because nothing reports that an invoice was voided.",
         );
     }
-    if !has(plan, "link") {
+    if has(plan, "link") {
+        plan.set_some("account_link", link_attribute(&plan.website()).ok());
+    } else {
         ask_account_link(plan)?;
     }
 
