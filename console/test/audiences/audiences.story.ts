@@ -154,8 +154,8 @@ test("a journey emails current and future members of an audience of Pro customer
   await chooseOption(group(panel, "Condition 1"), "Audience", "Dormant Pro");
   await chooseOption(panel, "Operator", "Is not in audience");
   await addEmail(canvas, "Miss you");
-  await user.sees("Leaves Dormant pro, if customer is not in Dormant pro");
-  await button(page, "Joins Dormant pro, up to 100 a day").click();
+  await user.sees("Leaves as soon as they leave Dormant Pro, if customer is not in Dormant Pro");
+  await button(page, "Joins Dormant Pro, up to 100 a day").click();
   await checkAccessibility(user, "builder-audience");
   await canvas.publish();
 

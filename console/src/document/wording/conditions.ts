@@ -267,6 +267,8 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
   );
 }
 
+const isPerfect = (statement = "") => /^they have (?!an? )/.test(statement);
+
 function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, nested: boolean): ConditionWords {
   const [guard, row] = items;
   const isGuard = match === "any" && items.length === 2 && guard?.kind === "row" && guard.operator === "not_set";
@@ -280,7 +282,11 @@ function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, n
   if (only && parts.length === 1) return only;
 
   const join = (form: (words: ConditionWords) => string) => {
-    const text = parts.map(form).join(match === "all" ? " and " : " or ");
+    // "They have paid and had a ticket solved" needs its subject only once.
+    const text = parts
+      .map(form)
+      .map((one, at, all) => (isPerfect(one) && isPerfect(all[at - 1]) ? one.slice("they have ".length) : one))
+      .join(match === "all" ? " and " : " or ");
     return nested ? `(${text})` : text || BLANK_PLACEHOLDER;
   };
   return {

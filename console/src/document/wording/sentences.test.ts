@@ -23,6 +23,7 @@ const root: Value = {
     item_count: { from: "size(signal.data.line_items)", on: checkout.on },
     lines: { from: `size(${checkoutStarted.fields["items"]})`, on: checkout.on },
     paid: { from: `${invoicePaid.condition} ? true : {}.unchanged`, on: "stripe.invoice.paid" },
+    refunded: { from: "true", on: "shopify.refunds.create" },
     invoiced: { from: "true", on: "stripe.invoice.paid" },
   },
   stages: [
@@ -120,6 +121,8 @@ test.each<[Value, string]>([
     { all: ["shopify.orders.create", { on: "stripe.invoice.paid", where: invoicePaid.condition }] },
     "Wait until they place an order and pay an invoice",
   ],
+  [{ idle: checkout.on, where: checkout.where, for: "1h" }, "Wait until their checkout is unchanged for 1 hour"],
+  [{ when: "vars.paid && vars.refunded" }, "Wait until they have paid an invoice and got a refund"],
   [{ when: 'customer.plan == "pro"' }, "Wait until plan is pro"],
 ])("%j reads as a wait", (transition, sentence) => expect(waitSentence(transition, wording, "second")).toBe(sentence));
 

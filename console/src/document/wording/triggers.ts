@@ -8,7 +8,7 @@ import { type SignalSelection, readSelection } from "./events";
 import { BLANK_PLACEHOLDER } from "./fields";
 import { type SignalWords, describeSelection, quotedSignal } from "./signals";
 import { atLabel, dateEntryLabel, dueLabel, waitLabel } from "./times";
-import { type RuleWording, type Wording, capitalise, uncapitalise } from "./vocabulary";
+import { type RuleWording, type Wording, capitalise, recordOf, uncapitalise } from "./vocabulary";
 
 export interface TriggerOptions {
   /** The stage that the transition leaves, whose email is "this email". */
@@ -109,6 +109,17 @@ function describeSilence(rule: Value | undefined, key: string, wording: Wording,
 
   // The filter also applies to the signal that starts the period, so it cannot be folded into the words.
   const words = describeSignalsAt(rule, key, wording, stage);
+  const [event, ...others] = words.wording.events;
+  if (
+    key === "idle" &&
+    event?.meaning.endsWith(".updated") &&
+    words.wording.signals.length === event.on.length &&
+    others.length === 0
+  ) {
+    const unchanged = `their ${recordOf(wording.vocabulary, event)} is unchanged${period}`;
+    return { ...words, sentence: capitalise(unchanged), clause: unchanged };
+  }
+
   const action = /^they (?!are )(.*)$/.exec(words.clause)?.[1];
   if (action !== undefined && since === "" && !action.includes(" happens"))
     return { ...words, sentence: `Doesn’t ${action}${period}`, clause: `they don’t ${action}${period}` };
