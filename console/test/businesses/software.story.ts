@@ -95,7 +95,7 @@ test("a software company's trials and failed payments", { tags: ["slow"], timeou
   for (const name of [...trialUsers, ...payingUsers]) {
     const traits = {
       email: addressOf(name),
-      first_name: name.toUpperCase(),
+      firstName: name.toUpperCase(),
       ...(name === "gro" && { unsubscribed: true }),
     };
     await segment([{ type: "identify", userId: `u-${name}`, traits, timestamp: new Date(now).toISOString() }]);

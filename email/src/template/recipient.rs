@@ -78,7 +78,8 @@ pub fn blank_execution(customer: &Customer, now: Time) -> Execution {
         ("previous_stage_title", "Previous stage"),
         ("application", "Application"),
         ("owner", "owner@example.org"),
-        ("url", "https://sojourn.example/"),
+        // A link to an `.example` domain would be reported as unfinished content.
+        ("url", "https://sojourn.test/"),
     ]
     .map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));
     Execution::begin(&started)

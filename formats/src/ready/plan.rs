@@ -5,6 +5,7 @@ use super::fill::Values;
 use super::recipes::Recipe;
 use super::text::{self, yaml};
 use super::{Answers, Workspace};
+use crate::meanings::SEGMENT_SOURCE;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
@@ -12,6 +13,9 @@ use std::collections::BTreeMap;
 const FULL_NAME_ONLY_PRESETS: [&str; 1] = ["stripe"];
 /// The presets whose customers may have only a full name.
 const FULL_NAME_PRESETS: [&str; 2] = ["stripe", "calendly"];
+
+/// The traits in which Segment's senders put a name. The full name is last.
+const SEGMENT_NAME_TRAITS: [&str; 3] = ["first_name", "firstName", "name"];
 
 /// A ready journey, worked out for one workspace and one set of answers.
 pub struct Plan<'w> {
@@ -158,6 +162,12 @@ impl Workspace {
         presets.filter(|preset| !preset.is_empty())
     }
 
+    /// Whether Segment is connected, but no attribute shows yet how its traits spell a name.
+    fn awaits_segment_traits(&self) -> bool {
+        let mut sources = self.meanings.sources.iter();
+        self.attributes.is_empty() && sources.any(|source| source.name == SEGMENT_SOURCE)
+    }
+
     /// The attributes with a customer's first name and full name, as far as they have or will get
     /// them. An email that read any other would come with a warning.
     pub(super) fn name_attributes(&self) -> (Option<&str>, Option<&str>) {
@@ -181,7 +191,14 @@ pub(super) fn customer_field(attribute: &str) -> String {
 
 fn greeting(workspace: &Workspace) -> String {
     let (first, full) = workspace.name_attributes();
-    let names = Vec::from_iter(first.into_iter().chain(full).map(customer_field));
-    let first_word = if full.is_some() { r#" | split: " " | first"# } else { "" };
+    let attributes = if workspace.awaits_segment_traits() {
+        SEGMENT_NAME_TRAITS.to_vec()
+    } else {
+        Vec::from_iter(first.into_iter().chain(full))
+    };
+    let has_full_name = full.is_some() || workspace.awaits_segment_traits();
+
+    let names = Vec::from_iter(attributes.into_iter().map(customer_field));
+    let first_word = if has_full_name { r#" | split: " " | first"# } else { "" };
     format!(r#"Hi {{{{ {}{first_word} | default: "there" }}}},"#, names.join(" | default: "))
 }

@@ -71,6 +71,9 @@ pub(super) async fn run(
         ..Default::default()
     };
     let response = client.publish_version(request).await?;
+    let mut new_warnings = response.problems.clone();
+    new_warnings.retain(|problem| !checked.problems.contains(problem));
+    print_server_problems(&file, &new_warnings, output);
 
     if output.json() {
         let lagging: Vec<Value> =

@@ -117,3 +117,14 @@ fn the_greeting_and_the_birthday_use_the_attributes_that_customers_have() {
     assert!(draft.text.contains(r#"customer["Date of Birth"]"#), "{}", draft.text);
     assert_tests_pass(&draft);
 }
+
+#[test]
+fn the_greeting_reads_segments_traits_before_any_have_arrived() {
+    let attributes = Default::default();
+    let company = Workspace { attributes, ..workspace(&["stripe", "segment"], "") };
+
+    let draft = draft(&company, "trial_ending", &[]);
+
+    let names = "customer.first_name | default: customer.firstName | default: customer.name";
+    assert!(draft.templates[0].text.contains(names), "{}", draft.templates[0].text);
+}
