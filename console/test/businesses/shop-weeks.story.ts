@@ -17,6 +17,7 @@ import {
   onDay,
   reviewLink,
   signUp,
+  subjects,
   switchOnFourJourneys,
   waitForEmail,
 } from "./support/shop";
@@ -281,8 +282,11 @@ test("a Shopify shop's customers get exactly the right emails", { tags: ["slow"]
   await followingWeeks(shop, store);
 
   expectLedger(shop, ledger);
-  for (const { to, text } of shop.inbox().filter(({ subject }) => !subject.includes("confirm")))
-    expect(text).toContain(`Hi ${buyer(to.split("@")[0] ?? "").firstName},`);
+  for (const { to, text } of shop.inbox().filter(({ subject }) => subject !== subjects.confirm)) {
+    const { id, firstName } = buyer(to.split("@")[0] ?? "");
+    // The guest's checkout has only a shipping address, which does not say who she is.
+    expect(text).toContain(`Hi ${id === undefined ? "there" : firstName},`);
+  }
   expect(emailsTo(shop, "eve")[0]?.text).toMatch(/2 × Boston fern.*1 × Clay pot.*Total\s+£44\.50/s);
   expect(emailsTo(shop, "fay", "checkout1")[1]?.text).toMatch(/^(?!.*(?:Boston|seeds)).*Brass mister/s);
   expect(emailsTo(shop, "max")[0]?.text).toMatch(/Order #1006.*Brass mister/s);

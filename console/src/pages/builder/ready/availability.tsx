@@ -7,6 +7,7 @@ import { Link, type Route } from "../../../routing";
 import style from "./ready.module.css";
 
 export interface ExistingJourney {
+  name: string;
   state: "on" | "off" | "draft";
   route: Route;
 }
@@ -20,8 +21,8 @@ export function useExistingJourneys(workspace: string) {
   return ({ existing: name }: ReadyJourney): ExistingJourney | undefined => {
     if (name === "") return undefined;
     const live = published.find((journey) => journey.name === name);
-    if (!live) return { state: "draft", route: { page: "builder", draft: name } };
-    return { state: live.state === JourneyState.ACTIVE ? "on" : "off", route: { page: "journey", name } };
+    if (!live) return { name, state: "draft", route: { page: "builder", draft: name } };
+    return { name, state: live.state === JourneyState.ACTIVE ? "on" : "off", route: { page: "journey", name } };
   };
 }
 
@@ -31,7 +32,7 @@ export const MeaningLinks = () => (
     <Link to={{ page: "integrations" }} className={buttonClass({ small: true })}>
       Connect an application
     </Link>
-    <Link to={{ page: "catalogue" }} className={buttonClass({ small: true, look: "quiet" })}>
+    <Link to={{ page: "catalogue" }} className={buttonClass({ small: true })}>
       Give a signal a meaning
     </Link>
   </div>

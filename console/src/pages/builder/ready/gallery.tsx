@@ -100,7 +100,10 @@ export function Gallery({ workspace }: { workspace: string }) {
               </Section>
             )}
             {others.length > 0 && (
-              <Section title="Not available yet" note="Each one says what it needs.">
+              <Section
+                title="Not available yet"
+                note="Connect an application that reports their events, or use your own signals."
+              >
                 {cards(others)}
               </Section>
             )}

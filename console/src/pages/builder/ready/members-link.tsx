@@ -1,4 +1,4 @@
-// After a journey that starts from an audience is first published, leads to the members that it does not start for.
+// Leads from a journey that starts when people join an audience to those who were members before.
 import { Journeys, useRead } from "../../../api";
 import { audienceTitle, useAudiences } from "../../../api/audiences/audience-list";
 import { itemPaths, parsePlainValue, textOf, valueAt } from "../../../document";

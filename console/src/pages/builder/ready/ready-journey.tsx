@@ -6,6 +6,7 @@ import { Button, buttonClass, Icon, LoadingSkeleton, Notice, Page, Panel, ReadRe
 import { humaniseId } from "../../../format/states";
 import { Link } from "../../../routing";
 import { type ExistingJourney, Unavailable, useExistingJourneys } from "./availability";
+import { ExistingMembersLinks } from "./members-link";
 import { Emails, Outline } from "./preview";
 import { type Answers, answersToSend } from "./questions";
 import style from "./ready.module.css";
@@ -29,6 +30,7 @@ function AlreadyCreated({ existing, createAnother }: { existing: ExistingJourney
           {existing.state === "draft" ? "Open the draft" : "View journey"}
         </Link>
         <Button onClick={createAnother}>Set up another copy</Button>
+        {existing.state === "on" && <ExistingMembersLinks journey={existing.name} />}
       </div>
     </Panel>
   );

@@ -28,7 +28,7 @@ function EnrolmentOffer({ workspace, journey, audience: name }: EnrolmentOfferPr
     <div className={style.offer}>
       <p>
         <b>{pluralise(audience.members, "customer is", "customers are")}</b> already in {link}. The journey starts only
-        for people who join from now on, unless you enrol the others.
+        for people who join from now on, so existing members get nothing unless you enrol them.
       </p>
       <Button needs="executions.act" onClick={() => setOpen(true)}>
         Enrol {pluralise(audience.members, "existing member")}…

@@ -1,0 +1,65 @@
+// The gallery's other paths: warnings, editing first, a journey that exists, and the examples.
+import { expect, test } from "vitest";
+import { openBusiness, workspace } from "../businesses/support/business";
+import { galleryCard, openGallery } from "../businesses/support/gallery";
+import { button, field } from "../support/canvas";
+import { expectFitsPhone } from "../support/screens";
+
+/** Its website is on a domain for samples, which the checks of an email warn about. */
+const company = { name: "Moss", domain: "moss.example", address: "3 Kiln Road, York", colour: "#b4451f" };
+
+test("a warning keeps a ready journey a draft until it is accepted", { tags: ["slow"] }, async () => {
+  const { user, server } = await openBusiness(company);
+  const { page } = user;
+  const live = async () => (await server.api.journeys.list({ workspace })).journeys.map(({ name }) => name);
+  const drafts = async () => (await server.api.journeys.listDrafts({ workspace })).drafts.map(({ journey }) => journey);
+
+  await user.link("Choose a journey").click();
+  await galleryCard(user, "Welcome series").waitFor();
+  expect(await user.accessibilityViolations()).toEqual([]);
+  await expectFitsPhone(user, "gallery");
+  await user.link("Welcome series").click();
+  await button(page, "Switch on").click();
+  await user.sees(/the link to https:\/\/moss\.example is a sample/);
+  expect([await live(), await drafts()]).toEqual([[], ["welcome_series"]]);
+  await expectFitsPhone(user, "ready-journey");
+
+  await button(page, "Switch on anyway").click();
+  await user.sees("Welcome series is on");
+  expect([await live(), await drafts()]).toEqual([["welcome_series"], []]);
+  await page.reload();
+  await user.sees("This journey is already on");
+  expect(await button(page, "Switch on").count()).toBe(0);
+  expect(user.errors).toEqual([]);
+});
+
+test("a ready journey or an example opens as a draft", { tags: ["slow"] }, async () => {
+  const { user, server } = await openBusiness({ ...company, domain: "moss.test" });
+  const { page } = user;
+  const settings = { company: { name: company.name, address: company.address } };
+  await server.api.workspaces.update({ workspace, settings, actor: "Kim" });
+
+  await user.open(`/w/${workspace}/new-journey/welcome_series`);
+  const website = field(page, "Your website (optional)");
+  await website.fill("not a link");
+  await website.and(page.locator("[aria-invalid=true]")).waitFor();
+  expect(await button(page, "Switch on").isDisabled()).toBe(true);
+  await website.fill("moss.test/shop");
+  await button(page, "Edit it first").click();
+  await button(page, "No problems").waitFor();
+  const { templates } = await server.api.templates.list({ workspace });
+  const first = await server.api.templates.preview({
+    workspace,
+    name: templates.find(({ name }) => name.endsWith("hello"))?.name,
+  });
+  expect(first.email?.html).toContain('href="https://moss.test/shop"');
+  expect((await server.api.journeys.list({ workspace })).journeys).toEqual([]);
+
+  await user.open("/");
+  await openGallery(user);
+  await galleryCard(user, "Welcome series").getByText("Draft").waitFor();
+  await user.button(/^Webinar/).click();
+  await page.getByRole("heading", { level: 1, name: "Webinar" }).waitFor();
+  await user.sees(/^\d+ tests? pass/);
+  expect(user.errors).toEqual([]);
+});
