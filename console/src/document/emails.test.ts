@@ -18,3 +18,11 @@ test("a journey's emails are listed once each, with the values that are known in
     ["Soon", { topic: "Ferns" }],
   ]);
 });
+
+test("an email to the owner or an internal one is for staff", () => {
+  const enter = [{ to: "owner" }, { to: "sales@fern.test", internal: true }, { to: "{{ customer.email }}" }].map(
+    (recipient, index) => ({ email: { ...recipient, template: `email_${index}` } }),
+  );
+  const emails = journeyEmails(parsePlainValue(JSON.stringify({ stages: [{ stage: "won", enter }] })) ?? null);
+  expect(emails.map(({ isForStaff }) => isForStaff)).toEqual([true, true, undefined]);
+});

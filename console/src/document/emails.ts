@@ -11,6 +11,8 @@ export interface JourneyEmail {
   html: string;
   /** The variables whose values are known before it is sent. */
   vars: ValueMap;
+  /** Set if it goes to a colleague, who needs no unsubscribe link. */
+  isForStaff?: boolean;
 }
 
 export const isComputed = (value: Value) => /\{[{%]/.test(textOf(value));
@@ -40,6 +42,7 @@ export function journeyEmails(journey: Value, entryData: Value = null): JourneyE
       text: textOf(action["text"]),
       html: textOf(action["html"]),
       vars: Object.fromEntries([...given].filter(([, value]) => !isComputed(value))),
+      ...((action["to"] === "owner" || action["internal"] === true) && { isForStaff: true }),
     };
   });
   return [...new Map(emails.map((email) => [JSON.stringify(email), email])).values()];

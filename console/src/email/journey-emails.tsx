@@ -61,7 +61,9 @@ async function reviewAction(
   try {
     const request = { workspace, name, text, vars: JSON.stringify(vars), journeyText, useExamples };
     const { email, ...rest } = await reviewEmail(request, signal);
-    return { ...rest, email: email && subject ? { ...email, subject: fillWithSamples(subject) } : email };
+    // The server previews every template as marketing email.
+    const warnings = rest.warnings.filter((warning) => !(action.isForStaff && warning.includes("(unsubscribe:)")));
+    return { ...rest, warnings, email: email && subject ? { ...email, subject: fillWithSamples(subject) } : email };
   } catch (error) {
     if (toApiError(error).cause !== "not_found") throw error;
     return { error: "its template has not been saved", warnings: [] };
