@@ -12,8 +12,6 @@ const ExampleList = lazy(() => import("../starters/examples"));
 
 const THUMBNAIL_VIEWPORT_PIXELS = 640;
 
-const businessTitles: Record<string, string> = { shop: "Shops", software: "Software", services: "Services" };
-
 const existingTags: Record<ExistingJourney["state"], ReactNode> = {
   on: (
     <Tag tone="good" icon="check">
@@ -29,7 +27,7 @@ const existingTags: Record<ExistingJourney["state"], ReactNode> = {
 };
 
 function Card({ journey, existing }: { journey: ReadyJourney; existing: ExistingJourney | undefined }) {
-  const { name, title, description, business, unavailable } = journey;
+  const { name, title, description, unavailable } = journey;
   const [email] = journey.emails;
   return (
     <li className={style.card}>
@@ -45,7 +43,7 @@ function Card({ journey, existing }: { journey: ReadyJourney; existing: Existing
           <h3>
             <Link to={{ page: "new-journey", name }}>{title}</Link>
           </h3>
-          {existing ? existingTags[existing.state] : <span className={style.business}>{businessTitles[business]}</span>}
+          {existing && existingTags[existing.state]}
         </div>
         <p>{description}</p>
       </div>
