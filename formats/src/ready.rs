@@ -5,6 +5,7 @@
 //! workspace, and [`Plan::draft`] fills in the files. The result is an ordinary journey.
 
 mod answers;
+mod attributes;
 mod draft;
 mod events;
 mod expressions;

@@ -8,6 +8,7 @@
 //! | `order.on`, `order.where` | The keys of a rule |
 //! | `order.FIELD`, `order.item_count` | The definition of a variable that follows the field |
 //! | `order.happened` | That of a variable which becomes true |
+//! | `order.has_variants` | Only that its items can have variants |
 //! | `order.source` | The application's name, as HTML |
 
 use super::answers::{choice, question};
@@ -276,6 +277,8 @@ impl Plan<'_> {
         if let Some(items) = variables.remove("items")
             && let Some(first) = first_items(&items)
         {
+            let has_variants = items.contains("variant") || !items.contains(".map(");
+            self.set_if(&format!("{role}.has_variants"), has_variants);
             variables.insert("items".to_owned(), first);
             variables.insert("item_count".to_owned(), format!("size({items})"));
         }

@@ -1,7 +1,7 @@
 //! The ready journeys that need no connected application.
 
 use crate::ready::answers::{choice, question};
-use crate::ready::plan::customer_field;
+use crate::ready::attributes::customer_field;
 use crate::ready::text::{literal, yaml};
 use crate::ready::{Error, Plan};
 use sojourn_proto::v1::ReadyQuestion;
