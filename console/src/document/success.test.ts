@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { journeyFromJson } from "./model";
-import { canConvert, parseAmount, printAmount, signalGoalLabel } from "./success";
+import { canConvert, parseAmount, printAmount } from "./success";
+import { signalGoalLabel } from "./wording/sentences";
 import { emptyVocabulary } from "./wording/vocabulary";
 
 function journeyWith(keys: object) {

@@ -68,7 +68,7 @@ test("an application is connected from a preset, and the builder offers its sign
   await fillField(builder.panel, "To", "{{ customer.phone }}");
   await builder.user.sees(/needs the input text/);
   await fillField(builder.panel, "Text", "Thank you");
-  await button(builder.page, "Send SMS").click();
+  await builder.addBlock("Send SMS");
   await fillField(builder.panel, "Text", "It’s on its way, {{ customer.name }}");
   await builder.user.sees(/21 characters, 1 segment with sample values\. Special characters \(’\)/);
   await builder.publish();

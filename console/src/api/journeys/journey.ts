@@ -1,7 +1,7 @@
 // Loads and parses published journey versions. A version never changes, so it is fetched once.
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { type Journey, type Stage, journeyFromJson } from "../../document/model";
+import type { Journey, Stage } from "../../document/model";
 import { humaniseId } from "../../format/states";
 import { call } from "../core/client";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
@@ -26,7 +26,11 @@ export function useJourneys(
     queries: wanted.map(({ name, version }) => ({
       queryKey: ["journey text", workspace, name, version],
       queryFn: async ({ signal }: { signal: AbortSignal }) => {
-        const { values } = await call(Journeys.method.get, { workspace, journey: name, version, values: true }, signal);
+        // The model and its sentences are imported on demand, so that they are not part of the first download.
+        const [{ values }, { journeyFromJson }] = await Promise.all([
+          call(Journeys.method.get, { workspace, journey: name, version, values: true }, signal),
+          import("../../document/model"),
+        ]);
         return journeyFromJson(values) ?? null;
       },
       staleTime: Number.POSITIVE_INFINITY,

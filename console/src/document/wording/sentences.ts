@@ -3,6 +3,7 @@
  * that cannot be put into words is called "a custom condition".
  */
 import { actionKindOf, actionPaths } from "../actions";
+import { spellOutDuration } from "../duration";
 import type { Value } from "../nodes";
 import { humaniseId } from "../ids";
 import { actionResultName } from "../results";
@@ -77,6 +78,20 @@ export const goalSentence = (goal: Value | undefined, wording: Wording) => descr
 
 /** Follows a number or a share of customers: "placed an order within 10 days". */
 export const goalAchievement = (goal: Value | undefined, wording: Wording) => describeGoal(goal, wording).past;
+
+interface SignalGoal {
+  on: readonly string[];
+  condition: string;
+  within: string;
+}
+
+/** "Order placed within 7 days of the entry, if total is more than 0". `start` is the event that starts the period. */
+export function signalGoalLabel({ on, condition, within }: SignalGoal, start: string, wording: Wording) {
+  const period = within === "" ? `at any time after ${start}` : `within ${spellOutDuration(within)} of ${start}`;
+  const signals = describeSignals(readGoalSelection(on, condition, wording.vocabulary.events), wording);
+  const filter = allConditionsClause([signals.filter], signals.wording, true);
+  return `${signals.sentence} ${period}${filter && `, if ${filter}`}`;
+}
 
 /** Whether a rule's sentence leaves something to its expression, which the page should then offer under Advanced. */
 export const hasCustomCondition = (rule: Value | undefined, wording: Wording, stage?: string) =>

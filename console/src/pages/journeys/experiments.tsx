@@ -7,7 +7,7 @@ import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { useLongReport } from "../../api/analytics/long-reports";
 import { useWording } from "../../api/signals/wording";
-import { signalGoalLabel } from "../../document/success";
+import { signalGoalLabel } from "../../document/wording/sentences";
 import { ExperimentMetrics, BaselineComparison, areMetricsComputed } from "./experiment-metrics";
 import style from "./experiments.module.css";
 

@@ -8,7 +8,7 @@ import { type Column, MutedText, Notice, Panel, ReadResult, Table } from "../../
 import { spellOutDuration } from "../../document/duration";
 import type { Journey } from "../../document/model";
 import { fillWithSamples } from "../../document/samples";
-import { signalGoalLabel } from "../../document/success";
+import { signalGoalLabel } from "../../document/wording/sentences";
 import { formatMoney, formatRevenue } from "../../format/money";
 import { formatNumber, formatPercent, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";

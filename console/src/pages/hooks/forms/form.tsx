@@ -149,7 +149,8 @@ const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse
     {!subscribes(form.hook.form) && (
       <Notice tone="warn">
         <b>People who sign up here stay unconfirmed, so broadcasts skip them.</b> Unless one of your journeys asks them
-        to confirm, edit the form and tick “Send a confirmation email” or “Subscribe at once”.
+        to confirm, edit the form, open “Confirmation and protection”, and tick “Send a confirmation email” or
+        “Subscribe at once”.
       </Notice>
     )}
     {details.warnings.map((warning) => (
