@@ -132,7 +132,7 @@ pub struct DemoArgs {
     #[arg(long)]
     open: bool,
     /// Number of sample customers
-    #[arg(long, value_name = "N", default_value_t = 3_000, value_parser = clap::value_parser!(u32).range(0..=100_000))]
+    #[arg(long, value_name = "N", default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(0..=100_000))]
     customers: u32,
     /// Exit after loading the sample data instead of leaving the server running
     #[arg(long)]

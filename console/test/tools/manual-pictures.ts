@@ -209,7 +209,7 @@ test("editor", async () => {
 });
 
 test("readme", async () => {
-  const demo = await startDemo(3_000);
+  const demo = await startDemo(2_000);
   onTestFinished(() => demo.stop());
   const pictures = [
     {

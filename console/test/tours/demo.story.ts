@@ -54,6 +54,28 @@ test("every demo journey's diagram opens at a readable size, with signal titles 
   expect(user.errors).toEqual([]);
 });
 
+test("the shop's pages open on revenue and designed emails, without a warning or markup", async () => {
+  const user = await visit("");
+  const main = user.page.locator("main");
+  const pages = {
+    "": /Revenue from journeys\s+£[\d,]+\.\d\d/,
+    "journeys/abandoned_checkout": /Revenue\s+£[\d,]+\.\d\d/,
+    "journeys/welcome_series": /Revenue\s+£[\d,]+\.\d\d/,
+    "journeys/review_request": /How was your order\?/,
+    "broadcasts/shop_news": /Revenue\s+£[1-9][\d,]*\.\d\d/,
+    analytics: /Revenue in 30 days\s+£[1-9]/,
+    "templates/abandoned_checkout_first": /Return to checkout/,
+    "templates/shop_news": /Shop the reading corner/,
+  };
+  for (const [address, content] of Object.entries(pages)) {
+    await expectNoSmallText(user, address, "main");
+    await expect.poll(() => main.innerText(), { message: address }).toMatch(content);
+    expect(await main.innerText(), address).not.toMatch(/\{[{%]|&\w+;|\b(?:vars|signal|item)\.\w|is a sample|^Note:/m);
+    expect(await main.getByRole("alert").allInnerTexts(), address).toEqual([]);
+  }
+  expect(user.errors).toEqual([]);
+});
+
 test("the path map and the navigation fit the window in the demo workspace", async () => {
   const user = await visit("paths");
   const { page } = user;

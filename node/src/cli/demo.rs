@@ -159,7 +159,7 @@ async fn load_sample_data(
 /// Prints a line for each journey, and returns the total number of entries.
 async fn print_summary(client: &Client) -> Result<u64, Error> {
     let row = |journey: &str, entered: &str, active: &str, rate: &str| {
-        print_line(&format!("  {journey:<16}{entered:>8}{active:>13}  {rate}"));
+        print_line(&format!("  {journey:<20}{entered:>8}{active:>13}  {rate}"));
     };
     print_line("");
     row("Journey", "Entered", "In progress", "Conversion rate");
@@ -173,10 +173,11 @@ async fn print_summary(client: &Client) -> Result<u64, Error> {
             .map(|outcome| outcome.count)
             .sum();
         let entered = report.started;
-        let rate = match (100 * converted + entered / 2).checked_div(entered) {
-            Some(percent) => format!("{percent} % ({converted} of {entered})"),
-            None => "-".to_owned(),
-        };
+        let rate =
+            match (100 * converted + entered / 2).checked_div(entered).filter(|_| converted > 0) {
+                Some(percent) => format!("{percent} % ({converted} of {entered})"),
+                None => "-".to_owned(),
+            };
         row(&journey.name, &entered.to_string(), &report.active.to_string(), &rate);
         entries += entered;
     }

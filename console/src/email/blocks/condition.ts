@@ -62,7 +62,18 @@ export function parseCondition(condition: string): ConditionRule | undefined {
     .find((rule) => printCondition(rule) === condition);
 }
 
-export function describeCondition(condition: string): string {
+/** Puts a rule into words, or a plain comparison with a number, which ready journeys use. */
+function describeRule(condition: string): string | undefined {
   const rule = parseCondition(condition);
-  return rule ? `${fieldTitle(rule.field)} ${rule.comparison} ${rule.value}`.trim() : fieldTitle(condition);
+  if (rule) return `${fieldTitle(rule.field)} ${rule.comparison} ${rule.value}`.trim();
+
+  const [field = "", operator, value = "", ...rest] = condition.split(" ");
+  const isPlain = new RegExp(`^(?:${VALUE_PATH_PATTERN})$`).test(field) && isNumber(value) && rest.length === 0;
+  if (!isPlain || (operator !== ">" && operator !== "<")) return undefined;
+  return `${fieldTitle(field)} is ${operator === ">" ? "more" : "less"} than ${value}`;
+}
+
+export function describeCondition(condition: string): string {
+  const parts = condition.split(" and ").map(describeRule);
+  return describeRule(condition) ?? (parts.includes(undefined) ? fieldTitle(condition) : parts.join(" and "));
 }

@@ -103,11 +103,13 @@ export function RevenuePanel({ workspace, broadcast }: { workspace: string; broa
         {isLoaded && !isComplete && !needsSource && (
           <MutedText>Choose the signal that records a purchase, and its amount.</MutedText>
         )}
-        <div className={style.pair}>
-          {selects.map((select) => (
-            <RequiredSelect key={select.label} {...select} />
-          ))}
-        </div>
+        {selects.length > 0 && (
+          <div className={style.pair}>
+            {selects.map((select) => (
+              <RequiredSelect key={select.label} {...select} />
+            ))}
+          </div>
+        )}
         {isLoaded && !purchase && !needsSource && <MeaningHint />}
       </div>
     </Panel>

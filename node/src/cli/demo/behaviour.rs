@@ -14,6 +14,9 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
+/// The signal type that starts the ready journey for abandoned checkouts.
+pub(super) const CHECKOUT: &str = "shop.checkout.updated";
+
 /// Marketing channels, with the share of their enquiries that lead to a viewing.
 const CHANNELS: [(&str, f64); 6] = [
     ("Search", 0.68),
@@ -40,9 +43,9 @@ pub(super) fn past_customer_scripts(count: usize, now: i64) -> Vec<CustomerScrip
             8 => customer.play_viewing_due_for_reminder(),
             9 => customer.play_setup_due_for_reminder(),
             10..13 => customer.play_buyer_about_to_lapse(),
-            13..15 => customer.play_buyer_due_for_review_request(),
-            n @ 15..22 => customer.subscribe_recently(n == 15),
-            n @ 22..31 => customer.abandon_checkout_recently(n < 24),
+            n @ 13..15 => customer.play_buyer_due_for_review_request(n == 13),
+            15..19 => customer.subscribe_recently(number % 800 == 15),
+            n @ 19..28 => customer.abandon_checkout_recently(n < 21),
             _ => {
                 customer.at = calendar::random_arrival_time(&mut customer.rng, now);
                 customer.play_random_scenario();

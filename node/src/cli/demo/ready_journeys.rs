@@ -1,7 +1,7 @@
 //! Switches on the shop's ready journeys, as a user would in the gallery.
 
 use super::workspace::ACTOR;
-use sojourn_sdk::{Client, Error, wire};
+use sojourn_sdk::{Client, Command, Error, ExecutionRef, Identifier, wire};
 
 /// Each ready journey, with the answers to its questions.
 const SHOP_JOURNEYS: [(&str, &[(&str, &str)]); 3] = [
@@ -12,6 +12,10 @@ const SHOP_JOURNEYS: [(&str, &[(&str, &str)]); 3] = [
         &[("recipients", "everyone"), ("review_link", "https://acme-home.test/reviews")],
     ),
 ];
+
+/// The moves in [`remind_of_checkouts`] are no reason for an alert.
+const ALERT_SETTINGS: &str =
+    "rules: [{ kind: overrides, subject: abandoned_checkout, disabled: true }]\n";
 
 /// Creates and publishes the journeys. The workspace must already have its brand and meanings.
 pub(super) async fn switch_on(client: &Client) -> Result<(), Error> {
@@ -29,6 +33,23 @@ pub(super) async fn switch_on(client: &Client) -> Result<(), Error> {
         };
         client.publish_version(request).await?;
         client.delete_draft(&created.journey, None, ACTOR).await?;
+    }
+
+    let alerts = vec![("alerts.yaml".to_owned(), ALERT_SETTINGS.to_owned())];
+    sojourn_cli::apply_files(client, alerts, ACTOR, "Sample data").await
+}
+
+/// Skips the wait of the customers who left a checkout hours ago. It would otherwise begin only now,
+/// and importing their checkouts as history would leave them out of the goal.
+pub(super) async fn remind_of_checkouts(client: &Client, emails: Vec<String>) -> Result<(), Error> {
+    for email in emails {
+        let execution = ExecutionRef::Latest {
+            customer: Identifier::new("email", email),
+            journey: "abandoned_checkout".to_owned(),
+            instance: None,
+        };
+        let command = Command::new(ACTOR, "The checkout was left before the demo started");
+        client.override_(&execution, "reminded", true, &command).await?;
     }
     Ok(())
 }

@@ -77,12 +77,16 @@ pub(super) async fn install_sample_company(
 
     let now = calendar::now();
     let mut stories = behaviour::past_customer_scripts(customers, now);
+    let checking_out = stories.iter().filter(|story| story.has_step(behaviour::CHECKOUT));
+    let checking_out = Vec::from_iter(checking_out.map(|story| story.person.email.clone()));
+
     let pasts: Vec<Vec<Signal>> =
         stories.iter_mut().map(|story| story.take_past_signals(now)).collect();
     stream::iter(pasts)
         .map(Ok)
         .try_for_each_concurrent(CONCURRENT_CUSTOMERS, |signals| send_all(client, signals))
         .await?;
+    super::ready_journeys::remind_of_checkouts(client, checking_out).await?;
 
     // Journeys' emails take priority over newsletters, so they have been sent by the end of these.
     super::broadcast::send_all(client, customers).await?;

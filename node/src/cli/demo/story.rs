@@ -43,6 +43,11 @@ impl CustomerScript {
         CustomerScript { person, steps: steps.into(), imminent, in_german, sent: 0 }
     }
 
+    /// Whether a signal of this type has yet to be sent.
+    pub fn has_step(&self, kind: &str) -> bool {
+        self.steps.iter().any(|step| step.kind == kind)
+    }
+
     /// Removes the steps up to `now` and returns their signals: history first, then the recent
     /// ones.
     pub fn take_past_signals(&mut self, now: i64) -> Vec<Signal> {

@@ -3,10 +3,11 @@
 //! Imported history sends no email, and a goal counts only what follows one. The revenue of the ready
 //! journeys and the newsletter therefore comes from orders that are placed just after the demo starts.
 
-use super::ScriptBuilder;
+use super::{CHECKOUT, ScriptBuilder};
 use crate::cli::demo::calendar::{DAY, HOUR, MINUTE};
 use crate::cli::demo::products::{self, Product};
 use crate::cli::demo::story::ScriptStep;
+use rand::RngExt as _;
 use serde_json::{Value, json};
 
 /// How long after an order the ready journey asks for a review.
@@ -29,7 +30,7 @@ impl ScriptBuilder {
         let product = self.pick_product();
         let mut checkout = products::purchase_data(product, self.number);
         checkout["url"] = json!(format!("https://acme-home.test/checkout/{}", self.number));
-        self.send("shop.checkout.updated", checkout);
+        self.send(CHECKOUT, checkout);
         product
     }
 
@@ -40,9 +41,8 @@ impl ScriptBuilder {
     }
 
     fn order_after_first_emails(&mut self, product: &Product) {
-        let resumes_at = std::mem::replace(&mut self.at, self.now + 1);
+        self.at = self.now + 1;
         self.place_order(product).responds_to_email = true;
-        self.at = resumes_at;
     }
 
     pub(super) fn go_shopping(&mut self) {
@@ -72,12 +72,8 @@ impl ScriptBuilder {
     /// Some buyers subscribe with their first order, and a few ask for their money back.
     fn follow_up_order(&mut self, order_id: &Value) {
         let is_subscribed = self.steps.iter().any(|step| step.kind == "email.subscribed");
-        if self.number.is_multiple_of(7) && !is_subscribed {
+        if self.number.is_multiple_of(5) && !is_subscribed {
             self.send_without_data("email.subscribed").imported = true;
-            if self.number.is_multiple_of(77) && self.at < self.now - 3 * DAY {
-                let product = self.pick_product();
-                self.order_after_first_emails(product);
-            }
         } else if self.number % 23 == 1 {
             let refund = json!({ "order_id": order_id });
             self.wait(2 * DAY, 9 * DAY).send("shop.order.refunded", refund).imported = true;
@@ -102,8 +98,14 @@ impl ScriptBuilder {
         self.order_just_under(30 * DAY);
     }
 
-    pub(super) fn play_buyer_due_for_review_request(&mut self) {
+    /// The buyer has also subscribed, and may order again after the newsletter.
+    pub(super) fn play_buyer_due_for_review_request(&mut self, orders_again: bool) {
         self.order_just_under(REVIEW_DELAY);
+        self.send_without_data("email.subscribed");
+        if orders_again {
+            let product = self.pick_product();
+            self.order_after_first_emails(product);
+        }
     }
 
     /// Places an order that will have this age just after the demo starts.
@@ -128,10 +130,7 @@ impl ScriptBuilder {
     /// Leaves a checkout long enough ago for its first reminder to be due.
     pub(super) fn abandon_checkout_recently(&mut self, orders: bool) {
         self.imminent = true;
-        self.at -= 70 * HOUR;
-        for _ in 0..3 {
-            self.wait(0, 22 * HOUR);
-        }
+        self.at -= self.rng.random_range(2 * HOUR..70 * HOUR);
         let product = self.start_checkout();
         if orders {
             self.order_after_first_emails(product);

@@ -1,4 +1,4 @@
 audience: newsletter
 title: Newsletter subscribers
-description: Signed up for the shop's newsletter.
-when: happened(email.subscribed)
+description: Subscribed to the shop's newsletter at least a day ago.
+when: happened(email.subscribed) && !happened(email.subscribed, 1d)
