@@ -44,9 +44,9 @@ const guidePictures: Record<string, Picture> = {
     height: 640,
   },
   "cart-journey.png": {
-    address: "journeys/cart",
+    address: "journeys/cart#as=drawing",
     prepare: (user) => user.sees("skipped"),
-    parts: (page) => [page.locator("[data-box], [data-stage], .react-flow__viewport path")],
+    parts: (page) => [page.locator("[data-stage], .react-flow__viewport path")],
   },
   "win-back-audience.png": {
     address: "audiences/inactive#customer=cleo@example.com",
