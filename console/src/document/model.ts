@@ -220,7 +220,7 @@ function parseStage(item: BranchItem, path: Path): Stage | undefined {
 function parseSplitGroup(item: BranchItem, path: Path, number: number): Transition {
   const textAtKey = (key: string) => scalarText(childNode(item.value, key)) ?? "";
   const group = textAtKey("group");
-  const label = `${humaniseId(group) || "…"}: ${textAtKey("share") || "…"}%${textAtKey("holdout") === "true" ? ", holdout" : ""}`;
+  const label = `${humaniseId(group) || "…"}: ${textAtKey("share") || "…"}%${textAtKey("holdout") === "true" && group !== "holdout" ? ", holdout" : ""}`;
   const to = textAtKey("to");
   return {
     span: itemSpan(item),

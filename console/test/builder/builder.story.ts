@@ -135,9 +135,9 @@ describe("the builder", () => {
     await page.keyboard.press("ArrowLeft");
     await page.keyboard.press("Shift+ArrowDown");
     await page.keyboard.press("Shift+ArrowDown");
-    await waitForSelection(/^2, Time: No email.opened/);
+    await waitForSelection(/^2, Time: Doesn’t open an email/);
     await page.keyboard.press("Alt+ArrowUp");
-    await waitForSelection(/^1, Time: No email.opened/);
+    await waitForSelection(/^1, Time: Doesn’t open an email/);
     await page.keyboard.press("n");
     await waitForSelection("New stage");
     await page.keyboard.press("F2");

@@ -39,7 +39,7 @@ export const stepsCanvas = (page: Page) => page.locator("[data-steps]");
 
 /** The title of a card on the canvas of steps, or one of its lines or answers. */
 export const stepButton = (page: Page, name: string | RegExp) =>
-  stepsCanvas(page).getByRole("button", { name, exact: true });
+  stepsCanvas(page).getByRole("button", { name, exact: true }).and(page.locator(":not([data-gap], [data-figure] *)"));
 
 export async function openAdvanced(page: Page) {
   const details = sidePanel(page).locator("details", { has: page.locator("> summary", { hasText: "Advanced" }) });

@@ -4,7 +4,7 @@ import { type Branch, type Flow, type FlowBox, type Fork, isChoice } from "./flo
 const MAX_CARD_WIDTH = 380;
 const MIN_CARD_WIDTH = 248;
 /** The width of a branch that has only labels and an end. */
-const NARROW_WIDTH = 148;
+const NARROW_WIDTH = 160;
 const COLUMN_SPACING = 20;
 const ROW_SPACING = 8;
 /** The distance between a fork's horizontal line and the boxes above and below it. */

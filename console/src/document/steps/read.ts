@@ -183,7 +183,7 @@ class FlowReader {
 
     const lines = allEnd ? endings.slice(0, -1) : endings;
     // A question takes the first answer that fits, so its answers must stay in order.
-    return kind === "question" ? lines.filter(({ way }, index) => way === ways[index] || way.otherwise) : lines;
+    return kind === "question" ? lines.filter(({ way }, index) => way === ways[index]) : lines;
   }
 }
 

@@ -12,6 +12,7 @@ import {
   exitSentence,
   waitSentence,
 } from "../wording/sentences";
+import { waitLabel } from "../wording/times";
 import { capitalise, uncapitalise } from "../wording/vocabulary";
 import { type ActionStep, type ChoiceStep, type FlowStep, type OpenEnd, type TriggerStep } from "./flow";
 import { awaitsResult, findStageByName, leavesAtOnce } from "./stages";
@@ -113,7 +114,19 @@ function describeAction({ stage, action }: ActionStep, { root = null }: Wording,
   return { kind, title: detail ?? action.label, notes };
 }
 
-function waitTitle({ stage, ways }: ChoiceStep, wording: Wording): string {
+/** A wait for inactivity without a condition, as the time that it waits and the signals that start it again. */
+function readInactivity({ ways }: ChoiceStep, wording: Wording) {
+  const rule = ways.length === 1 && ways[0] ? ruleOf(wording, ways[0]) : undefined;
+  const [on, length, where] = ["idle", "for", "where"].map((key) => valueAt(rule, [key]));
+  if (on === undefined || valueAt(rule, ["when"]) !== undefined) return undefined;
+  return { length, activity: { on, ...(where && { where }) } };
+}
+
+function waitTitle(step: ChoiceStep, wording: Wording): string {
+  const inactivity = readInactivity(step, wording);
+  if (inactivity) return `Wait for ${waitLabel(inactivity.length, wording)} of inactivity`;
+
+  const { stage, ways } = step;
   const [only] = ways;
   if (!only) return "Keep waiting";
   if (ways.length === 1) return waitSentence(ruleOf(wording, only), wording, stage.name);
@@ -125,12 +138,18 @@ function waitTitle({ stage, ways }: ChoiceStep, wording: Wording): string {
   return waitSentence(limit, wording, stage.name).replace(/^Wait /, "Wait up to ");
 }
 
-function waitNotes({ stage, ways, restarts }: ChoiceStep, wording: Wording): string[] {
+function waitNotes(step: ChoiceStep, wording: Wording): string[] {
+  const { stage, ways, restarts, meanwhile } = step;
   const notes = restarts.map((way) => {
     const rule = ruleOf(wording, way);
     const clause = awaitedClause(rule, wording, stage.name) || "someone restarts it";
     return way.trigger === "time" ? `Starts again: ${uncapitalise(way.label)}` : `Starts again whenever ${clause}`;
   });
+
+  const activity = readInactivity(step, wording)?.activity;
+  if (activity) notes.push(`Starts again whenever ${awaitedClause(activity, wording, stage.name)}`);
+  if (meanwhile.some(({ action }) => action.path[2] === "remind"))
+    notes.push("Reminders follow the date, and are skipped if their time has already passed");
 
   const [only] = ways.length === 1 ? ways : [];
   const rule = only && ruleOf(wording, only);
@@ -158,7 +177,7 @@ function describeChoice(step: ChoiceStep, wording: Wording): CardText {
 }
 
 export function answerLabel(step: ChoiceStep, way: Transition, wording: Wording): string {
-  if (step.kind !== "question") return way.label;
+  if (step.kind !== "question") return way.label.replace(/^If /, "As soon as ");
   if (step.ways.length === 2) return way.otherwise ? "No" : "Yes";
   return way.otherwise ? "None of these" : capitalise(conditionClause(conditionOf(wording, way), wording));
 }

@@ -16,8 +16,8 @@ import formStyle from "../forms.module.css";
 import style from "./email.module.css";
 import type { StepEmailProps } from "./subject";
 
-/** About a phone's width, so that the text stays readable in the panel. */
-const PREVIEW_WIDTH_PIXELS = 375;
+/** Narrow enough for the text to stay readable when it is scaled to the panel. */
+const PREVIEW_WIDTH_PIXELS = 460;
 
 function usePreviewRequest({ path, name, unsavedText }: StepEmailProps): PreviewRequest {
   const { workspace } = useRoute();

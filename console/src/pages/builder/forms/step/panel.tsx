@@ -50,7 +50,7 @@ function ActionForm({ step, wording }: { step: ActionStep; wording: Wording }) {
   return (
     <>
       {isDuringWait && (
-        <div className={style.label}>
+        <div className={style.sectionHead}>
           {timingLabel(step, wording)}
           {timer && (
             <Button small onClick={() => act(() => ({ changes: [], reveal: timer }))}>

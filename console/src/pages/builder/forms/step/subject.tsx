@@ -13,6 +13,7 @@ import { useForm } from "../context";
 import { usePassFields } from "../edit-email";
 import { Field } from "../fields";
 import { CommittingInput } from "../input";
+import { nameSubjectFields } from "./subject-fields";
 
 export interface StepEmailProps {
   /** The path of the action's map. */
@@ -56,6 +57,7 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
     setPending(undefined);
   };
 
+  const { shown, restore } = nameSubjectFields(pending ?? parseTemplate(text ?? "").subject ?? "");
   const isLive = isPublished || (saved?.usedBy.length ?? 0) > 0;
   return (
     <>
@@ -70,9 +72,9 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
             whole
             spellCheck
             readOnly={!maySave || text === undefined}
-            value={pending ?? parseTemplate(text ?? "").subject ?? ""}
+            value={shown}
             validate={(subject) => (subject === "" ? "Enter a subject." : undefined)}
-            commit={(subject) => void save(subject)}
+            commit={(subject) => void save(restore(subject))}
           />
         )}
       </Field>
