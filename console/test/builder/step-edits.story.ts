@@ -5,6 +5,7 @@ import { type Journey, type Path, applyChanges, valueAt } from "../../src/docume
 import { seededRandom } from "../../src/document/seeded-random";
 import { type FlowBox, isChoice, isStep, listParts } from "../../src/document/steps/flow";
 import { randomJourney, sampleValues } from "../../src/document/steps/random-journey";
+import { conditionQuestion } from "../../src/document/wording/sentences";
 import { type Edit, combineEdits, setOrRemove } from "../../src/pages/builder/edits";
 import { endAtGap, insertAtGap } from "../../src/pages/builder/steps/at-gap";
 import { branchStep, emailStep, signalStep, waitStep } from "../../src/pages/builder/steps/kinds";
@@ -61,7 +62,7 @@ const filling =
   (text) =>
     combineEdits(edit, fill(edit(text).reveal ?? []))(text);
 
-function insertion({ flow }: Cards, random: Random, count: number): Operation | undefined {
+function insertion({ flow, wording }: Cards, random: Random, count: number): Operation | undefined {
   const box = pick(
     random,
     listParts(flow).filter((part) => part.kind === "gap"),
@@ -75,7 +76,7 @@ function insertion({ flow }: Cards, random: Random, count: number): Operation | 
     return { name: `end at ${box.id}`, edit: answering(edit), expected, touches };
   }
 
-  const question = `Is their flag${count} true?`;
+  const question = conditionQuestion(sampleValues.condition(count), wording);
   const [step, key, value, routes] = pick(random, [
     [emailStep, ["email"], sampleValues.email(count), [[`Mail ${count}`]]],
     [waitStep, [], sampleValues.wait(count), [[`Wait ${count + 20} minutes`]]],

@@ -88,7 +88,7 @@ function StageTypeField({ stage }: { stage: Stage }) {
     else act((text) => (next === "end" ? convertToEndStage : convertToSplit)(text, stage));
   };
   return (
-    <Field path={[...stage.path, "type"]} label="Stage type" problems={useProblemsAt([...stage.path, "split"], false)}>
+    <Field path={[...stage.path, "type"]} label="Stage type">
       {(control) => (
         <Select
           {...control}
@@ -179,6 +179,7 @@ export function StageForm({ stage }: { stage: Stage }) {
     <>
       <div className={style.fields}>
         <StageNameField stage={stage} />
+        <ProblemMessages problems={useProblemsAt(keyPath("split"), false)} />
         {type === "end" && <OutcomeField path={keyPath("end")} />}
       </div>
       {type === "split" && <SplitFields stage={stage} />}
