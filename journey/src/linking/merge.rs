@@ -3,6 +3,7 @@
 use super::{Link, keep_newest};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::contact::consent::{self, UNSUBSCRIBED};
+use crate::customers::contact::profile::separate_names;
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::early::EarlyFact;
 use crate::data::placeholder::is_placeholder;
@@ -16,7 +17,8 @@ impl Customer {
     /// `other`'s key. Returns the names of the attributes and early facts that did not fit.
     pub fn absorb(&mut self, other: &Customer, link: Link) -> Vec<String> {
         let before = self.clone();
-        let mut left_out = self.absorb_attributes(other);
+        let with_matching_name = separate_names(self, other);
+        let mut left_out = self.absorb_attributes(&with_matching_name);
         self.merge_consent([&before, other]);
         left_out.extend(self.absorb_early_facts(other));
         self.activity.absorb(&other.activity);

@@ -8,6 +8,7 @@ use sojourn_journey::customers::contact::state::ConsentState::{
 };
 use sojourn_journey::customers::contact::statement::{ConsentAnswers, ConsentStatement};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::linking::{Link, LinkCause};
 
 /// Sends one step, which occurred at this hour.
 fn take_step(world: &mut World, step: &str, hour: usize) {
@@ -120,4 +121,50 @@ fn a_name_on_an_order_only_fills_a_gap_and_never_mixes_with_another() {
     }
     let twice = customer_after(&[ann_ash, bob], &[0, 1]);
     assert_eq!(twice.attributes["first_name"].value.to_text(), "Ann");
+}
+
+/// The results of merging two customers, in each direction.
+fn merged_both_ways(one: &str, other: &str) -> [Customer; 2] {
+    [[one, other], [other, one]].map(|sides| {
+        let [mut into, from] =
+            sides.map(|steps| customer_after(&Vec::from_iter(steps.split(' ')), &[0, 1, 2]));
+        let cause = LinkCause::Backfill;
+        let link = Link { identifier: key(), into: key(), revision: 0, at: at("9d"), cause };
+        into.absorb(&from, link);
+        into
+    })
+}
+
+#[test]
+fn a_merge_does_not_mix_two_peoples_names() {
+    let bob = r#"order={"first_name":"Bob","last_name":"Keeper"}"#;
+    let ann = r#"account={"first_name":"Ann"}"#;
+    for (one, other, expected) in [
+        (ann, bob, ["Ann", "Ann"]),
+        (ann, r#"order={"name":"Acme"}"#, ["Ann", "Ann"]),
+        (ann, r#"order={"first_name":"Ann","last_name":"Ash"}"#, ["Ann Ash", "Ann Ash"]),
+        (r#"order={"first_name":"Ann"}"#, bob, ["Ann", "Bob Keeper"]),
+        ("tick", bob, ["Bob Keeper", "Bob Keeper"]),
+    ] {
+        let names = merged_both_ways(one, other).map(|customer| {
+            let parts = ["first_name", "last_name", "name"]
+                .map(|name| customer.field(name).map(|v| v.to_text()).unwrap_or_default());
+            parts.join(" ").trim().to_owned()
+        });
+        assert_eq!(names, expected, "{one} and {other}");
+    }
+}
+
+#[test]
+fn a_merge_keeps_an_applications_consent_unless_the_other_record_may_not_be_contacted() {
+    for (one, other, state) in [
+        ("yes", "order", Subscribed),
+        ("tick", "pending", Pending),
+        ("tick yes", "email.unsubscribed", OptedOut),
+        ("order pending", "email.unsubscribed", OptedOut),
+    ] {
+        for customer in merged_both_ways(one, other) {
+            assert_eq!(customer.consent_state(), state, "{one} and {other}");
+        }
+    }
 }

@@ -169,12 +169,47 @@ fn fill_gaps(
     }
 }
 
+/// Whether the customer has this attribute only because it filled a gap.
+fn is_fallback(customer: &Customer, name: &str) -> bool {
+    let known = customer.attributes.get(name);
+    known.is_some_and(|known| known.occurred == FALLBACK_TIME && !is_blank(&known.value))
+}
+
+/// Blank values for the parts of the customer's name that only filled a gap.
+fn cleared_fallback_name(customer: &Customer) -> Vec<(String, Attribute)> {
+    let names = NAME_PARTS.into_iter().chain([FULL_NAME]);
+    let cleared = || Attribute { value: Value::Null, occurred: FALLBACK_TIME };
+    names
+        .filter(|name| is_fallback(customer, name))
+        .map(|name| (name.to_owned(), cleared()))
+        .collect()
+}
+
+/// Keeps a merge from mixing two people's names. Clears a name that only filled a gap if the other
+/// record contradicts it, and returns the record to merge.
+pub(crate) fn separate_names(survivor: &mut Customer, other: &Customer) -> Customer {
+    let is_corrected = |part: &str| {
+        let theirs = known_value(other, part);
+        theirs.is_some() && !is_fallback(other, part) && theirs != known_value(survivor, part)
+    };
+    if NAME_PARTS.into_iter().any(is_corrected) {
+        let cleared = cleared_fallback_name(survivor);
+        survivor.attributes.extend(cleared);
+    }
+
+    let their_names = NAME_PARTS
+        .into_iter()
+        .filter_map(|part| Some((part.to_owned(), known_value(other, part)?.clone())))
+        .collect();
+    let mut merged = other.clone();
+    if has_other_name(survivor, &their_names) {
+        merged.attributes.extend(cleared_fallback_name(other));
+    }
+    merged
+}
+
 /// Clears the rest of a name that only filled a gap, once part of it turns out to be wrong.
 fn clear_fallback_name_of_someone_else(customer: &Customer, change: &mut CustomerChange) {
-    let is_fallback = |name: &str| {
-        let known = customer.attributes.get(name);
-        known.is_some_and(|known| known.occurred == FALLBACK_TIME && !is_blank(&known.value))
-    };
     let is_corrected = |part: &str| {
         let new = change.attributes.get(part);
         new.is_some_and(|new| known_value(customer, part) != Some(&new.value))
@@ -183,8 +218,7 @@ fn clear_fallback_name_of_someone_else(customer: &Customer, change: &mut Custome
         return;
     }
 
-    for name in NAME_PARTS.into_iter().chain([FULL_NAME]).filter(|name| is_fallback(name)) {
-        let cleared = Attribute { value: Value::Null, occurred: FALLBACK_TIME };
-        change.attributes.entry(name.to_owned()).or_insert(cleared);
+    for (name, cleared) in cleared_fallback_name(customer) {
+        change.attributes.entry(name).or_insert(cleared);
     }
 }
