@@ -22,15 +22,15 @@ import {
 import { type WooOrder, wooOrderBody } from "./support/woocommerce";
 
 const ledger: Ledger = {
-  // Subscribes, and pays on day 1. Her order is completed on day 2 and edited on day 4. WooCommerce reports each of
-  // these as the order again, so the win-back's 24 days start with the edit.
+  // Subscribes, and pays on day 1. Her order is completed on day 2 and edited on day 4. The win-back's 24 days start
+  // with the completion, and the edit changes nothing.
   ann: [
     [0, "confirm"],
     [0, "welcome1"],
     [3, "welcome2"],
     [7, "welcome3"],
     [9, "review"],
-    [28, "winBack1"],
+    [26, "winBack1"],
   ],
   // Subscribes, but never pays.
   bo: [
@@ -102,7 +102,7 @@ test("a WooCommerce shop gets the journeys that its webhooks allow", { tags: ["s
   await expectRevenue(shop, "€42.00", { "Welcome series": "€42.00" });
   expect(emailsTo(shop, "cy")[0]?.text).toMatch(/Hi Cy,.*Order 703.*Pot & saucer/s);
 
-  await calendar.advanceTo(onDay(shop, 28, 4));
+  await calendar.advanceTo(onDay(shop, 26, 4));
   await waitForEmail(shop, "ann", "winBack1");
   await reach(30);
   expectLedger(shop, ledger);

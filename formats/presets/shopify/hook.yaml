@@ -127,4 +127,6 @@ profile:
     - body.email_marketing_consent.consent_updated_at
     - 'body.customer.email_marketing_consent.state in ["not_subscribed", "NOT_SUBSCRIBED"] ? null : body.customer.email_marketing_consent.consent_updated_at'
     - '(has(body.customer.id) ? body.customer : body).accepts_marketing == true ? (has(body.customer.id) ? body.customer : body).accepts_marketing_updated_at : null'
+    - 'body.customer.email_marketing_consent.state in ["subscribed", "SUBSCRIBED"] ? body.customer.created_at : null'
+    - 'body.customer.accepts_marketing == true ? body.customer.created_at : null'
     - 'headers["x-shopify-topic"] == "orders/create" ? null : body.created_at'

@@ -47,4 +47,5 @@ orders:
     number: number
     where:
       status: [processing, completed]
+      is_edit: ["", "false"]
       is_old_order: ["", "false"]

@@ -10,8 +10,8 @@ where: >-
     && !(has(body.status) && body.status in ["checkout-draft", "auto-draft", "draft"])
 type: '"woocommerce." + headers["x-wc-webhook-topic"]'
 # All of a webhook's deliveries in one second have the same delivery ID, so it cannot identify an event. The size tells
-# apart two edits in one second.
-id: [body.id, body.date_modified_gmt, 'has(body.status) ? body.status : "none"', size(raw)]
+# apart two edits in one second. Two topics can deliver the same body.
+id: ['headers["x-wc-webhook-topic"]', body.id, body.date_modified_gmt, 'has(body.status) ? body.status : "none"', size(raw)]
 customer:
   email: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.email : body.billing.email'
   # Every guest has the ID 0.
@@ -30,10 +30,18 @@ rank:
 omit: [_links]
 # The rest needs feature level 9.
 add:
-  # Every edit repeats the status, even years later. This tells it from a new sale or delivery.
-  is_old_order: >-
+  # Every edit repeats the status, even years later, so only the dates tell it from a payment or completion. An order that is
+  # paid on delivery has no date for its change to `processing`.
+  is_edit: >-
     has(body.line_items) && body.date_modified_gmt != null
       ? [body.date_created_gmt, body.date_paid_gmt, body.date_completed_gmt].all(date,
+          date == null || timestamp(date) + (body.date_paid_gmt == null && body.date_completed_gmt == null
+            ? duration("30d") : duration("12h")) < timestamp(body.date_modified_gmt))
+      : null
+  # Completing an order long after its payment is not another purchase.
+  is_old_order: >-
+    has(body.line_items) && body.date_modified_gmt != null
+      ? [body.date_created_gmt, body.date_paid_gmt].all(date,
           date == null || timestamp(date) + duration("30d") < timestamp(body.date_modified_gmt))
       : null
 # A deletion has only the order's ID.

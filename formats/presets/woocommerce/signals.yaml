@@ -1,5 +1,5 @@
-# Both order events can have any status, and `order.updated` repeats it at every edit. The hook sets `is_old_order` if
-# the order reached its status long before the edit. A line's name includes its variation.
+# Both order events can have any status, and `order.updated` repeats it at every edit. The hook adds `is_edit` and
+# `is_old_order`, which tell such repeats apart. A line's name includes its variation.
 - type: woocommerce.order.created
   title: Order created
   fields: [id, number, status, total, currency]
@@ -7,7 +7,8 @@
   means:
     order.placed:
       where: >-
-        signal.data.status in ["processing", "completed"] && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
+        signal.data.status in ["processing", "completed"] && !(has(signal.data.is_edit) && signal.data.is_edit == true)
+        && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
       order: string(signal.data.id)
       number: string(signal.data.number)
       total: 'signal.data.total == null ? null : double(signal.data.total)'
@@ -17,7 +18,7 @@
         "total": has(i.total) && i.total != null ? double(i.total) : null})
     order.fulfilled:
       where: >-
-        signal.data.status == "completed" && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
+        signal.data.status == "completed" && !(has(signal.data.is_edit) && signal.data.is_edit == true)
         && !has(signal.data.refunds[0])
       order: string(signal.data.id)
       number: string(signal.data.number)
@@ -33,7 +34,8 @@
   means:
     order.placed:
       where: >-
-        signal.data.status in ["processing", "completed"] && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
+        signal.data.status in ["processing", "completed"] && !(has(signal.data.is_edit) && signal.data.is_edit == true)
+        && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
       order: string(signal.data.id)
       number: string(signal.data.number)
       total: 'signal.data.total == null ? null : double(signal.data.total)'
@@ -43,7 +45,7 @@
         "total": has(i.total) && i.total != null ? double(i.total) : null})
     order.fulfilled:
       where: >-
-        signal.data.status == "completed" && !(has(signal.data.is_old_order) && signal.data.is_old_order == true)
+        signal.data.status == "completed" && !(has(signal.data.is_edit) && signal.data.is_edit == true)
         && !has(signal.data.refunds[0])
       order: string(signal.data.id)
       number: string(signal.data.number)

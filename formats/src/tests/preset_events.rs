@@ -204,6 +204,30 @@ fn woocommerce_answers_its_ping_and_identifies_an_event_by_its_order_and_utc_tim
     assert!(paid.time > unpaid.time && paid.id != unpaid.id);
     assert_eq!(signal_of(1, "processing").id, paid.id);
     assert_ne!(signal_of(2, "processing").id, paid.id);
+
+    let order = json!({ "id": 1, "customer_id": 7, "date_modified_gmt": "2026-03-05T09:30:00" });
+    let id_in = |topic: &str| shop.receive(topic, &order).event.unwrap().signal.id;
+    assert_ne!(id_in("order.created"), id_in("order.updated"));
+}
+
+#[test]
+fn a_shopify_order_does_not_make_undated_consent_look_new() {
+    let shop = Application::connect("shopify");
+    for (field, value) in [
+        ("email_marketing_consent", json!({ "state": "subscribed", "consent_updated_at": null })),
+        ("accepts_marketing", json!(true)),
+    ] {
+        let mut order = json!({
+            "id": 1, "created_at": "2026-03-02T10:00:00Z", "buyer_accepts_marketing": true,
+            "customer": { "id": 7, "email": "ann@example.org", "created_at": "2020-01-01T00:00:00Z" },
+        });
+        order["customer"][field] = value;
+
+        for topic in ["orders/create", "checkouts/update"] {
+            let profile = shop.receive(topic, &order).event.unwrap().profile.unwrap();
+            assert_eq!(profile.consent_time, Some(1_577_836_800_000_000), "{field} in {topic}");
+        }
+    }
 }
 
 #[test]

@@ -161,6 +161,56 @@ own:
         date_modified_gmt: "2026-03-02T10:00:00"
         line_items: []
       customer: woocommerce_id=7
+    - case: an edit three weeks after the completion
+      topic: order.updated
+      body:
+        id: 5
+        status: completed
+        customer_id: 7
+        date_created_gmt: "2026-01-02T10:00:00"
+        date_paid_gmt: "2026-01-02T10:00:00"
+        date_completed_gmt: "2026-01-04T10:00:00"
+        date_modified_gmt: "2026-01-25T10:00:00"
+        line_items: []
+      customer: woocommerce_id=7
+    - case: an edit while a paid order is being packed
+      topic: order.updated
+      body:
+        id: 5
+        status: processing
+        customer_id: 7
+        date_created_gmt: "2026-01-02T10:00:00"
+        date_paid_gmt: "2026-01-02T10:00:00"
+        date_completed_gmt: null
+        date_modified_gmt: "2026-01-04T10:00:00"
+        line_items: []
+      customer: woocommerce_id=7
+    - case: the completion of an order that was paid months ago
+      topic: order.updated
+      body:
+        id: 5
+        status: completed
+        customer_id: 7
+        date_created_gmt: "2026-01-02T10:00:00"
+        date_paid_gmt: "2026-01-02T10:00:00"
+        date_completed_gmt: "2026-05-04T10:00:00"
+        date_modified_gmt: "2026-05-04T10:00:00"
+        line_items: []
+      customer: woocommerce_id=7
+      means: { order.fulfilled: { order: "5" } }
+    - case: an order that is paid on delivery, released after a review
+      topic: order.updated
+      body:
+        id: 5
+        status: processing
+        customer_id: 7
+        date_created_gmt: "2026-01-02T10:00:00"
+        date_paid_gmt: null
+        date_completed_gmt: null
+        date_modified_gmt: "2026-01-05T10:00:00"
+        line_items: []
+      customer: woocommerce_id=7
+      means: { order.placed: { order: "5" } }
     - case: a deleted order
       topic: order.deleted
       body: { id: 5 }
