@@ -18,7 +18,8 @@ fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
     let description = format!(
         "{people} opted out there, but no customer has both their ID and an address, so they may \
          still get messages. Import the application's contacts with their IDs and addresses. The \
-         hook's recent deliveries show who opted out."
+         hook's recent deliveries show who opted out. This alert ends after a day or a restart, \
+         even if they still have no address."
     );
     (format!("Opt-outs from {hook} have no address"), description)
 }
