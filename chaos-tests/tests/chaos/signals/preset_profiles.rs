@@ -33,8 +33,13 @@ async fn run_json(shop: &Shop, line: &str) -> Result<Value> {
 
 /// Starts a server with this preset connected, and returns the hook's URL too.
 async fn connect(preset: &str) -> Result<(Shop, String)> {
+    connect_with_identifiers(preset, &[&format!("{preset}_id")]).await
+}
+
+/// Like [`connect`], with these identifiers linked before `email`.
+async fn connect_with_identifiers(preset: &str, names: &[&str]) -> Result<(Shop, String)> {
     let shop = Shop::open(Setup::default().env("VENDOR", SECRET)).await?;
-    shop.run(&["identity", "put", &format!("{preset}_id"), "email"]).await?;
+    shop.run(&[&["identity", "put"][..], names, &["email"][..]].concat()).await?;
     let add =
         format!("integration put {preset} --only incoming --credential-env webhook_secret=VENDOR");
     let url = run_json(&shop, &add).await?["hook_url"].as_str().context("no URL")?.to_owned();
@@ -147,6 +152,61 @@ async fn a_shops_customers_get_their_names_and_consent_from_repeated_and_swapped
     let edit = json!({ "id": 20, "email": "c20@example.org", "first_name": "Annie" });
     deliver(&url, now(), &("customers/update", 0, edit)).await?;
     ensure!(name_and_consent(&shop, 20).await? == "Anna subscribed");
+    Ok(())
+}
+
+async fn import(shop: &Shop, rows: &str) -> Result<()> {
+    let file = shop.server.scratch().join("customers.csv");
+    std::fs::write(&file, rows)?;
+    shop.run(&["customer", "import", &file.display().to_string(), "--yes"]).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_blank_answer_suppresses_an_incoming_address_unless_the_hook_can_report_consent()
+-> Result<()> {
+    let (shop, url) = connect("shopify").await?;
+    let rows = "shopify_id,email,Accepts Email Marketing\n\
+        1,c1@example.org,\n2,c2@example.org,\n3,c3@example.org,yes\n";
+    import(&shop, rows).await?;
+    let is_suppressed_by_edit = async |id: usize| -> Result<bool> {
+        let address = format!("c{id}@example.org");
+        let edit = json!({ "id": id, "email": address });
+        deliver(&url, now(), &("customers/update", 0, edit)).await?;
+        Ok(shop.run(&["suppression", "list"]).await?.contains(&address))
+    };
+
+    ensure!(!is_suppressed_by_edit(1).await?);
+    ensure!(name_and_consent(&shop, 1).await? == " no_consent");
+
+    run_json(&shop, "integration put shopify --set profiles=false").await?;
+    ensure!(is_suppressed_by_edit(2).await?);
+    ensure!(!is_suppressed_by_edit(3).await?);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_profile_does_not_replace_a_users_own_phone_number() -> Result<()> {
+    let (shop, url) = connect_with_identifiers("shopify", &["user_id", "shopify_id"]).await?;
+    import(&shop, "user_id,email,phone\nu1,c1@example.org,+14155550101\n").await?;
+
+    // The first event also links the shop's customer to the user. The second customer is no user.
+    for (id, sent, expected) in [
+        (1, "+14155550102", "+14155550101"),
+        (1, "+14155550103", "+14155550101"),
+        (2, "+14155550104", "+14155550104"),
+        (2, "+14155550105", "+14155550105"),
+    ] {
+        let edit = json!({
+            "id": id, "email": format!("c{id}@example.org"), "phone": sent,
+            "sms_marketing_consent": { "state": "subscribed" },
+        });
+        deliver(&url, now(), &("customers/update", 0, edit)).await?;
+
+        let customer = run_json(&shop, &format!("customer show shopify_id={id}")).await?;
+        ensure!(customer["attributes"]["phone"]["value"] == expected, "{sent}: {customer}");
+    }
     Ok(())
 }
 

@@ -350,6 +350,7 @@ impl HookIntake {
         let mut in_signals = self.pending_opt_outs(in_signals);
 
         let mut recorder = OptOutRecorder::new(&self.api, &self.hook);
+        recorder.has_profiles = super::profiles::has_profiles(&items);
         // These come first, so that no journey reacts to an event by writing to the same address.
         self.pending_opt_outs(separate).record(&mut recorder).await;
         admitted?;

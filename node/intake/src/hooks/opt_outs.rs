@@ -138,6 +138,8 @@ pub(super) struct OptOutRecorder<'a> {
     hook: &'a CatalogHook,
     search_cache: &'a SearchCache,
     search_until: Instant,
+    /// Whether the hook fills in profiles, and so can report consent.
+    pub has_profiles: bool,
     /// The positions of the events whose search ran out of time. Their sender must deliver them
     /// again.
     pub searching: Vec<usize>,
@@ -154,6 +156,7 @@ impl<'a> OptOutRecorder<'a> {
             hook,
             search_cache: &service.searched,
             search_until: Instant::now() + service.search_time,
+            has_profiles: false,
             searching: Vec::new(),
             notes: Vec::new(),
             failure: None,

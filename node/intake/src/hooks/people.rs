@@ -173,12 +173,23 @@ impl<'a> PersonLinker<'a> {
 
     /// Removes the phone number from the event's profile if it would replace a protected one.
     async fn drop_protected_phone(&mut self) -> Result<(), Status> {
-        let has_phone = self.event.profile.iter().any(|profile| profile.set.contains_key(PHONE));
-        if has_phone
-            && self.is_address_protected(&self.customer(&self.person.id).await?, PHONE)
-            && let Some(profile) = &mut self.event.profile
-        {
+        let has_phone = self.event.profile.as_ref().is_some_and(|profile| {
+            profile.set.contains_key(PHONE) || profile.fill.contains_key(PHONE)
+        });
+        if !has_phone {
+            return Ok(());
+        }
+
+        // The event's own signal may be about to link its ID to the owner of its email address.
+        let mut is_protected = false;
+        for key in [Some(self.person.id.clone()), email_identifier(&self.event.signal)] {
+            let Some(key) = key else { continue };
+            let customer = self.customer(&key).await?;
+            is_protected |= self.is_address_protected(&customer, PHONE);
+        }
+        if is_protected && let Some(profile) = &mut self.event.profile {
             profile.set.remove(PHONE);
+            profile.fill.remove(PHONE);
         }
         Ok(())
     }

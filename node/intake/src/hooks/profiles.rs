@@ -38,6 +38,11 @@ fn valid_identifiers(signal: &v1::Signal) -> Vec<Identifier> {
     parsed.flatten().collect()
 }
 
+/// Whether the request's hook has an enabled `profile`.
+pub(super) fn has_profiles(items: &Items) -> bool {
+    items.items.iter().any(|item| item.event.as_ref().is_ok_and(|event| event.profile.is_some()))
+}
+
 impl HookIntake {
     /// Moves each event's profile to its signal, and returns the consent that must follow it.
     pub(super) async fn attach_profiles(

@@ -12,6 +12,7 @@ use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
+use sojourn_journey::customers::contact::state::{ConsentEvidence, ConsentSource};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_journeys::linking::commands::resolve;
@@ -170,20 +171,33 @@ impl OptOutRecorder<'_> {
         submit_own_signal(self.api, &self.hook.workspace, signal).await
     }
 
-    /// When the customer with this key and record opted out. A blank or pending answer sets the same
-    /// attribute, but is not an opt-out.
-    async fn opted_out_since(
+    /// The blank or pending answer of the customer with this key and record, if they have one. It
+    /// sets the same attribute as an opt-out.
+    async fn missing_answer(
         &self,
         key: &v1::Identifier,
         record: &Record,
-    ) -> Result<Option<i64>, Status> {
+    ) -> Result<Option<ConsentEvidence>, Status> {
         let since = attribute_true_since(record, UNSUBSCRIBED);
         let (Some(_), Ok(key)) = (since, Identifier::new(&key.name, &key.value)) else {
-            return Ok(since);
+            return Ok(None);
         };
         let call = CallContext::internal();
         let customer = Box::pin(resolve(self.api, &call, &self.hook.workspace, &key)).await?;
-        Ok(since.filter(|_| customer.is_none_or(|customer| customer.opted_out_at().is_some())))
+        let undecided = customer.filter(|customer| customer.opted_out_at().is_none());
+        Ok(undecided.and_then(|customer| customer.consent_record().overall.clone()))
+    }
+
+    /// Whether an address stays off the suppression list despite its owner's missing answer, so
+    /// that an application can still report their consent. Unless the owner's ID is linked, the
+    /// address may belong to another record, which only the list would protect.
+    fn awaits_consent(&self, owner: &v1::Identifier, answer: &ConsentEvidence) -> bool {
+        let view = self.api.catalog.newest_view();
+        let identity = view.identity(&self.hook.workspace);
+        let is_linked = identity.is_some_and(|linked| linked.rank(&owner.name).is_some());
+        let is_from_application = answer.source == ConsentSource::Signal;
+
+        (self.has_profiles || is_from_application) && is_linked
     }
 
     /// Applies an opt-out to the existing customers with these keys, and to the other accounts of
@@ -213,10 +227,9 @@ impl OptOutRecorder<'_> {
 
             // Without an address, only the record can keep the later time, which must outlast
             // consent that arrives late.
-            let is_new = self
-                .opted_out_since(key, &record)
-                .await?
-                .is_none_or(|since| opt_out.address.is_none() && Some(since) < opt_out.time);
+            let is_new = attribute_true_since(&record, UNSUBSCRIBED)
+                .is_none_or(|since| opt_out.address.is_none() && Some(since) < opt_out.time)
+                || self.missing_answer(key, &record).await?.is_some();
             if unsubscribes && is_new {
                 self.store_opt_out_on_customer(std::slice::from_ref(key), opt_out).await?;
                 // An address that arrives at this moment either sees the mark or is seen here.
@@ -328,7 +341,9 @@ impl OptOutRecorder<'_> {
         let person = person_hash(&arrival.owner);
         self.api.unmatched_opt_outs.resolve(&self.hook.workspace, &self.hook.name, person);
 
-        let opted_out = self.opted_out_since(&arrival.owner, &record).await?;
+        let missing_answer = self.missing_answer(&arrival.owner, &record).await?;
+        let is_open = missing_answer.is_some_and(|one| self.awaits_consent(&arrival.owner, &one));
+        let opted_out = attribute_true_since(&record, UNSUBSCRIBED).filter(|_| !is_open);
         let bounced =
             attribute_true_since(&record, BOUNCED_ATTRIBUTE).filter(|time| *time >= arrival.time);
         let marks = [(Reason::Unsubscribed, opted_out), (Reason::HardBounce, bounced)];
