@@ -46,6 +46,8 @@ const routes: WorkspaceRoute[] = [
   { page: "enrol", journey: "webinar", workspace },
   { page: "catalogue", type: "shop.order.paid", workspace },
   { page: "feed", type: "shop.", customer: "ada@", workspace },
+  { page: "new-journey", workspace },
+  { page: "new-journey", name: "win_back", workspace },
   { page: "builder", workspace },
   { page: "builder", name: "edit", at: "applied", workspace },
   { page: "executions", filter: {}, workspace },

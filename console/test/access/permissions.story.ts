@@ -94,6 +94,7 @@ const routes = (): Route[] => [
   { page: "journey", name: "welcome", at: "new" },
   { page: "builder", name: "welcome" },
   { page: "builder" },
+  { page: "new-journey" },
   { page: "templates" },
   { page: "template", name: "hello" },
   { page: "inbox" },

@@ -3,35 +3,54 @@ import { expect, test } from "vitest";
 import { openBusiness, workspace } from "../businesses/support/business";
 import { galleryCard, openGallery } from "../businesses/support/gallery";
 import { button, field } from "../support/canvas";
-import { expectFitsPhone } from "../support/screens";
+import { expectFitsPhone, saveScreenshot } from "../support/screens";
+import { send } from "../support/world";
 
 /** Its website is on a domain for samples, which the checks of an email warn about. */
 const company = { name: "Moss", domain: "moss.example", address: "3 Kiln Road, York", colour: "#b4451f" };
 
-test("a warning keeps a ready journey a draft until it is accepted", { tags: ["slow"] }, async () => {
-  const { user, server } = await openBusiness(company);
-  const { page } = user;
-  const live = async () => (await server.api.journeys.list({ workspace })).journeys.map(({ name }) => name);
-  const drafts = async () => (await server.api.journeys.listDrafts({ workspace })).drafts.map(({ journey }) => journey);
+test(
+  "Home leads to the gallery, where a warning keeps a journey a draft until it is accepted",
+  { tags: ["slow"] },
+  async () => {
+    const { user, server } = await openBusiness(company);
+    const { page } = user;
+    const live = async () => (await server.api.journeys.list({ workspace })).journeys.map(({ name }) => name);
+    const drafts = async () =>
+      (await server.api.journeys.listDrafts({ workspace })).drafts.map(({ journey }) => journey);
 
-  await user.link("Choose a journey").click();
-  await galleryCard(user, "Welcome series").waitFor();
-  expect(await user.accessibilityViolations()).toEqual([]);
-  await expectFitsPhone(user, "gallery");
-  await user.link("Welcome series").click();
-  await button(page, "Switch on").click();
-  await user.sees(/the link to https:\/\/moss\.example is a sample/);
-  expect([await live(), await drafts()]).toEqual([[], ["welcome_series"]]);
-  await expectFitsPhone(user, "ready-journey");
+    // A customer who came with a signal is no imported list.
+    await send(server.api, [{ who: "ann@example.com", type: "email.subscribed" }], workspace);
+    await page.reload();
+    await user.link("Import a list").click();
+    const buffer = Buffer.from("Email,Accepts Email Marketing\nbo@example.com,yes\n");
+    await page.getByLabel("Contact list").setInputFiles({ name: "list.csv", mimeType: "text/csv", buffer });
+    await button(page, "Review").click();
+    await button(page, "Import").click();
+    await user.sees("Import finished");
+    await user.navigateTo("Home");
+    await page.getByRole("heading", { name: "Import your contacts (done)" }).waitFor();
+    await saveScreenshot(user, "checklist");
 
-  await button(page, "Switch on anyway").click();
-  await user.sees("Welcome series is on");
-  expect([await live(), await drafts()]).toEqual([["welcome_series"], []]);
-  await page.reload();
-  await user.sees("This journey is already on");
-  expect(await button(page, "Switch on").count()).toBe(0);
-  expect(user.errors).toEqual([]);
-});
+    await user.link("Choose a journey").click();
+    await galleryCard(user, "Welcome series").waitFor();
+    expect(await user.accessibilityViolations()).toEqual([]);
+    await expectFitsPhone(user, "gallery");
+    await user.link("Welcome series").click();
+    await button(page, "Switch on").click();
+    await user.sees(/the link to https:\/\/moss\.example is a sample/);
+    expect([await live(), await drafts()]).toEqual([[], ["welcome_series"]]);
+    await expectFitsPhone(user, "ready-journey");
+
+    await button(page, "Switch on anyway").click();
+    await user.sees("Welcome series is on");
+    expect([await live(), await drafts()]).toEqual([["welcome_series"], []]);
+    await page.reload();
+    await user.sees("This journey is already on");
+    expect(await button(page, "Switch on").count()).toBe(0);
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test("a ready journey or an example opens as a draft", { tags: ["slow"] }, async () => {
   const { user, server } = await openBusiness({ ...company, domain: "moss.test" });

@@ -282,7 +282,7 @@ test("a Shopify shop's customers get exactly the right emails", { tags: ["slow"]
   await followingWeeks(shop, store);
 
   expectLedger(shop, ledger);
-  for (const { to, text } of shop.inbox().filter(({ subject }) => subject !== subjects.confirm)) {
+  for (const { to, text } of shop.inbox().filter(({ subject }) => !subjects.confirm.test(subject))) {
     const { id, firstName } = buyer(to.split("@")[0] ?? "");
     // The guest's checkout has only a shipping address, which does not say who she is.
     expect(text).toContain(`Hi ${id === undefined ? "there" : firstName},`);

@@ -1,10 +1,11 @@
 // The steps from an empty workspace to a live journey with a customer in it.
 import { Link, type Route } from "../../routing";
 import { buttonClass, Icon, Panel, MutedText, ScreenReaderText } from "../../components";
-import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
+import { type JourneyInfo, Journeys, useRead } from "../../api";
 import { EmailSetup, Source } from "../../api/messaging/email-setup";
 import { useSession } from "../../api/access/session";
 import { Integrations } from "../../api/integrations/integrations";
+import { SignalCatalogue } from "../../api/signals/catalogue";
 import { supportsBrand } from "../../api/workspaces/brand";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./home.module.css";
@@ -32,10 +33,10 @@ export default function ChecklistPanel({
   const { can } = useSession();
   const settings = useWorkspace(workspace).data?.workspace;
   const setup = useRead(EmailSetup.method.get, {}, { when: can("cluster.access", "*") }).data;
-  const listed = useRead(
-    Customers.method.list,
-    { workspace, countOnly: true },
-    { when: can("executions.read", workspace), every: false },
+  const catalogue = useRead(
+    SignalCatalogue.method.listTypes,
+    { workspace },
+    { when: can("executions.act", workspace) },
   ).data;
   const connected = useRead(Integrations.method.list, { workspace }, { when: can("endpoints.write", workspace) }).data;
   const sending: ChecklistStep = {
@@ -65,7 +66,9 @@ export default function ChecklistPanel({
   const importing: ChecklistStep = {
     title: "Import your contacts",
     text: "Upload your application’s export, or a list from a spreadsheet. You review it before anything changes.",
-    done: Boolean(listed?.count),
+    // Webhooks and past orders create customers too, but not the subscribers that a list brings.
+    done:
+      catalogue?.types.some(({ type, lastSeen }) => type === "customer.imported" && lastSeen !== undefined) ?? false,
     action: "Import a list",
     to: { page: "customer-import" },
     ready: true,
@@ -75,7 +78,7 @@ export default function ChecklistPanel({
     ...(supportsBrand() && can("workspace.write", workspace) ? [branding] : []),
     // An import that follows the connection is linked to that application's customers.
     ...(connected ? [connecting] : []),
-    ...(listed ? [importing] : []),
+    ...(catalogue ? [importing] : []),
     {
       title: "Switch on a journey",
       text: "Choose a ready journey, such as a welcome series or an abandoned checkout, or build your own.",

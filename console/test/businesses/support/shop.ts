@@ -5,6 +5,7 @@ import type { User } from "../../support/user";
 import type { Business, Company } from "./business";
 import { DAY, HOUR, MINUTE } from "./calendar";
 import { switchOn } from "./gallery";
+import { expectMessages } from "./outcomes";
 
 export const fern: Company = {
   name: "Fern & Field",
@@ -16,15 +17,15 @@ export const fern: Company = {
 export const reviewLink = "https://reviews.test/fern";
 
 export const subjects = {
-  confirm: "Please confirm your subscription",
-  welcome1: "Welcome to Fern & Field",
-  welcome2: "Have a look around",
-  welcome3: "What would you like to hear about?",
-  checkout1: "You left something in your cart",
-  checkout2: "Still thinking it over?",
-  review: "How was your order?",
-  winBack1: "It’s been a while",
-  winBack2: "Is there anything we could do better?",
+  confirm: /^Please confirm your subscription$/,
+  welcome1: /^Welcome to Fern & Field$/,
+  welcome2: /^Have a look around$/,
+  welcome3: /^What would you like to hear about\?$/,
+  checkout1: /^You left something in your cart$/,
+  checkout2: /^Still thinking it over\?$/,
+  review: /^How was your order\?$/,
+  winBack1: /^It’s been a while$/,
+  winBack2: /^Is there anything we could do better\?$/,
 };
 
 export type Message = keyof typeof subjects;
@@ -52,7 +53,7 @@ export async function switchOnFourJourneys(user: User) {
 export const onDay = ({ calendar }: Business, day: number, hours = 0) => calendar.start + day * DAY + hours * HOUR;
 
 export const emailsTo = ({ inbox }: Business, name: string, message?: Message) =>
-  inbox().filter(({ to, subject }) => to === `${name}@example.com` && (!message || subject === subjects[message]));
+  inbox().filter(({ to, subject }) => to === `${name}@example.com` && (!message || subjects[message].test(subject)));
 
 /** For an email that an audience starts: the calendar cannot see when that is due, so it moves in small steps. */
 export async function waitForEmail(business: Business, name: string, message: Message) {
@@ -64,15 +65,13 @@ export async function waitForEmail(business: Business, name: string, message: Me
 }
 
 /** Fails for a missing, late, repeated or unexpected email. */
-export function expectLedger({ inbox, calendar }: Business, ledger: Ledger) {
+export function expectLedger(business: Business, ledger: Ledger) {
   const expected = Object.entries(ledger).flatMap(([name, messages]) =>
-    messages.map(([day, message]) => `${name}@example.com, day ${day}: ${subjects[message]}`),
+    messages.map(([day, message]) => [day, name, message] as const),
   );
-  const dayOf = (time: number) => Math.max(0, Math.floor((time - calendar.start) / DAY));
-  const received = inbox().map(({ to, at, subject }) => `${to}, day ${dayOf(at)}: ${subject}`);
-  expect(received.toSorted()).toEqual(expected.toSorted());
+  expectMessages(business, subjects, expected);
 
-  for (const { from, text, html } of inbox()) {
+  for (const { from, text, html } of business.inbox()) {
     expect(from).toMatch(/^"?Fern & Field"? <hello@fern\.test>$/);
     expect(text).toContain(fern.address);
     expect(html).toContain(fern.colour);
