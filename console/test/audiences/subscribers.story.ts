@@ -149,7 +149,7 @@ test(
     await fillField(page, "Label", "Vorname");
     await button(page, "Add field").click();
     await fillField(group(page, "Field 2"), "Label", "Straße");
-    await page.getByText("Confirmation and protection").click();
+    await page.getByText("Confirmation and protection", { exact: true }).click();
     await page.getByLabel("Send a confirmation email").check();
     await fillField(page, "Maximum sign-ups per day", "1");
     await page.getByText("More options").click();
@@ -291,7 +291,7 @@ test(
     await chooseOption(page, "Language", "German");
     await field(page, "Newsletter").check();
     await page.getByLabel("Show a checkbox for “Newsletter”").check();
-    await page.getByText("Confirmation and protection").click();
+    await page.getByText("Confirmation and protection", { exact: true }).click();
     await page.getByLabel("Subscribe at once").check();
     await checkAccessibility(user, "single-opt-in-form");
     await button(page, "Create form").click();

@@ -70,7 +70,7 @@ test("a sign-up form's HTML takes a visitor to the thank-you page", async () => 
   await user.open(`/w/form-${runId}/forms`);
   await user.click(user.button("New sign-up form…"));
   await user.type("signup");
-  await user.page.getByText("Confirmation and protection").click();
+  await user.page.getByText("Confirmation and protection", { exact: true }).click();
   await user.page.getByLabel("Send a confirmation email").uncheck();
   await user.page.getByLabel("Host a sign-up page").uncheck();
   await user.page.getByLabel("Thank-you page").fill(thanks);
