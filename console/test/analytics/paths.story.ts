@@ -89,7 +89,7 @@ test("the path map suggests a goal, lists the largest drop-offs, and can label s
   await user.open(basePath);
   await user.sees("53% of 100 customers reach the goal.");
   await user.sees("30 customers got no further than ordered, 36% of those who reached it.");
-  await arrow(user, "ordered, 64% reach the goal").waitFor({ state: "attached" });
+  await arrow(user, "ordered, 64% to goal").waitFor({ state: "attached" });
   await arrow(user, "to paid: 64%").waitFor({ state: "attached" });
   expect(await user.accessibilityViolations()).toEqual([]);
 

@@ -52,7 +52,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await pickSuggestion(field(panel, "Insert field").first(), "Total");
   await fillField(panel, "Message", "We hope that you like it.");
   await button(page, "Publish…").click();
-  await user.sees("Leaves as soon as they get a refund");
+  await page.getByRole("dialog").getByText("Leaves as soon as they get a refund").waitFor();
   await saveScreenshot(user, "review-in-words");
   await button(page.getByRole("dialog"), "Publish").click();
   await user.sees("Version 1 is live");

@@ -49,9 +49,7 @@ function candidateMaps(ranked: RankedLog) {
 /** A card's share of customers who go on to reach the goal. */
 function describeProgress({ goals, steps }: GoalProgress, name: string): string {
   const { converted = 0, cases = 0 } = steps[name] ?? {};
-  return goals.includes(name)
-    ? `Goal · reached by ${formatCount(cases)}`
-    : `${formatShare(converted, cases)} reach the goal`;
+  return goals.includes(name) ? `Goal · reached by ${formatCount(cases)}` : `${formatShare(converted, cases)} to goal`;
 }
 
 /** Short enough for two figures on one line of a card. */
