@@ -10,8 +10,8 @@ where: >-
     && !(has(body.status) && body.status in ["checkout-draft", "auto-draft", "draft"])
 type: '"woocommerce." + headers["x-wc-webhook-topic"]'
 # All of a webhook's deliveries in one second have the same delivery ID, so it cannot identify an event. The size tells
-# apart two edits in one second. Two topics can deliver the same body.
-id: ['headers["x-wc-webhook-topic"]', body.id, body.date_modified_gmt, 'has(body.status) ? body.status : "none"', size(raw)]
+# apart two edits in one second.
+id: [body.id, body.date_modified_gmt, 'has(body.status) ? body.status : "none"', size(raw)]
 customer:
   email: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? body.email : body.billing.email'
   # Every guest has the ID 0.
