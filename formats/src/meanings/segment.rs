@@ -15,6 +15,8 @@ const ITEMS: &str = concat!(
     r#""quantity": has(i.quantity) ? int(i.quantity) : 1, "#,
     r#""total": double(i.price) * (has(i.quantity) ? double(i.quantity) : 1.0)})"#,
 );
+/// The first version of the specification called it `orderId`.
+const ORDER_ID: &str = "has(signal.data.order_id) ? signal.data.order_id : signal.data.orderId";
 const CURRENCY: &str = "signal.data.currency";
 /// `revenue` excludes shipping and tax, so it is the second choice.
 const ORDER_TOTAL: &str =
@@ -24,14 +26,10 @@ const CHECKOUT_TOTAL: &str =
 
 const CHECKOUT_FIELDS: &[(&str, &str)] =
     &[("items", ITEMS), ("total", CHECKOUT_TOTAL), ("currency", CURRENCY)];
-const ORDER_FIELDS: &[(&str, &str)] = &[
-    ("order", "signal.data.order_id"),
-    ("items", ITEMS),
-    ("total", ORDER_TOTAL),
-    ("currency", CURRENCY),
-];
+const ORDER_FIELDS: &[(&str, &str)] =
+    &[("order", ORDER_ID), ("items", ITEMS), ("total", ORDER_TOTAL), ("currency", CURRENCY)];
 /// A full refund may have nothing but the order's ID.
-const REFUND_FIELDS: &[(&str, &str)] = &[("order", "signal.data.order_id")];
+const REFUND_FIELDS: &[(&str, &str)] = &[("order", ORDER_ID)];
 
 struct StandardEvent {
     meaning: &'static str,

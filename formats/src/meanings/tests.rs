@@ -213,6 +213,7 @@ fn a_segment_order_has_its_total_and_line_totals() {
         {"name": "Cards", "price": 3.25, "quantity": 2, "variant": "Red"},
         {"name": "Dice", "price": "1.5"}]}"#;
     assert_eq!(value("order", order).unwrap(), r#""7""#);
+    assert_eq!(value("order", r#"{"orderId": "A7"}"#).unwrap(), r#""A7""#);
     assert_eq!(value("total", order).unwrap(), "27.5");
     assert_eq!(value("total", r#"{"revenue": 25.5}"#).unwrap(), "25.5");
     assert_eq!(
