@@ -27,8 +27,8 @@ test("a shop imports its past orders, its customers and another list of items", 
     "Name,Email,Accepts Marketing,Currency,Total,Created at,Lineitem quantity,Lineitem name,Lineitem price,Cancelled at,Id",
     `#1003,ann@example.org,no,EUR,9.50,${daysAgo(0)},1,Cap,9.50,,5003`,
     `#1002,bo@example.org,no,EUR,20.00,${daysAgo(3)},1,Mug,20.00,${daysAgo(2)},5002`,
-    `#1001,bo@example.org,no,EUR,54.50,${daysAgo(5)},2,Mug,20.00,,5001`,
-    `#1001,bo@example.org,,,,${daysAgo(5)},1,Cap,9.50,,`,
+    `#1001,bo@example.org,no,EUR,54.50,${daysAgo(0)},2,Mug,20.00,,5001`,
+    `#1001,bo@example.org,,,,${daysAgo(0)},1,Cap,9.50,,`,
   ]);
   await user.sees("2 orders · 2 customers · €64.00");
   await user.sees("These orders are left out: 1 cancelled.");
@@ -37,8 +37,17 @@ test("a shop imports its past orders, its customers and another list of items", 
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.button("Import 2 orders"));
   await user.sees("1 order imported. 1 skipped as already here.");
-  await user.click(user.link("See your revenue"));
-  await user.sees(/€64\b/);
+
+  // A webhook that arrives after the import adds no revenue.
+  const late = { id: 5001, name: "#1001", total_price: "54.50", currency: "EUR", email: "bo@example.org" };
+  await send("orders/create", late);
+  await user.click(user.link("Open Analytics"));
+  await user.click(user.button("How much revenue did we make each month?"));
+  await user.page
+    .getByRole("dialog")
+    .getByText(/^€?64(\.00)?$/)
+    .first()
+    .waitFor({ state: "attached", timeout: 15_000 });
 
   await user.open(`/w/${workspace}/customers/import`);
   await upload(user, "Contact list", ["ID,Email", "7210448301123,bo@example.org"]);

@@ -25,7 +25,7 @@ export function ShopExportPanel({ preview, mapping, change, mapManually }: ShopE
       title={`Orders from ${title}`}
       beside={
         <Button small onClick={mapManually}>
-          This is another list
+          Choose the columns myself
         </Button>
       }
     >

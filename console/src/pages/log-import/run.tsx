@@ -113,6 +113,9 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
             {totals.duplicates > 0 &&
               ` ${formatNumber(totals.duplicates)} skipped as already ${isShopExport ? "here" : "imported"}.`}
           </p>
+          {isShopExport && phase === "finished" && (
+            <p>Orders bring no names or consent. If you have not imported your shop’s customers yet, do that too.</p>
+          )}
           {totals.refused > 0 && (
             <Notice tone="warn">
               The server refused {pluralise(totals.refused, noun)}. The first reason was: {totals.reason}
@@ -161,8 +164,11 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
               </Button>
             ) : isShopExport ? (
               <>
-                <Link to={{ page: "home" }} className={buttonClass()}>
-                  See your revenue
+                <Link to={{ page: "customer-import" }} className={buttonClass()}>
+                  Import customers
+                </Link>
+                <Link to={{ page: "analytics" }} className={buttonClass()}>
+                  Open Analytics
                 </Link>
                 <Link to={{ page: "new-journey" }} className={buttonClass({ look: "primary" })}>
                   Choose a ready journey
