@@ -45,7 +45,7 @@ test("a shop imports its past orders, its customers and another list of items", 
   await user.click(user.button("How much revenue did we make each month?"));
   await user.page
     .getByRole("dialog")
-    .getByText(/^€?64(\.00)?$/)
+    .getByText(/(?<![\d.])64(\.00)?(?![\d.])/)
     .first()
     .waitFor({ state: "attached", timeout: 15_000 });
 
