@@ -108,11 +108,14 @@ test("a user says which signal is an order, and a question then counts each orde
     .waitFor(inChart);
 
   await user.open("/w/own/");
-  await user.sees("and ¥700, before refunds, counting each order once");
+  await user.sees(/^and (JP)?¥700, before refunds, counting each order once$/);
   const figure = (title: string) => user.page.locator(`span:text-is("${title}") + div strong`);
   await expectTexts(figure("Revenue from journeys"), ["€49.99"]);
   await expectTexts(figure("Converted"), ["4"]);
-  await user.page.getByRole("row", { name: /^Tips/ }).getByRole("link", { name: "€49.99 and ¥700" }).waitFor();
+  await user.page
+    .getByRole("row", { name: /^Tips/ })
+    .getByRole("link", { name: /^€49\.99 and (JP)?¥700$/ })
+    .waitFor();
   await checkAppearance(user, "meaning-home");
 });
 

@@ -75,7 +75,9 @@ fn read_all(root: &Path, folder: &Path, texts: &mut BTreeMap<String, String>) ->
             read_all(root, &path, texts)?;
         } else {
             let name = path.strip_prefix(root)?.display().to_string();
-            texts.insert(name, std::fs::read_to_string(&path)?);
+            // A picture is compared by its bytes.
+            let text = String::from_utf8(std::fs::read(&path)?);
+            texts.insert(name, text.unwrap_or_else(|binary| format!("{:?}", binary.as_bytes())));
         }
     }
     Ok(())

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { comparisons, parseCondition, printCondition, takesValue, valueProblem } from "./condition";
+import { comparisons, describeCondition, parseCondition, printCondition, takesValue, valueProblem } from "./condition";
 
 test("every complete display rule is unchanged after printing and parsing", () => {
   for (const comparison of comparisons) {
@@ -14,4 +14,10 @@ test("every complete display rule is unchanged after printing and parsing", () =
 
 test("a handwritten condition that is too complex for a display rule is not parsed as one", () => {
   expect(parseCondition('customer.a == "x" or customer.b == "x"')).toBeUndefined();
+});
+
+test("simple conditions that are joined with `and` are described in words", () => {
+  expect(describeCondition("vars.total != blank and vars.item_count > 8")).toBe(
+    "Total has a value and Item count is more than 8",
+  );
 });
