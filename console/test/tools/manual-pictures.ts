@@ -221,9 +221,9 @@ test("readme", async () => {
     { file: "path-finder.png", address: "paths", height: 1160, ready: "[data-settled=true] [data-activity]" },
     {
       file: "builder.png",
-      address: "journeys/webinar/edit#at=registered",
-      height: 1064,
-      ready: "[data-settled=true] [data-step]",
+      address: "journeys/abandoned_checkout/edit#at=reminded",
+      height: 900,
+      ready: "[data-settled=true] [data-figure=sent]",
     },
   ];
   for (const { file, address, height, ready } of pictures) {
