@@ -45,6 +45,8 @@ pub struct Workspace {
     pub requires_consent: bool,
     /// The names of the attributes that customers have.
     pub attributes: BTreeSet<String>,
+    /// Whether it has a write key for Segment's libraries.
+    pub has_write_key: bool,
     /// The live journeys that already email new subscribers.
     pub welcomes: Vec<Welcome>,
     /// The text of each saved template, by name.

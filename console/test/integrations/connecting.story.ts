@@ -82,7 +82,8 @@ test(
       actor: "Kim",
     });
     const user = await openWorkspace(workspace);
-    await user.open(`/w/${workspace}/integrations?at=stripe`);
+    await user.navigateTo("Signals", "Integrations");
+    await user.link(/^stripe$/).click();
 
     const link = button(user.page, "Link identifiers");
     await link.click();

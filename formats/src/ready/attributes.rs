@@ -1,7 +1,6 @@
 //! Finds the attributes in which a workspace keeps its customers' names and other details.
 
 use super::Workspace;
-use crate::meanings::SEGMENT_SOURCE;
 use sojourn_journey::language::seen::child_path;
 
 /// The presets whose customers have only a full name.
@@ -34,8 +33,7 @@ impl Workspace {
 
     /// Whether Segment is connected, but no attribute shows yet how its traits spell a name.
     fn awaits_segment_traits(&self) -> bool {
-        let mut sources = self.meanings.sources.iter();
-        self.attributes.is_empty() && sources.any(|source| source.name == SEGMENT_SOURCE)
+        self.has_write_key && self.attributes.is_empty()
     }
 
     /// The attributes with a customer's first name and full name, as far as they have or will get

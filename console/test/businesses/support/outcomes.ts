@@ -37,5 +37,6 @@ export async function revenueOnPage({ user }: Business, journey: string): Promis
     .getByRole("term")
     .filter({ hasText: /^Revenue$/ })
     .first();
-  return figure.locator("xpath=following-sibling::dd[1]").innerText();
+  const text = await figure.locator("xpath=following-sibling::dd[1]").innerText();
+  return text.replaceAll(/\s+/g, " ");
 }

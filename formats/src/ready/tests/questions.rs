@@ -121,7 +121,7 @@ fn the_greeting_and_the_birthday_use_the_attributes_that_customers_have() {
 #[test]
 fn the_greeting_reads_segments_traits_before_any_have_arrived() {
     let attributes = Default::default();
-    let company = Workspace { attributes, ..workspace(&["stripe", "segment"], "") };
+    let company = Workspace { attributes, has_write_key: true, ..workspace(&["stripe"], "") };
 
     let draft = draft(&company, "trial_ending", &[]);
 

@@ -253,7 +253,6 @@ impl IntegrationsService {
     ) -> Result<v1::SubscribeIntegrationResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let name = request.name.as_str();
-        self.require_hook_permission(call, space)?;
         let saved = self.find_saved(space, name).ok_or_else(|| {
             let text = format!("there is no integration {}", shorten(name));
             with_reason(Code::NotFound, "not_found", text)
@@ -263,6 +262,7 @@ impl IntegrationsService {
         let Some(guide) = record.guide().filter(|_| is_calendly(&record) && record.incoming) else {
             return Err(refusal("only a Calendly integration that receives webhooks needs one"));
         };
+        self.require_hook_permission(call, space)?;
         let calendly = self.calendly_api(call, space, name, &record)?;
 
         let get = v1::GetHookRequest {

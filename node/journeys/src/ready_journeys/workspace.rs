@@ -2,6 +2,7 @@
 
 use crate::journeys::templates::senders;
 use crate::journeys::visitor_warnings::{journeys_with_draft, saved_forms};
+use prost::Message;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
@@ -43,6 +44,7 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
             .is_some_and(|relay| relay.inbox().is_some() || relay.public_url().is_some()),
         requires_consent: policy.require_consent == Some(RequiredConsent::All),
         attributes: attribute_names(api, space),
+        has_write_key: has_write_key(api, space),
         welcomes: welcomes(api, space),
         templates: templates
             .in_workspace(space)
@@ -54,6 +56,14 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
             .map(|saved| (saved.name.clone(), saved.text.clone()))
             .collect(),
     }
+}
+
+fn has_write_key(api: &ApiContext, space: &str) -> bool {
+    let hooks = api.catalog.hooks();
+    let mut saved = hooks.in_workspace(space);
+    saved.any(|saved| {
+        v1::Hook::decode(saved.hook.clone()).is_ok_and(|hook| hook.write_key.is_some())
+    })
 }
 
 fn attribute_names(api: &ApiContext, space: &str) -> BTreeSet<String> {
