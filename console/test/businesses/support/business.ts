@@ -1,5 +1,5 @@
 // A business on its first day: an empty server with a relay and a brand, a clock that tests move, and its owner's browser.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
@@ -33,7 +33,15 @@ export interface Business {
   inbox: () => Email[];
 }
 
-/** Everything stops when the test ends. If it fails and PICTURES names a folder, a screenshot is saved there. */
+/** Keeps the last email with each subject, for a person to read. */
+function saveEmails(emails: Email[], folder: string) {
+  for (const { subject, html } of emails) writeFileSync(join(folder, `${subject.replaceAll(/\W+/g, "-")}.html`), html);
+}
+
+/**
+ * Everything stops when the test ends. If PICTURES names a folder, the received emails are saved there, with a
+ * screenshot if the test fails.
+ */
 export async function openBusiness(company: Company): Promise<Business> {
   const folder = mkdtempSync(join(tmpdir(), "sojourn-business-"));
   const relay = await startRelay("acme", "violet kettle");
@@ -48,6 +56,7 @@ export async function openBusiness(company: Company): Promise<Business> {
   };
   const server = await startPublicProductionServer(join(folder, "data"), env, "--bootstrap", "--shards", "2");
   onTestFinished(async () => {
+    if (process.env.PICTURES) saveEmails(relay.received.map(readEmail), process.env.PICTURES);
     await server.stop();
     relay.stop();
     rmSync(folder, { recursive: true });
