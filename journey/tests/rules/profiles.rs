@@ -158,10 +158,10 @@ fn a_merge_does_not_mix_two_peoples_names() {
 #[test]
 fn a_merge_keeps_an_applications_consent_unless_the_other_record_may_not_be_contacted() {
     for (one, other, state) in [
-        ("yes", "order", Subscribed),
+        ("yes", r#"account={"first_name":"Ann"}"#, Subscribed),
         ("tick", "pending", Pending),
         ("tick yes", "email.unsubscribed", OptedOut),
-        ("order pending", "email.unsubscribed", OptedOut),
+        ("tick pending", "email.unsubscribed", OptedOut),
     ] {
         for customer in merged_both_ways(one, other) {
             assert_eq!(customer.consent_state(), state, "{one} and {other}");
