@@ -27,7 +27,7 @@ import { inProgressFilter } from "./counts";
 import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
 import { EmailPanel, useEmailDeliveryMode } from "./email";
 import style from "./home.module.css";
-import { GoalProblems, revenueColumns } from "./revenue";
+import { GoalProblems, revenueColumns, withEarnersFirst } from "./revenue";
 import { COMPARISON_LABEL, useWeeklyCounts, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
@@ -196,7 +196,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
               <Table
                 caption="Journeys"
                 columns={columns.filter(({ key }) => seesReports || (key !== "stages" && key !== "rate"))}
-                rows={journeys}
+                rows={withEarnersFirst(journeys, counts.data?.goals)}
                 keyOf={(journey) => journey.name}
               />
             )}

@@ -37,6 +37,12 @@ export function revenueColumns(goals: GoalSummary | undefined): Column<JourneyIn
   return [{ key: "revenue", title: "Revenue", number: true, render }];
 }
 
+/** Moves the journeys with revenue to the front, and otherwise keeps the order. */
+export function withEarnersFirst(journeys: JourneyInfo[], goals: GoalSummary | undefined): JourneyInfo[] {
+  const hasRevenue = ({ name }: JourneyInfo) => (goals?.current?.journeys[name]?.revenue.length ?? 0) > 0;
+  return journeys.toSorted((a, b) => Number(hasRevenue(b)) - Number(hasRevenue(a)));
+}
+
 /** Says why the conversions or the revenue may be too low. */
 export function GoalProblems({ goals, error }: { goals: GoalSummary | undefined; error: ApiError | undefined }) {
   if (error) return <ErrorBox error={{ ...error, title: "Goals and revenue are missing from these numbers" }} />;

@@ -94,8 +94,16 @@ pub(super) async fn install(client: &Client) -> Result<(), Error> {
     let files = [DEMO_FILES, LAYOUTS, EXAMPLES]
         .concat()
         .into_iter()
-        .map(|(path, text)| (path.to_owned(), add_journey_topic(text)));
+        .map(|(path, text)| (path.to_owned(), add_journey_topic(&remove_stall_limits(text))));
     sojourn_cli::apply_files(client, files.collect(), ACTOR, "Sample data").await
+}
+
+/// Removes the examples' `stalled_after`. Many sample customers are past it, so Home would open on a
+/// warning.
+fn remove_stall_limits(text: &str) -> String {
+    text.split_inclusive('\n')
+        .filter(|line| !line.trim_start().starts_with("stalled_after:"))
+        .collect()
 }
 
 fn add_journey_topic(text: &str) -> String {
