@@ -353,8 +353,8 @@ pub(super) fn notes(file: &AudienceFile, columns: &[AudienceColumn]) -> Vec<Stri
     let lacking = Vec::from_iter(sources().filter(|source| source.linked).map(describe));
     if !lacking.is_empty() {
         notes.push(format!(
-            "no column supplies the IDs of {}; an event that has only such an ID, as an opt-out may, reaches these people \
-             only once you import an export that has it",
+            "no column supplies the IDs of {}, so events that have only an ID, including some opt-outs, will not reach \
+             these people; import an export that has the IDs",
             lacking.join(" or ")
         ));
     }
@@ -362,8 +362,8 @@ pub(super) fn notes(file: &AudienceFile, columns: &[AudienceColumn]) -> Vec<Stri
     let unlinked = Vec::from_iter(sources().filter(|source| !source.linked).map(describe));
     if !unlinked.is_empty() {
         notes.push(format!(
-            "the workspace does not link the IDs of {}; an event that has only such an ID, as an opt-out may, reaches these \
-             people only if you link it before importing them",
+            "the workspace does not link the IDs of {}, so events that have only an ID, including some opt-outs, will not \
+             reach these people; link the IDs before you import",
             unlinked.join(" or ")
         ));
     }

@@ -84,7 +84,7 @@ export function ApplicationIdsPanel({ sources, ...props }: Props) {
   if (linked.length === 0) return null;
   return (
     <Panel title="Connected applications" beside={<MutedText>Their events find people by these IDs</MutedText>}>
-      <div className={style.shortFields}>
+      <div className={style.fields}>
         {linked.map((source) => (
           <IdColumnField key={source.name} source={source} {...props} />
         ))}
