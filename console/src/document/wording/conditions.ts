@@ -119,7 +119,7 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   const usual = !wording.isTechnical && describeUsualRow(row);
   if (usual) return usual;
 
-  const marked = row.operator === "true" && eventMarkedBy(row.field, wording);
+  const marked = row.operator === "true" && !row.includesMissing && eventMarkedBy(row.field, wording);
   if (marked) {
     const { past } = describeEvent(marked, wording);
     return { statement: `they have ${past}`, question: `have they ${past}` };
@@ -137,10 +137,13 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   };
 }
 
+const periodOf = ({ within }: HistoryCondition) =>
+  within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
+
 /** `where` is a condition on the signal, which must be that of a business event. */
 function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""): ConditionWords {
-  const { signal, happened, within, email, link, onlyTracked } = row;
-  const period = within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
+  const { signal, happened, email, link, onlyTracked } = row;
+  const period = periodOf(row);
   const [, scope, emailName] = /^signal\.data\.(\w+) == "(.+)"$/.exec(email ?? "") ?? [];
   const url = link && filteredUrl(link);
 
@@ -172,6 +175,20 @@ function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""
     statement: `${subject} ${happened ? "happened" : "did not happen"}${period}`,
     question: `did ${subject}${happened ? "" : " not"} happen${period}`,
   };
+}
+
+/** Alternatives that share a period, as a nudge has up to twenty: "any of A, B or C happened in the last 4 days". */
+function describeAnyHistory(items: readonly Condition[], wording: RuleWording): ConditionWords | undefined {
+  const rows = items.flatMap((item) =>
+    item.kind === "history" && item.happened && !item.email && !item.link ? item : [],
+  );
+  const [first] = rows;
+  if (!first || rows.length < 2 || rows.length < items.length || rows.some(({ within }) => within !== first.within))
+    return undefined;
+
+  const titles = rows.map(({ signal }) => quotedSignal(signal, wording) || BLANK_PLACEHOLDER);
+  const subject = `${rows.length > 2 ? "any of" : "either"} ${titles.slice(0, -1).join(", ")} or ${titles.at(-1)}`;
+  return { statement: `${subject} happened${periodOf(first)}`, question: `did ${subject} happen${periodOf(first)}` };
 }
 
 /** Two fields that are compared with each other: "product is the same as item". */
@@ -274,6 +291,9 @@ function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, n
   const isGuard = match === "any" && items.length === 2 && guard?.kind === "row" && guard.operator === "not_set";
   if (isGuard && row?.kind === "row" && row.field === guard.field && !wording.isTechnical)
     return describeRow({ ...row, includesMissing: true }, wording);
+
+  const history = match === "any" && !wording.isTechnical && describeAnyHistory(items, wording);
+  if (history) return history;
 
   const described = items.map((item) => describe(item, wording));
   // Several custom conditions side by side are one custom condition.

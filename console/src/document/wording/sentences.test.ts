@@ -72,6 +72,14 @@ test.each<[Value, string]>([
     "Becomes a subscriber, if form is not one of a, b (or is not set)",
   ],
   [{ idle: "shopify.orders.create", for: "90d" }, "Doesn’t place an order for 90 days"],
+  [
+    { idle: "shopify.orders.create", for: "90d", where: 'signal.data.channel == "web"', when: "has(customer.email)" },
+    "Doesn’t place an order for 90 days (counting only those where channel is web), if they have an email address",
+  ],
+  [
+    { idle: ["shopify.orders.create", "email.sent"], for: "9d" },
+    "No “Order created” or “Was sent an email” for 9 days",
+  ],
   [{ date: "customer.birthday", every: "year", at: "09:00" }, "Every year on their birthday at 09:00"],
 ])("%j reads as a sentence", (rule, sentence) => {
   expect(triggerSentence(rule, wording, "first")).toBe(sentence);
@@ -113,6 +121,8 @@ test("an exit names the application only if another one reports the same event",
 
 test.each<[Value, string]>([
   [{ after: "1h" }, "Wait 1 hour"],
+  [{ after: "1h", when: 'customer.plan == "pro"' }, "Wait 1 hour, and then until plan is pro"],
+  [{ on: "shopify.orders.create", when: 'customer.plan == "pro"' }, "Wait until they place an order, if plan is pro"],
   [{ after: { field: "vars.starts", offset: "-1d" } }, "Wait until 1 day before the appointment’s start"],
   [{ at: 'vars.starts - duration("2h")' }, "Wait until 2 hours before the appointment’s start"],
   [{ at: "vars.a > vars.b ? vars.a : vars.b" }, "Wait until a custom time"],
@@ -132,6 +142,15 @@ test.each([
   ['customer.plan == "pro" || customer.city.contains("a")', "Is their plan pro or does their city contain a?"],
   ["vars.lines == 0", "Is the number of items in the checkout 0?"],
   ["vars.paid", "Have they paid an invoice?"],
+  ["!has(vars.paid) || vars.paid", "Is “paid” true (or not set)?"],
+  [
+    'happened("web.visit", 4d) || happened("app.login", 4d) || happened("stripe.invoice.paid", 4d)',
+    "Did any of web.visit, app.login or “Invoice paid” happen in the last 4 days?",
+  ],
+  [
+    'happened("web.visit", 4d) || happened("app.login", 2d)',
+    "Did web.visit happen in the last 4 days or did app.login happen in the last 2 days?",
+  ],
   ["vars.invoiced", "Is “invoiced” true?"],
   [
     `!happened("stripe.invoice.paid", 90d, ${invoicePaid.condition})`,

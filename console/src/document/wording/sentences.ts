@@ -11,7 +11,13 @@ import { isMap, itemPaths, textOf, toStringList, valueAt } from "../values";
 import { CUSTOM_CONDITION, allConditionsClause } from "./conditions";
 import { readGoalSelection } from "./events";
 import { isWeekdayWait, waitLabel } from "./times";
-import { describeBareTrigger, describeConditions, describeSignals, describeTrigger } from "./triggers";
+import {
+  conditionsSuffix,
+  describeBareTrigger,
+  describeConditions,
+  describeSignals,
+  describeTrigger,
+} from "./triggers";
 import type { Wording } from "./vocabulary";
 
 export { conditionClause, conditionQuestion } from "./conditions";
@@ -36,9 +42,19 @@ export const triggerSentence = (rule: Value | undefined, wording: Wording, stage
 /** What a rule waits for, to follow "until" or "as soon as". Empty for a manual transition. */
 export function awaitedClause(rule: Value | undefined, wording: Wording, stage?: string): string {
   const trigger = describeBareTrigger(rule, wording, stage);
-  const conditions = describeConditions(rule, trigger, wording, !trigger);
-  if (!trigger) return conditions;
-  return conditions === "" ? trigger.clause : `${trigger.clause}, if ${conditions}`;
+  return trigger ? trigger.clause + conditionsSuffix(rule, trigger) : describeConditions(rule, trigger, wording, true);
+}
+
+/** These triggers stay satisfied, so their transition goes on waiting until its `when` is true. */
+const lastingTriggers = ["after", "at", "all", "sequence", "absent", "idle"];
+
+function waitClause(transition: Value | undefined, wording: Wording, stage?: string): string {
+  if (!isMap(transition) || !lastingTriggers.some((key) => key in transition))
+    return awaitedClause(transition, wording, stage);
+
+  const { when, ...trigger } = transition;
+  const condition = allConditionsClause([textOf(when)], wording, true);
+  return awaitedClause(trigger, wording, stage) + (condition && `, and then until ${condition}`);
 }
 
 /** "Leaves as soon as they place an order". */
@@ -49,7 +65,7 @@ export const exitSentence = (rule: Value | undefined, wording: Wording) =>
 export function waitSentence(transition: Value | undefined, wording: Wording, stage?: string): string {
   if (valueAt(transition, ["otherwise"]) === true) return "Don’t wait";
 
-  const clause = awaitedClause(transition, wording, stage);
+  const clause = waitClause(transition, wording, stage);
   const wait = valueAt(transition, ["absent"]) === undefined ? valueAt(transition, ["after"]) : undefined;
   const isUntil = wait === undefined || (isMap(wait) && ("field" in wait || "date" in wait || isWeekdayWait(wait)));
   return `Wait ${isUntil ? "until " : ""}${clause || "someone moves them"}`;

@@ -26,6 +26,8 @@ export interface TriggerWords {
   clause: string;
   /** The part of `where` that the words do not express. */
   filter: string;
+  /** It fires when signals have not arrived, so `filter` says which of them count. */
+  isSilence?: boolean;
   /** The wording for the rule's conditions. */
   wording: RuleWording;
 }
@@ -121,7 +123,7 @@ function describeSilence(rule: Value | undefined, key: string, wording: Wording,
   }
 
   const action = /^they (?!are )(.*)$/.exec(words.clause)?.[1];
-  if (action !== undefined && since === "" && !action.includes(" happens"))
+  if (action !== undefined && since === "" && !/ happens| or are /.test(action))
     return { ...words, sentence: `Doesn’t ${action}${period}`, clause: `they don’t ${action}${period}` };
 
   const types = toStringList(valueAt(rule, [key])).map((type) => quotedSignal(type, wording));
@@ -148,7 +150,7 @@ export function describeBareTrigger(
   const steps = ["all", "sequence"].find(has);
   if (steps) return { ...unfiltered, ...describeSteps(rule, steps, wording, stage) };
   const silence = ["absent", "idle"].find(has);
-  if (silence) return describeSilence(rule, silence, wording, stage);
+  if (silence) return { ...describeSilence(rule, silence, wording, stage), isSilence: true };
 
   const wait = valueAt(rule, ["after"]);
   if (wait !== undefined) return atTime(capitalise(dueLabel(wait, wording)), waitLabel(wait, wording));
@@ -168,15 +170,22 @@ export function describeConditions(
   return allConditionsClause(sources, trigger?.wording ?? wording, isAwaited);
 }
 
+/** The conditions as the end of the trigger's sentence, such as ", if plan is pro". */
+export function conditionsSuffix(rule: Value | undefined, trigger: TriggerWords): string {
+  const counted = trigger.isSilence ? allConditionsClause([trigger.filter], trigger.wording) : "";
+  const conditions = describeConditions(rule, counted ? { ...trigger, filter: "" } : trigger, trigger.wording);
+  return (counted && ` (counting only those where ${counted})`) + (conditions && `, if ${conditions}`);
+}
+
 /** "Places an order in Shopify, if plan is pro". */
 export function describeTrigger(rule: Value | undefined, wording: Wording, options: TriggerOptions = {}): string {
   if (valueAt(rule, ["otherwise"]) === true) return "Otherwise";
 
   const { stage, tasks = [], isBare } = options;
   const trigger = describeBareTrigger(rule, wording, stage);
-  const conditions = isBare ? "" : describeConditions(rule, trigger, wording);
-  if (trigger) return conditions === "" ? trigger.sentence : `${trigger.sentence}, if ${conditions}`;
+  if (trigger) return isBare ? trigger.sentence : trigger.sentence + conditionsSuffix(rule, trigger);
 
+  const conditions = isBare ? "" : describeConditions(rule, undefined, wording);
   const completion = parseCompletionCondition(valueAt(rule, ["when"]));
   if (completion && tasks.includes(completion.name))
     return completionLabel(tasks.length === 1 ? "Task" : humaniseId(completion.name), completion);

@@ -84,7 +84,9 @@ export function recordOf(meanings: Meanings, event: BusinessEvent): string {
   return subject === "payment" ? (keyFieldOf(meanings, event)?.name ?? subject) : subject;
 }
 
-export const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+/** A sentence may start with a signal type that has no title, whose letter case matters. */
+export const capitalise = (text: string) =>
+  /^\w+\.\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Lowers the first letter, unless the word is an abbreviation such as "PDF". */
 export const uncapitalise = (text: string) => text.replace(/^\p{Lu}(?!\p{Lu})/u, (first) => first.toLowerCase());
