@@ -43,7 +43,7 @@ async function expectWholeWindow(user: User, name: string) {
 const asksBeforeUnloading = ({ page }: User) =>
   page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
 
-test("a template's page asks before a link, Back or reloading loses its changes", async () => {
+test("a template's page asks before a link, Back or reloading loses its changes", { tags: ["slow"] }, async () => {
   await server.api.templates.put({ workspace, name: "spring", text: template, actor: "Ada" });
   const user = await visit("templates");
   const { page } = user;
