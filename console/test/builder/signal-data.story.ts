@@ -62,6 +62,7 @@ test("a checkout reminder lists its products and branches on its total", async (
   await button(group(page, "Add a block"), "Repeating list").click();
   await group(page, "Repeating list block")
     .getByRole("textbox")
+    .first()
     .click({ position: { x: 400, y: 8 } });
   await user.type(" at ");
   await insertField(page, button(page, "Insert field…"), "Price (25.00)");
@@ -83,15 +84,27 @@ test("a checkout reminder lists its products and branches on its total", async (
   expect(user.errors).toEqual([]);
 
   const large = checkout("ann@example.com", "1250.50", [line("Fern", 2, "25.25"), line("Olive tree", 1, "1200.00")]);
-  await send(server.api, [checkout("bo@example.com", "99.00", [line("Ivy", 1, "99.00")]), large], workspace);
+  const seeds = Array.from({ length: 150 }, (_, index) => ({
+    title: `Seed no. ${index + 1}`,
+    quantity: 1,
+    price: "1.00",
+  }));
+  const small = checkout("bo@example.com", "99.00", [line("Ivy", 1, "99.00")]);
+  await send(server.api, [small, large, checkout("cy@example.com", "150.00", seeds)], workspace);
   clock.skipTo(Date.now() + DAY + 60_000);
   const active = async () => (await server.api.journeys.report({ workspace, journey: "checkout" })).active;
   await expect.poll(active).toBe(0n);
-  await expect.poll(() => received.map(({ to }) => to)).toEqual(["ann@example.com"]);
-  expect(received.map((mail) => header(mail, "Subject"))).toEqual(["Your basket of $1,250.50"]);
-  const shown = htmlPartOf(received[0]).replaceAll(/<[^>]*>/g, "");
+  const mails = () => received.toSorted((a, b) => a.to.localeCompare(b.to));
+  await expect.poll(() => mails().map(({ to }) => to)).toEqual(["ann@example.com", "cy@example.com"]);
+  expect(mails().map((mail) => header(mail, "Subject"))).toEqual([
+    "Your basket of $1,250.50",
+    "Your basket of $150.00",
+  ]);
+  const [shown, cut] = mails().map((mail) => htmlPartOf(mail).replaceAll(/<[^>]*>/g, ""));
   expect(shown).toContain("2 × Fern at $25.25 until March 5, 2031");
   expect(shown).toContain("1 × Olive tree at $1,200.00 until March 5, 2031");
+  expect(shown).not.toContain("and more");
+  expect(cut?.match(/Seed no\. \d+|and more/g)).toEqual([...seeds.slice(0, 10).map(({ title }) => title), "and more"]);
 });
 
 const fulfilled = (who: string, id: number) => ({ who, type: "till.order.fulfilled", data: { id, name: `#${id}` } });

@@ -1,5 +1,6 @@
 // A block's Liquid condition as a field, a comparison and a value.
 import { parseCaselessComparison, printCaselessComparison } from "../../document/caseless-tests";
+import { parseHasMoreTest } from "../../document/list-limit";
 import { VALUE_PATH_PATTERN, fieldTitle, quotingProblem } from "./field";
 
 export const comparisons = [
@@ -74,6 +75,8 @@ function describeRule(condition: string): string | undefined {
 }
 
 export function describeCondition(condition: string): string {
+  if (parseHasMoreTest(condition) !== undefined) return "the list has more entries than are shown";
+
   const parts = condition.split(" and ").map(describeRule);
   return describeRule(condition) ?? (parts.includes(undefined) ? fieldTitle(condition) : parts.join(" and "));
 }

@@ -1,5 +1,6 @@
 // What a repeating list starts with, and which fields it offers to the blocks within it.
 import { type FieldGroup, type FieldOption, findField } from "../../components/field-picker";
+import { DEFAULT_LIST_LIMIT, parseHasMoreTest, printHasMoreTest } from "../../document/list-limit";
 import { printField } from "../blocks/field";
 import { DEFAULT_ITEM_NAME } from "../blocks/items";
 import { type Block, type BlockOf, type Loop, createBlock } from "../blocks/model";
@@ -24,6 +25,9 @@ export function itemFields(block: Block, groups: readonly FieldGroup[]): FieldGr
   return [{ name: `Repeated ${item}`, fields }];
 }
 
+const textLine = (line: string) =>
+  createBlock({ kind: "text", content: [{ type: "paragraph", content: lineToNodes(line) }] });
+
 /** Such as "2 × Fern". Where possible, it shows only fields that the list's items have. */
 function firstLine({ item, list }: Loop, groups: readonly FieldGroup[]): Block {
   const { items } = findField(groups, list) ?? {};
@@ -34,21 +38,36 @@ function firstLine({ item, list }: Loop, groups: readonly FieldGroup[]): Block {
     .flatMap((path) => (path === undefined ? [] : ofItem(item, path)))
     .map((expression) => printField({ expression, format: "", fallback: undefined }))
     .join(" × ");
-  return createBlock({ kind: "text", content: [{ type: "paragraph", content: lineToNodes(line) }] });
+  return textLine(line);
 }
 
+/** Says that the list is longer than its limit. */
+const moreLine = ({ list }: Loop): Block => ({ ...textLine("…and more"), condition: printHasMoreTest(list) });
+
+const isMoreLine = ({ condition = "" }: Block) => parseHasMoreTest(condition) !== undefined;
+
+/** A journey can keep only so much of a signal, so a list from one starts with a limit. */
 export function newRepeatingList(groups: readonly FieldGroup[]): Block {
   const lists = groups.flatMap(({ fields }) => fields).filter(({ items, title }) => items && title);
   const likeliest = lists.find(
     ({ expression }) => /(?:items|products|_lines)$/.test(expression) && !/tax|shipping/.test(expression),
   );
   const loop = { item: DEFAULT_ITEM_NAME, list: (likeliest ?? lists[0])?.expression ?? "vars.items" };
-  return createBlock({ kind: "repeat", loop }, {}, [firstLine(loop, groups)]);
+  const line = firstLine(loop, groups);
+  if (lists.length === 0) return createBlock({ kind: "repeat", loop }, {}, [line]);
+  return createBlock({ kind: "repeat", loop: { ...loop, limit: DEFAULT_LIST_LIMIT } }, {}, [line, moreLine(loop)]);
 }
 
 /** Changes a block's loop. A first line that nobody has edited follows the new list. */
 export function withLoop(block: BlockOf<"repeat">, loop: Loop, groups: readonly FieldGroup[]): BlockOf<"repeat"> {
   const print = (blocks: readonly Block[]) => blocks.flatMap((child) => printBlock(child, true)).join("\n");
-  const isUntouched = print(block.children) === print([firstLine(block.loop, groups)]);
-  return { ...block, loop, children: isUntouched ? [firstLine(loop, groups)] : block.children };
+  const children = block.children.map((child) =>
+    isMoreLine(child) ? Object.assign({}, child, { condition: printHasMoreTest(loop.list) }) : child,
+  );
+  const isUntouched = print(children.filter((child) => !isMoreLine(child))) === print([firstLine(block.loop, groups)]);
+  return {
+    ...block,
+    loop,
+    children: isUntouched ? [firstLine(loop, groups), ...children.filter(isMoreLine)] : children,
+  };
 }

@@ -109,6 +109,7 @@ export function LoopDialog({ block, close }: { block: BlockOf<"repeat">; close: 
       />
       <TextField
         label="Show at most"
+        hint="A journey keeps only this many of a signal’s entries. Without a limit, a very long list raises an incident."
         type="number"
         min={1}
         max={MAX_LOOP_ENTRIES}

@@ -3,6 +3,7 @@
 import { type Value, type ValueMap, isMap, textOf, toStringList, valueAt } from "../../../document";
 import { maskNestedParts } from "../../../document/condition";
 import { groupBy } from "../../../document/group-by";
+import { withListsCut, withoutListsCut } from "../../../document/list-limit";
 import { NO_VALUE } from "../../../document/wording/logic";
 import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { STEPS_PATTERN, joinPath, keysOfPath, wordsOf } from "./received";
@@ -22,6 +23,8 @@ export interface KeptField {
   isAmount: boolean;
   /** A value has at most 4 KiB, so a list keeps only the fields that are shown. Without them, it is kept whole. */
   items?: ItemFields;
+  /** The number of items that are shown, if the list is cut. */
+  limit?: number;
   /** The condition under which a signal updates it, if there is one. */
   filter: string;
 }
@@ -74,9 +77,10 @@ function printItem(items: ItemFields, depth = 0): string {
   return `{${entries.join(", ")}}`;
 }
 
-function printExpression({ path, value: meant, isAmount, items, filter }: KeptField): string {
+function printExpression({ path, value: meant, isAmount, items, limit, filter }: KeptField): string {
   const read = meant === undefined ? joinPath("signal.data", path) : `(${meant})`;
-  const value = items ? `${read}.map(item, ${printItem(items)})` : isAmount ? `double(${read})` : read;
+  const whole = items ? `${read}.map(item, ${printItem(items)})` : isAmount ? `double(${read})` : read;
+  const value = items && limit ? withListsCut(whole, limit) : whole;
   // A condition fails on a null, but waits for a value that is missing.
   const canBeNull = meant === undefined ? value !== read : !meant.includes(".map(") && /\bnull\b/.test(meant);
   const guard = [filter, canBeNull && `${read} != null`].filter(Boolean).join(" && ");
@@ -123,7 +127,7 @@ function parseKeptField(name: string, body: Value): KeptField | undefined {
   const types = toStringList(valueAt(body, ["on"]));
   if (!isMap(body) || Object.keys(body).length !== 2 || types.length === 0) return undefined;
 
-  const from = textOf(body["from"]);
+  const { whole: from, limit } = withoutListsCut(textOf(body["from"]));
   const isGuarded = from.endsWith(` : ${NO_VALUE}`);
   const guardEnd = isGuarded ? (maskNestedParts(from)?.indexOf(" ? ") ?? -1) : -1;
   const source = guardEnd < 0 ? from : from.slice(guardEnd + " ? ".length, -` : ${NO_VALUE}`.length);
@@ -137,10 +141,11 @@ function parseKeptField(name: string, body: Value): KeptField | undefined {
     name,
     source: { isTrigger: name.startsWith("trigger_"), types },
     ...value,
+    ...(limit !== undefined && { limit }),
     filter: guard.endsWith(nullTest) ? guard.slice(0, -nullTest.length).replace(/ && $/, "") : guard,
   };
   const hasItsName = field.value !== undefined || namesFor(field.source, field.path).includes(name);
-  return hasItsName && printExpression(field) === from ? field : undefined;
+  return hasItsName && printExpression(field) === body["from"] ? field : undefined;
 }
 
 export function readKeptFields(root: Value): KeptField[] {

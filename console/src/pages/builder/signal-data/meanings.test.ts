@@ -111,6 +111,18 @@ test("an email's list keeps only the fields of the items that it shows", () => {
   });
 });
 
+test("an event's items are cut before its meaning reshapes them, and still follow the trigger", () => {
+  const loop = "{% for item in vars.trigger__items limit: 1 %}{{ item.name }}{% endfor %}";
+  const templates = new Map([["thanks", [loop]]]);
+  const text = apply(blank, startOn(orderPlaced), passFieldsToEmails({ ...context, templates }));
+  const cut = "([0, 1].map(n, n < size(signal.data.line_items), signal.data.line_items[n]).map(i, {";
+  expect(at(text, "variables", "trigger__items", "from")).toContain(cut);
+  expect(at(apply(text, startOn(checkoutStarted)), "variables", "trigger__items")).toEqual({
+    from: expect.stringContaining(`completed_at == null)) ? ${cut}`),
+    on: checkoutStarted.on,
+  });
+});
+
 test("the author's own variable is offered for the field that it holds, and stays as it is", () => {
   const variables = { total: { from: orderPlaced.fields["total"] ?? "", on: "shopify.orders.create" } };
   const text = apply(blank, startOn(orderPlaced), setOrRemove(["variables"], variables));

@@ -1,5 +1,6 @@
 // Finds out which variables a template or a journey's text reads, and how.
 import { groupBy } from "../../../document/group-by";
+import { parseHasMoreTest } from "../../../document/list-limit";
 import type { ItemFields } from "./kept-fields";
 import { STEPS_PATTERN, keysOfPath } from "./received";
 
@@ -8,6 +9,8 @@ export interface VariableUse {
   isOptional: boolean;
   /** The fields that loops read from its items. Undefined if the text needs the whole value. */
   items: ItemFields | undefined;
+  /** The number of items that loops show. It is infinite if a loop has no limit, or the text counts the items. */
+  limit: number;
 }
 
 interface Read {
@@ -15,6 +18,8 @@ interface Read {
   /** The field of an item, "" for only the number of items, or undefined for the whole value. */
   item: string | undefined;
   manner: "test" | "fallback" | "required";
+  /** The number of items that it needs. */
+  limit: number;
 }
 
 interface Loop {
@@ -26,6 +31,7 @@ interface Loop {
 const TAG_PATTERN = /\{\{(?:"[^"]*"|'[^']*'|[^"'])*?\}\}|\{%.*?%\}/gs;
 const REFERENCE_PATTERN = new RegExp(String.raw`(?<![\w."'])([A-Za-z_]\w*)(${STEPS_PATTERN}*)`, "g");
 const LOOP_PATTERN = /^\{%-?\s*(?:for|tablerow)\s+(\w+)\s+in\s+(?:vars\.(\w+)(?![\w.[]))?/;
+const LIMIT_PATTERN = /^\s+limit:\s*([1-9]\d*)\s*-?%\}$/;
 /** What can follow a list when only its length matters. */
 const COUNTING_PATTERN = /^\s*(?:\|\s*size\b|[=!]=\s*(?:blank|empty|nil|\[\]))/;
 
@@ -42,6 +48,10 @@ function mannerOf(tag: string): Read["manner"] {
 }
 
 function readsInTag(tag: string, loops: readonly Loop[]): Read[] {
+  // A cut list keeps enough for this test, which does not make the list optional either.
+  const list = parseHasMoreTest(/^\{%-?\s*if\s+(.*?)\s*-?%\}$/s.exec(tag)?.[1] ?? "");
+  if (list === `vars.${loops.at(-1)?.name}`) return [];
+
   const manner = mannerOf(tag);
   return [...tag.matchAll(REFERENCE_PATTERN)].flatMap((match): Read[] => {
     const [reference, root, steps = ""] = match;
@@ -49,14 +59,16 @@ function readsInTag(tag: string, loops: readonly Loop[]): Read[] {
       const name = loops.findLast(({ item }) => item === root)?.name;
       // `item.tags.size` is a property of `item.tags`, whereas `item.size` is usually a product's own field.
       const path = steps.replace(/(?<=.)\.(?:size|first|last)\b.*/, "").replace(/^\./, "");
-      return name === undefined ? [] : [{ name, item: path || undefined, manner }];
+      return name === undefined ? [] : [{ name, item: path || undefined, manner, limit: 0 }];
     }
 
     const [name, ...below] = keysOfPath(steps);
     const before = tag.slice(0, match.index);
     const after = tag.slice(match.index + reference.length);
     const onlyCounts = below.join() === "size" || (below.length === 0 && isOnlyCounted(before, after, manner));
-    return name === undefined ? [] : [{ name, item: onlyCounts ? "" : undefined, manner }];
+    const needsLength = below.length > 0 || /\bsize\(\s*$/.test(before) || /^\s*\|\s*size\b/.test(after);
+    const limit = onlyCounts && !needsLength ? 0 : Infinity;
+    return name === undefined ? [] : [{ name, item: onlyCounts ? "" : undefined, manner, limit }];
   });
 }
 
@@ -69,9 +81,11 @@ function readsInText(text: string): Read[] {
     const [start, item, name] = LOOP_PATTERN.exec(tag) ?? [];
     if (start === undefined || item === undefined) return readsInTag(tag, loops);
 
-    const reads = readsInTag(tag.slice(start.length), loops);
+    const options = tag.slice(start.length);
+    const reads = readsInTag(options, loops);
+    const limit = Number(LIMIT_PATTERN.exec(options)?.[1] ?? Infinity);
     loops.push({ item, name });
-    return name === undefined ? reads : [{ name, item: "", manner: "required" }, ...reads];
+    return name === undefined ? reads : [{ name, item: "", manner: "required", limit }, ...reads];
   });
 }
 
@@ -81,10 +95,10 @@ const areOptional = (reads: readonly Read[]) =>
 function toUse(reads: readonly Read[]): VariableUse {
   const byItem = groupBy(reads, ({ item }) => item);
   const isOptional = areOptional(reads.filter(({ item }) => !item));
-  if (byItem.has(undefined)) return { isOptional, items: undefined };
+  if (byItem.has(undefined)) return { isOptional, items: undefined, limit: Infinity };
 
   const items = [...byItem].flatMap(([path, own]) => (path ? [[path, { isOptional: areOptional(own) }] as const] : []));
-  return { isOptional, items: new Map(items) };
+  return { isOptional, items: new Map(items), limit: Math.max(...reads.map(({ limit }) => limit)) };
 }
 
 /** How the texts, taken together, use each variable. */

@@ -139,6 +139,35 @@ test.each(["{{ vars.trigger_lines | map: 'title' | join }}", "{{ vars.trigger_li
   },
 );
 
+const firstTwo = `{% for item in vars.trigger_lines limit: 2 %}{{ item.title }}
+  {% if forloop.last and vars.trigger_lines.size > forloop.length %}…and more{% endif %}{% endfor %}`;
+const keptLines = (text: string) => at(text, "variables", "trigger_lines", "from");
+
+test("a list keeps one item more than its email shows, and stays cut through other edits", () => {
+  const saved = saveEmail(journey, firstTwo);
+  expect(keptLines(saved)).toBe(
+    "signal.data.lines != null ? [0, 1, 2].map(n, n < size(signal.data.lines), signal.data.lines[n])" +
+      '.map(item, {"title": item.title}) : {}.unchanged',
+  );
+  expect(at(saved, ...email, "email", "with")).toEqual({ trigger_lines: "{{ vars.trigger_lines | json }}" });
+  expect(warningsOf(saved, new Map([["cart", [firstTwo]]]))).toEqual([]);
+  expect(keptLines(apply(saved, setOrRemove(condition, "has(vars.trigger_lines)")))).toBe(keptLines(saved));
+  expect(keptLines(apply(saved, setOrRemove(condition, "size(vars.trigger_lines) > 5")))).not.toContain("[n]");
+  expect(at(saveEmail(saved, "No fields"))).toEqual(at(journey));
+});
+
+test.each([
+  `${firstTwo} {{ vars.trigger_lines.size }}`,
+  `${firstTwo} {{ vars.trigger_lines | size }}`,
+  firstTwo.replace(" limit: 2", ""),
+  firstTwo.replace("limit: 2", "limit: 2 offset: 2"),
+  firstTwo.replace("limit: 2", "reversed limit: 2"),
+])("%s needs every item", (template) => {
+  const cut = saveEmail(journey, firstTwo);
+  expect(warningsOf(cut, new Map([["cart", [template]]]))).toHaveLength(1);
+  expect(keptLines(saveEmail(cut, template))).toContain("? signal.data.lines.map(item");
+});
+
 test("a field stays while anything reads it, even a template that was edited elsewhere", () => {
   const tested = apply(journey, setOrRemove(condition, 'vars.trigger_zip == "1"'));
   expect(at(saveEmail(saveEmail(tested, "{{ vars.trigger_zip }}"), ""), "variables", "trigger_zip")).toBeDefined();

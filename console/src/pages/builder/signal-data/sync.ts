@@ -81,6 +81,11 @@ function itemsToKeep(use: VariableUse | undefined, isListOfObjects: boolean): It
   return use?.items && (isListOfObjects || use.items.size > 0) ? use.items : undefined;
 }
 
+/** A cut names each position, and more items than this would hardly fit into a variable anyway. */
+const MAX_LIST_LIMIT = 50;
+
+const limitToKeep = (shown = 0) => (shown > 0 && shown <= MAX_LIST_LIMIT ? shown : undefined);
+
 function newKeptField(journey: Journey, root: Value, offered: OfferedField, use: VariableUse | undefined): KeptField {
   const { name, source, field, meant } = offered;
   return {
@@ -90,6 +95,7 @@ function newKeptField(journey: Journey, root: Value, offered: OfferedField, use:
     ...(meant && { value: meant.expression }),
     isAmount: isAmountInText(field),
     items: itemsToKeep(use, meant ? meant.kind === "items" : field.example.startsWith("[{")),
+    limit: limitToKeep(use?.limit),
     filter: sourceFilter(journey, root, source),
   };
 }
@@ -117,6 +123,7 @@ function followEdit(field: KeptField, before: JourneyReading, after: JourneyRead
     ...field,
     source,
     items: field.items && !needsWholeValue ? new Map([...(use?.items ?? []), ...field.items]) : undefined,
+    limit: field.limit && limitToKeep(Math.max(field.limit, use?.limit ?? 0)),
     filter: sourceFilter(after.journey, after.value, source),
   };
 }
@@ -201,7 +208,8 @@ function planTemplateEdits(
     .filter(({ name }) => !untouched.has(name))
     .flatMap((field) => {
       const use = uses.get(field.name);
-      if (use) return writeKeptField(root, { ...field, items: itemsToKeep(use, field.items !== undefined) });
+      const items = itemsToKeep(use, field.items !== undefined);
+      if (use) return writeKeptField(root, { ...field, items, limit: limitToKeep(use.limit) });
       return passedBefore.includes(field.name) ? setOrRemove(variablePath(field.name), undefined) : [];
     });
   const declared = offered
@@ -214,14 +222,15 @@ function planTemplateEdits(
 export const passFieldsToEmails = (context: SignalDataContext): Edit =>
   planJourneyEdit((journey, root) => combineEdits(...planTemplateEdits(journey, root, context)));
 
-/** Whether an email's template reads a field, or a field of a list's items, that the journey could keep but does not. */
+/** Whether an email's template reads a field, or more of a list, that the journey could keep but does not. */
 export function lacksFields(journey: Journey, root: Value, email: Path, context: SignalDataContext): boolean {
   const uses = findVariableUses(context.templates.get(templateAt(root, email)) ?? []);
   const kept = readKeptFields(root);
-  return [...uses].some(([name, { items }]) => {
+  return [...uses].some(([name, { items, limit }]) => {
     if (valueAt(root, variablePath(name)) === undefined)
       return listOfferedFields(journey, root, context.received, context.meanings).some((one) => one.name === name);
-    const keptItems = kept.find((field) => field.name === name)?.items;
+    const { items: keptItems, limit: keptLimit = Infinity } = kept.find((field) => field.name === name) ?? {};
+    if (limit > keptLimit) return true;
     return keptItems !== undefined && (!items || [...items.keys()].some((path) => !keptItems.has(path)));
   });
 }
