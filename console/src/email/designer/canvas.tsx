@@ -140,6 +140,7 @@ function BlockView({ block, isInRow }: { block: Block; isInRow: boolean }) {
           <div className={style.repeat}>
             <p className={style.rule}>
               <Icon name="repeat" size={12} /> Repeated for each entry in {fieldTitle(block.loop.list)}
+              {block.loop.limit && `, up to ${block.loop.limit}`}
             </p>
             <BlockList parent={block} isInRow={isInRow} />
           </div>
