@@ -4,7 +4,9 @@ description: ${description}
 zone: ${zone?}
 require_consent: ${subscribers_only?}
 # There is no reorder_within, because an order must stop the reminders even if a checkout update followed it.
-reentry: { mode: after_exit, wait: 7d }
+#if order_resembles_checkout
+reentry: { mode: after_exit, wait: 3d }
+#end
 #if goal
 goal:
   on: ${goal.on}
@@ -25,7 +27,7 @@ variables:
 entry:
   - on: ${checkout.on}
     where: ${checkout.where?}
-    when: ${no_recent_order?}
+    when: ${may_start}
 exit:
   - on: ${order.on}
     where: ${order.where?}
@@ -45,6 +47,8 @@ stages:
     title: First reminder
     enter:
       - email: { to: "{{ customer.email }}", template: ${email.first} }
+      # The entry rule reads this attribute to allow one series of reminders a week.
+      - signal: { type: console.attribute.edited, attributes: { last_checkout_reminder: "{{ now }}" } }
     transitions:
       - { to: reminded_again, after: 1d }
   - stage: reminded_again

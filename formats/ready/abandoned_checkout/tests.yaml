@@ -48,6 +48,17 @@
       - { after: 7d, expect: { sent: [] } }
 #end
 
+  - test: someone who bought without a reminder is reminded of their next checkout
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - ${signal checkout items=2 total currency link}
+      - after: 5m
+        ${signal order}
+      - after: 5d
+        ${signal checkout items=2 total currency link}
+      - { after: 1h, expect: { sent: [${email.first}] } }
+
   - test: a customer gets at most one series a week
     customer: { email: ada@example.com }
     steps:

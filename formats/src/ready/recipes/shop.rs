@@ -5,18 +5,23 @@ use crate::ready::events::{Relation, any_of, key_of};
 use crate::ready::expressions::{has_lapsed, none_within};
 use crate::ready::text::{as_clause, count_of_days};
 use crate::ready::{Error, Plan};
-use sojourn_proto::v1::ReadyQuestion;
+use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
 
-/// How long after an order a checkout starts nothing. Shops retry a webhook for up to two days.
-const QUIET_PERIOD_AFTER_ORDER: &str = "3d";
+/// How long after an order a checkout update is assumed to belong to that order.
+const QUIET_PERIOD_AFTER_ORDER: &str = "1d";
+/// How long after an order such an update can still arrive. Shops retry for up to two days.
+const RETRY_PERIOD_AFTER_ORDER: &str = "3d";
+const IS_ON_TIME: &str =
+    r#"(timestamp(signal.time) + duration("12h") > now && timestamp(signal.time) <= now)"#;
+/// The journey sets this attribute with its first reminder.
+const NO_REMINDER_THIS_WEEK: &str = "(!has(customer.last_checkout_reminder) \
+    || customer.last_checkout_reminder == null \
+    || timestamp(customer.last_checkout_reminder) + duration(\"7d\") <= now)";
 
 pub(super) fn abandoned_checkout(plan: &mut Plan<'_>) -> Result<(), Error> {
     let checkout = plan.trigger("checkout", &["checkout.updated"])?;
     let order = plan.required_stop("order", "order.placed", (&checkout, Relation::SameCustomer))?;
-    plan.set_expression(
-        "no_recent_order",
-        none_within(&order, QUIET_PERIOD_AFTER_ORDER, &checkout),
-    );
+    limit_checkout_entries(plan, &checkout, &order);
 
     let has = |plan: &Plan<'_>, field: &str| plan.has(&format!("checkout.{field}"));
     let has_variables = ["items", "total", "currency", "link"].iter().any(|one| has(plan, one));
@@ -39,10 +44,26 @@ pub(super) fn abandoned_checkout(plan: &mut Plan<'_>) -> Result<(), Error> {
     plan.describe("Sends a reminder once the checkout has not changed for 1 hour.");
     plan.describe("Sends a second reminder 1 day later.");
     plan.describe(format!("Stops as soon as the customer {}.", as_clause(&order.sentence)));
-    plan.describe("Runs at most once a week for each customer.");
+    plan.describe("Sends each customer at most one series of reminders a week.");
     plan.ask_recipients()?;
     plan.goal(&order, "7 days");
     Ok(())
+}
+
+/// Keeps out the checkout updates that trail an order, and a second series within a week.
+fn limit_checkout_entries(plan: &mut Plan<'_>, checkout: &BusinessEvent, order: &BusinessEvent) {
+    let quiet = none_within(order, QUIET_PERIOD_AFTER_ORDER, checkout);
+    let not_retried = none_within(order, RETRY_PERIOD_AFTER_ORDER, checkout)
+        .map(|no_order| format!("({no_order} || {IS_ON_TIME})"));
+    plan.set_if("no_recent_order", quiet.is_some());
+
+    let mut conditions = Vec::from_iter(quiet.into_iter().chain(not_retried));
+    conditions.push(NO_REMINDER_THIS_WEEK.to_owned());
+    plan.set_expression("may_start", Some(conditions.join(" && ")));
+
+    // `happened` cannot tell such an order from a checkout, so the journey waits after each run.
+    let shares_a_type = order.on.iter().any(|one| checkout.on.contains(one));
+    plan.set_if("order_resembles_checkout", shares_a_type);
 }
 
 pub(super) fn review_request(plan: &mut Plan<'_>) -> Result<(), Error> {
