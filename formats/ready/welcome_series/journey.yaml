@@ -22,7 +22,10 @@ stages:
   - stage: subscribed
     title: Subscribed
     transitions:
-      - { to: welcomed, after: 5m }
+      # `unsubscribed` is also true while a confirmation is pending.
+      - { to: welcomed, after: 5m, when: "!(has(customer.unsubscribed) && customer.unsubscribed == true)" }
+      - { to: unconfirmed, after: 30d }
+  - { stage: unconfirmed, title: Not confirmed, end: neutral }
 #end
   - stage: welcomed
     title: Welcome

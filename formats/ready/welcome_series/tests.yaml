@@ -24,6 +24,16 @@
       - { after: 1h, signal: email.unsubscribed }
       - { after: 14d, expect: { sent: [] } }
 
+#if shopify
+  - test: the welcome waits while the subscription is not in effect
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - { after: 1m, signal: email.unsubscribed }
+      - { after: 2d, expect: { sent: [] } }
+      - { signal: email.subscribed, expect: { sent: [${email.hello}] } }
+#end
+
   - test: someone who subscribed long ago is not welcomed
     customer: { email: ada@example.com }
     steps:

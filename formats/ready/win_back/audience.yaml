@@ -1,4 +1,4 @@
 audience: ${audience}
-title: No order for ${days} days
+title: Lapsed customers (${days} days)
 description: Customers who have ordered before, but not in the last ${days} days.
 when: ${has_lapsed}

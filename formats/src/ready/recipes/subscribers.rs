@@ -17,7 +17,7 @@ pub(super) fn welcome_series(plan: &mut Plan<'_>) -> Result<(), Error> {
 
     plan.describe("Starts once, when someone subscribes through a form, a connected application or the API. Imports start nothing.");
     plan.describe(if has_shopify {
-        "Sends a welcome after 5 minutes."
+        "Sends a welcome after 5 minutes or, if Shopify asks them to confirm, once they have."
     } else {
         "Sends a welcome at once."
     });

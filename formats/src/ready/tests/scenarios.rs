@@ -4,6 +4,8 @@
 use super::*;
 use serde_json::{Value as Json, json};
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::profile::{AnswerKind, ApplicationAnswer, Profile};
+use sojourn_journey::customers::contact::statement::ConsentStatement;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
@@ -149,6 +151,30 @@ fn a_checkout_gets_one_series_a_week_and_none_once_it_is_empty() {
 }
 
 #[test]
+fn only_a_reminder_uses_up_the_week() {
+    let scenario = Scenario::new(&["shopify"], "abandoned_checkout");
+    let series = |start: i64| [(start + HOUR, "first"), (start + HOUR + DAY, "second")];
+    let order = |minute| shopify_order(minute, "shopify.orders.create", 1);
+    for later in [2 * DAY, 5 * DAY] {
+        scenario.assert_sends(&[checkout(0, 1), order(5), checkout(later, 1)], &series(later));
+
+        let reminded = [checkout(0, 1), order(2 * HOUR), checkout(later, 1)];
+        scenario.assert_sends(&reminded, &[(HOUR, "first")]);
+    }
+    scenario.assert_sends(&[checkout(0, 1), checkout(5, 0), checkout(20, 1)], &series(20));
+}
+
+#[test]
+fn a_buyer_gets_no_checkout_reminder_if_an_update_is_retried_two_days_later() {
+    let scenario = Scenario::new(&["shopify"], "abandoned_checkout");
+    let order = shopify_order(5, "shopify.orders.create", 1);
+    for occurred in [0, 20] {
+        let simulation = scenario.run(&[(5, &order), (2 * DAY, &checkout(occurred, 1))]);
+        assert!(scenario.sent(&simulation).is_empty());
+    }
+}
+
+#[test]
 fn a_long_checkout_keeps_its_first_items_and_its_latest_size() {
     let scenario = Scenario::new(&["shopify"], "abandoned_checkout");
     let simulation = scenario.run(&[(10, &checkout(10, 250)), (11, &checkout(0, 1))]);
@@ -228,6 +254,29 @@ fn the_welcome_leaves_a_form_to_its_own_welcome() {
     for data in [json!({ "form": "offers" }), json!({})] {
         scenario.assert_sends(&[(0, "email.subscribed", data)], &[(0, "hello"), (7 * DAY, "ask")]);
     }
+}
+
+#[test]
+fn the_welcome_waits_for_a_confirmation_that_shopify_asks_for_after_an_order() {
+    let scenario = Scenario::new(&["shopify"], "welcome_series");
+    let mut simulation = Simulation::new([scenario.journey.clone()], "test");
+    simulation.use_outbox(ContactPolicy::default());
+    let answers =
+        [(0, AnswerKind::Accepted), (1, AnswerKind::Pending), (DAY, AnswerKind::Subscribed)];
+    for (minute, kind) in answers {
+        let signal = Signal {
+            time: Some(at(minute)),
+            identifiers: vec![Identifier::new("email", "ada@example.com").unwrap()],
+            ..Signal::new("vendor", minute.to_string(), "shopify.customers.update")
+        };
+        let answer = Some(ApplicationAnswer { kind, at: at(minute) });
+        let statement = ConsentStatement::Profile(Profile { answer, ..Profile::default() });
+        simulation.send_signal_with_consent((&signal, Some(&statement)));
+    }
+
+    simulation.advance(at(200 * DAY));
+    let series = [(DAY, "hello"), (4 * DAY, "explore"), (8 * DAY, "ask")];
+    assert_eq!(scenario.sent(&simulation), owned(&series));
 }
 
 fn subscription(minute: i64, event: &'static str, trial_end: i64, changes: &Json) -> Event {
