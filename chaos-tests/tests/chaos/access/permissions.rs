@@ -248,6 +248,24 @@ async fn every_rpc_enforces_its_access_rule() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn creating_a_ready_journey_needs_the_permissions_for_its_draft_and_emails() -> Result<()> {
+    let guarded = GuardedCluster::start().await?;
+    let create = ["journey", "ready", "create", "welcome_series"];
+    for (held, missing) in
+        [("journeys.publish", "journeys.propose"), ("journeys.draft", "journeys.publish")]
+    {
+        let token = guarded.token_with("default", &["journeys.read", held]).await?;
+        ensure_contains(&guarded.expect_exit(&token, 1, &create).await?, missing)?;
+    }
+    ensure!(guarded.admin()?.template("welcome_series_hello").await?.is_none());
+
+    let all = ["journeys.read", "journeys.publish", "journeys.draft"];
+    let token = guarded.token_with("default", &all).await?;
+    guarded.expect_exit(&token, 0, &create).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     use v1::SuppressionReason::{Complaint, HardBounce, Manual, Unsubscribed};
     let guarded = GuardedCluster::start().await?;

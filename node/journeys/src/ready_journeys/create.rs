@@ -7,6 +7,7 @@ use super::{ReadyJourneysService, is_published, stop_warnings, to_status, worksp
 use crate::audiences::{self, AudiencesService};
 use crate::executions::run_blocking_read;
 use crate::journeys::{drafts, templates};
+use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_formats::ready::{self, Definition, Draft};
 use sojourn_node_runtime::context::ApiContext;
@@ -32,6 +33,9 @@ pub(super) async fn create(
     let owned = (service.api.clone(), space.to_owned(), request.clone());
     let (draft, warnings) =
         run_blocking_read(move || write_draft(&owned.0, &owned.1, &owned.2)).await?;
+
+    // The dispatch table requires only the permission that templates and audiences need.
+    call.caller.require(&api.catalog.access(), Permission::JourneysPropose, space)?;
 
     let new_text = |name: &str, text: &str| SavedText {
         workspace: space.to_owned(),
