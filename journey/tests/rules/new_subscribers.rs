@@ -6,7 +6,10 @@ use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::compiled::CompiledJourney;
+use sojourn_journey::linking::Settings;
 use sojourn_journey::testing::simulate::Simulation;
+use sojourn_journey::testing::testfile;
 use std::sync::Arc;
 
 const WELCOME: &str = "
@@ -91,6 +94,99 @@ fn the_entry_waits_while_the_journey_is_paused() {
     simulation.activate("welcome", false);
     simulation.advance(now().plus(Span::from_seconds(60)));
     assert_eq!(simulation.actions().len(), 1);
+}
+
+#[test]
+fn a_merge_with_a_subscriber_starts_nothing() {
+    let ada = Identifier::new("email", "ada@example.com").expect("an identifier");
+    let user = Identifier::new("user", "u-1").expect("an identifier");
+    let last_hour = Time::parse("2026-01-05T08:00:00Z").expect("a time");
+    for names in [["user", "email"], ["email", "user"]] {
+        let mut simulation = simulation();
+        let settings = Settings::new(names.map(str::to_owned).to_vec(), vec![], vec![]);
+        simulation.link_identifiers(settings.expect("settings"));
+
+        let consent = signal("1", "email.subscribed");
+        simulation.signal(&Signal { time: Some(last_hour), history: true, ..consent });
+        simulation.end_history(false);
+        let mut login = Signal { identifiers: vec![user.clone()], ..signal("2", "app.login") };
+        login.attributes.insert("name".to_owned(), Value::String("Ada".to_owned()));
+        simulation.signal(&login);
+
+        simulation.merge(&ada, &user).expect("they merge");
+        let identifiers = vec![user.clone()];
+        simulation.signal(&Signal { identifiers, ..signal("3", "email.subscribed") });
+        assert_eq!(simulation.executions().count(), 0, "{names:?}");
+    }
+}
+
+#[test]
+fn consent_from_before_an_upgrade_is_not_new_when_it_is_repeated() {
+    let mut simulation = Simulation::new(Vec::<Arc<CompiledJourney>>::new(), "test");
+    simulation.set_level(10);
+    simulation.advance(now());
+    simulation.signal(&signal("1", "email.subscribed"));
+
+    simulation.set_level(12);
+    let checked = Journey::compile(WELCOME, &CompileContext::default()).expect("it compiles");
+    simulation.publish(Arc::new(checked.compiled));
+    simulation.advance(now().plus(Span::from_seconds(60)));
+    simulation.signal(&signal("2", "email.subscribed"));
+    assert_eq!(simulation.executions().count(), 0);
+
+    let bob = Identifier::new("email", "bob@example.com").expect("an identifier");
+    simulation.signal(&Signal { identifiers: vec![bob], ..signal("3", "email.subscribed") });
+    assert_eq!(simulation.executions().count(), 1);
+}
+
+const DELAYED_WELCOME: &str = "
+journey: welcome
+entry: [{ on: email.subscription.started }]
+stages:
+  - { stage: waiting, transitions: [{ to: welcomed, after: 1h }] }
+  - { stage: welcomed, enter: [{ log: welcome }], end: neutral }
+";
+
+const HOLD_AND_MIGRATION_TESTS: &str = "
+versions:
+  old: |
+    journey: welcome
+    entry: [{ on: email.subscription.started }]
+    stages:
+      - { stage: waiting, transitions: [{ to: welcomed, after: 1h }] }
+      - { stage: welcomed, end: neutral }
+tests:
+  - test: a held execution is not started again
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed, expect: { receipt: started } }
+      - { hold: checking }
+      - { after: 1m, signal: email.unsubscribed }
+      - { after: 1m, signal: email.subscribed }
+      - { after: 2h, expect: { actions: [] } }
+      - { resume: checked, expect: { actions: [log] } }
+      - { after: 1d, expect: { actions: [] } }
+  - test: a migration starts nothing
+    version: old
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed, expect: { receipt: started } }
+      - { after: 1m, migrate: { to: current }, expect: { stage: waiting, actions: [] } }
+      - { after: 1h, expect: { actions: [log] } }
+      - { after: 1m, signal: email.subscribed }
+      - { after: 1d, expect: { actions: [] } }
+";
+
+#[test]
+fn a_hold_or_a_migration_does_not_repeat_the_welcome() {
+    let checked =
+        Journey::compile(DELAYED_WELCOME, &CompileContext::default()).expect("it compiles");
+    let journey = Arc::new(checked.compiled);
+    let no_files = |_: &str| Err(String::new());
+    let report = testfile::run_with(HOLD_AND_MIGRATION_TESTS, &journey, &no_files, &[]);
+    let tests = report.expect("the test file is valid").tests;
+    assert_eq!(tests.len(), 2);
+    assert!(tests.iter().all(|test| test.failures.is_empty()), "{tests:#?}");
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Ready journeys on a real node, from the command to the relay.
 
-use crate::support::mailing::{Shop, eventually};
+use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::publish;
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::restore::restore_server;
 use std::collections::BTreeMap;
 
 const MEANINGS: &str = r#"
@@ -92,5 +93,46 @@ async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() ->
 
     let text = shop.relay.received()[0].part("text/plain");
     ensure!(text.contains("Hi Ada,") && text.contains("https://fern.test/"), "{text}");
+    Ok(())
+}
+
+const WELCOME_JOURNEY: &str = r#"
+journey: welcome
+entry: [{ on: email.subscription.started }]
+stages:
+  - stage: welcomed
+    enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: Hello } }]
+    end: done
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn neither_a_restore_nor_an_erasure_repeats_a_welcome() -> Result<()> {
+    let mut shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, WELCOME_JOURNEY).await?;
+    for who in ["ada", "bob"] {
+        shop.send_with_address("email.subscribed", who).await?;
+        shop.wait_until_settled(who, "welcome").await?;
+    }
+    shop.run(&["customer", "erase", "id=bob", "--reason", "asked", "--yes"]).await?;
+    let place = tempfile::tempdir()?;
+    let place = place.path().display().to_string();
+    shop.run(&["backup", "now", "--to", &place]).await?;
+
+    shop.server.kill()?;
+    let setup = with_relay(Setup::default(), &shop.relay.url());
+    (shop.server, _) = restore_server(&place, setup).await?;
+    shop.run(&["cluster", "begin-restored"]).await?;
+    shop.server.wait_until_ready().await?;
+    shop.client = shop.server.client()?;
+
+    shop.send_with_address("email.subscribed", "ada").await?;
+    shop.send_with_address("shop.visited", "bob").await?;
+    shop.send_with_address("email.subscribed", "cy").await?;
+    shop.wait_until_settled("cy", "welcome").await?;
+    shop.wait_until_settled("ada", "welcome").await?;
+    for address in ["ada@example.org", "bob@example.org", "cy@example.org"] {
+        ensure!(shop.subjects(address) == ["Welcome"], "{address}: {:?}", shop.subjects(address));
+    }
     Ok(())
 }

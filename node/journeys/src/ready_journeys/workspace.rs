@@ -108,3 +108,28 @@ fn starts_on_confirmation(journey: &CompiledJourney, form: &str) -> bool {
         conditions.all(|condition| condition.holds(&journey.base, &scope) == Ok(true))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_journey::language::compile::{CompileContext, Journey};
+
+    #[test]
+    fn a_journey_welcomes_a_form_only_if_every_confirmation_starts_it() {
+        for (rule, expected) in [
+            ("on: email.subscription.confirmed", [true, true]),
+            (
+                r#"on: email.subscription.confirmed, where: 'signal.data.form == "news"'"#,
+                [true, false],
+            ),
+            ("on: email.subscription.confirmed, when: has(customer.plan)", [false, false]),
+            ("on: shop.ordered", [false, false]),
+        ] {
+            let stages = "stages: [{ stage: welcomed, end: neutral }]";
+            let text = format!("journey: hello\nentry: [{{ {rule} }}]\n{stages}\n");
+            let journey = Journey::compile(&text, &CompileContext::default()).unwrap().compiled;
+            let found = ["news", "offers"].map(|form| starts_on_confirmation(&journey, form));
+            assert_eq!(found, expected, "{rule}");
+        }
+    }
+}
