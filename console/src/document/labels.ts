@@ -26,6 +26,7 @@ export const triggerLabel = (rule: Value | undefined, tasks: readonly string[] =
 function customerChangeLabel(change: CustomerChange, body: Value | undefined): string {
   const [name, value] = attributeToSet(body) ?? [];
   if (name === undefined) return customerChanges[change].label;
+  if (value === "{{ now }}") return `Set ${name} to the current time`;
   return `Set ${name} to ${fillWithSamples(textOf(value)) || BLANK_PLACEHOLDER}`;
 }
 

@@ -104,7 +104,15 @@ function describeOperand({ operator, value }: FieldCondition, kind: string | und
 }
 
 /** The rows that read better without the name of their field. */
-function describeUsualRow({ field, operator, value }: FieldCondition): ConditionWords | undefined {
+function describeUsualRow({ field, operator, value, includesMissing }: FieldCondition): ConditionWords | undefined {
+  const isLaterInvoice =
+    field === "signal.data.billing_reason" && operator === "is_not" && value === "subscription_create";
+  if (isLaterInvoice && includesMissing)
+    return {
+      statement: "it is not the subscription’s first invoice",
+      question: "is it not the subscription’s first invoice",
+    };
+
   const address = addressNames[field];
   if (address && operator === "set") return { statement: `they have ${address}`, question: `do they have ${address}` };
   if (address && operator === "not_set")
@@ -259,6 +267,8 @@ function describeNegatedRow(source: string, wording: RuleWording): ConditionWord
   if (match !== "all" || guard?.kind !== "row" || row?.kind !== "row" || others.length > 0) return undefined;
   const operator = row.operator === "is" ? "is_not" : row.operator === "in" ? "not_in" : undefined;
   const isGuarded = guard.operator === "set" && guard.field === row.field;
+  if (isGuarded && row.field === "customer.unsubscribed" && row.operator === "true")
+    return aboutCustomer("neither opted out nor waiting to confirm", false);
   return operator && isGuarded ? describeRow({ ...row, operator, includesMissing: true }, wording) : undefined;
 }
 
@@ -286,9 +296,17 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
 
 const isPerfect = (statement = "") => /^they have (?!an? )/.test(statement);
 
+const isNullTest = (item: Condition | undefined, field: string) =>
+  item !== undefined && "source" in item && item.source === `${field} == null`;
+
 function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, nested: boolean): ConditionWords {
-  const [guard, row] = items;
-  const isGuard = match === "any" && items.length === 2 && guard?.kind === "row" && guard.operator === "not_set";
+  const [guard, second] = items;
+  const row = items.at(-1);
+  const isGuard =
+    match === "any" &&
+    guard?.kind === "row" &&
+    guard.operator === "not_set" &&
+    (items.length === 2 || (items.length === 3 && isNullTest(second, guard.field)));
   if (isGuard && row?.kind === "row" && row.field === guard.field && !wording.isTechnical)
     return describeRow({ ...row, includesMissing: true }, wording);
 

@@ -71,6 +71,24 @@ test.each<[Value, string]>([
     { on: "email.subscription.started", where: '!(has(signal.data.form) && signal.data.form in ["a", "b"])' },
     "Becomes a subscriber, if form is not one of a, b (or is not set)",
   ],
+  [
+    {
+      on: "stripe.invoice.paid",
+      when: '!has(signal.data.billing_reason) || signal.data.billing_reason != "subscription_create"',
+    },
+    "Invoice paid, if it is not the subscription’s first invoice",
+  ],
+  [
+    { after: "5m", when: "!(has(customer.unsubscribed) && customer.unsubscribed == true)" },
+    "After 5 minutes, if customer is neither opted out nor waiting to confirm",
+  ],
+  [
+    {
+      on: "web.visit",
+      when: '!has(customer.reminded) || customer.reminded == null || timestamp(customer.reminded) + duration("7d") <= now',
+    },
+    "web.visit, if reminded is more than 7 days ago (or is not set)",
+  ],
   [{ idle: "shopify.orders.create", for: "90d" }, "Doesn’t place an order for 90 days"],
   [
     { idle: "shopify.orders.create", for: "90d", where: 'signal.data.channel == "web"', when: "has(customer.email)" },
