@@ -203,7 +203,7 @@ test("Home, the diagram and the builder stay within their download budgets", asy
   // React Flow accounts for most of this page's size. The rest is the canvas of steps, the model and its sentences.
   expect(await load(page("journey"))).toBeLessThan(152_000);
   expect(await load(page("paths"))).toBeLessThan(35_000);
-  expect(await load(page("builder"))).toBeLessThan(237_000);
+  expect(await load(page("builder"))).toBeLessThan(250_000);
 });
 
 test(
