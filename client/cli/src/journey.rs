@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 pub(super) mod audiences;
+mod conversions;
 mod copy;
 pub(super) mod draft;
 pub(super) mod experiment;
@@ -138,6 +139,9 @@ pub struct ReportArgs {
     /// Version to report on [default: all]
     #[arg(long, value_name = "N")]
     version: Option<u32>,
+    /// Instead, list the signals that count for the goal, with their customers, amounts and emails
+    #[arg(long)]
+    conversions: bool,
 }
 
 /// `sojourn journey activate NAME`.
@@ -259,6 +263,9 @@ pub(super) async fn run(
             Ok(Exit::Done)
         }
         JourneyCommand::Graph(args) => graph(&args, global, output).await,
+        JourneyCommand::Report(args) if args.conversions => {
+            conversions::run(&args.name, args.version, global, output).await
+        }
         JourneyCommand::Report(args) => report::run(&args.name, args.version, global, output).await,
         JourneyCommand::Activate(args) => state::activate(&args, global, output).await,
         JourneyCommand::Delete(args) => {

@@ -29,6 +29,7 @@ impl_page!(
     ListAuditResponse,
     ListBatchResultsResponse,
     ListConflictsResponse,
+    ListConversionsResponse,
     ListCustomerRowsResponse,
     ListCustomersResponse,
     ListErasuresResponse,

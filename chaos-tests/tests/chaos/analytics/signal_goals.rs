@@ -7,7 +7,7 @@ use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
-use sojourn_client::wire::RunDashboardRequest;
+use sojourn_client::wire::{GoalEmail, ListConversionsRequest, RunDashboardRequest};
 use sojourn_client::{Client, History, Signal};
 use sojourn_journey::data::draw::draw;
 use sojourn_journey::data::signal::Identifier;
@@ -72,7 +72,45 @@ async fn an_order_after_the_last_email_counts_and_one_before_it_is_shown_separat
     let card = client.run_dashboard(request).await?.cards.remove(0);
     let conversions = card.rows.first().and_then(|row| row.cells.get(5)?.value);
     ensure!(conversions == Some(2.0) && email["conversions"] == 2, "{card:?} {report}");
-    Ok(())
+    check_conversions(&shop).await
+}
+
+/// Checks that each figure of the journey `cart` lists the orders that it counts: Ann's two.
+async fn check_conversions(shop: &Shop) -> Result<()> {
+    let row = shop.client.goal("cart", None).await?.emails.remove(0);
+    let email = GoalEmail { place: row.place, stage: row.stage, label: row.label };
+    let other_email = GoalEmail { stage: "open".to_owned(), ..email.clone() };
+    let all =
+        ListConversionsRequest { journey: "cart".to_owned(), page_size: 1, ..Default::default() };
+
+    for (mut request, expected) in [
+        (all.clone(), vec![7.0, 40.5]),
+        (ListConversionsRequest { first_only: true, ..all.clone() }, vec![40.5]),
+        (ListConversionsRequest { currency: Some("USD".to_owned()), ..all.clone() }, vec![7.0]),
+        (ListConversionsRequest { email: Some(email.clone()), ..all.clone() }, vec![7.0, 40.5]),
+        (ListConversionsRequest { email: Some(other_email), ..all.clone() }, vec![]),
+    ] {
+        let mut amounts: Vec<f64> = Vec::new();
+        loop {
+            let page = shop.client.conversions(request.clone()).await?;
+            ensure!(page.total == expected.len() as u64, "{request:?} {page:?}");
+            for conversion in &page.conversions {
+                ensure!(conversion.customer == Some(customer("ann").wire()), "{conversion:?}");
+                ensure!(conversion.email.as_ref() == Some(&email), "{conversion:?}");
+                ensure!(conversion.execution.ends_with("-1"), "{conversion:?}");
+                amounts.extend(conversion.amount);
+            }
+            if page.next_page_token.is_empty() {
+                break;
+            }
+            request.page_token = page.next_page_token;
+        }
+        ensure!(amounts == expected, "{request:?} {amounts:?}");
+    }
+
+    let text = shop.run(&["journey", "report", "cart", "--conversions"]).await?;
+    ensure_contains(&text, "40.50 EUR")?;
+    ensure_contains(&text, "Your cart")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

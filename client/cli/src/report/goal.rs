@@ -51,7 +51,7 @@ pub(super) fn results_json(results: &GetGoalResponse) -> Value {
     })
 }
 
-fn printable(text: &str) -> String {
+pub(crate) fn printable(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(MAX_LABEL_CHARS).collect()
 }
 

@@ -25,6 +25,18 @@ impl Client {
         self.call(rpc::goals::Get, request).await
     }
 
+    /// Lists one page of the signals behind the figures of [`Client::goal`], newest first.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the version does not exist.
+    pub async fn conversions(
+        &self,
+        mut request: v1::ListConversionsRequest,
+    ) -> Result<v1::ListConversionsResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call(rpc::goals::ListConversions, request).await
+    }
+
     /// Counts the signal goals of all journeys and their revenue, in each of these periods.
     ///
     /// # Errors

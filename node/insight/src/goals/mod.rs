@@ -1,6 +1,7 @@
 //! The Goals service, which computes the results of a journey's signal goal from history. The rules
 //! are in [`sojourn_journey::reports::goal`].
 
+mod conversions;
 mod periods;
 mod register;
 mod totals;
@@ -9,6 +10,7 @@ pub(crate) use register::register;
 
 use crate::dashboards::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
 use crate::paths::{GoalSource, PathsService, expiry_warning, fold_goal_log, run_resumable};
+use conversions::ConversionPage;
 use periods::GoalPeriods;
 use prost::Message as _;
 use sojourn_engine::catalog::JourneyView;
@@ -48,10 +50,7 @@ impl GoalsService {
             return Ok(v1::GetGoalResponse::default());
         };
         let version = request.version;
-        if version != 0 && !journey.versions.contains_key(&version) {
-            let text = format!("journey {} has no version {version}", journey.name);
-            return Err(with_reason(Code::NotFound, "not_found", text));
-        }
+        check_version(&journey, version)?;
 
         let workspace = space.to_owned();
         let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();
@@ -69,6 +68,31 @@ impl GoalsService {
             })
         });
         counting.await
+    }
+
+    pub(super) async fn list_conversions(
+        &self,
+        call: CallContext,
+        request: v1::ListConversionsRequest,
+    ) -> Result<v1::ListConversionsResponse, Status> {
+        let space = validate_workspace(&request.workspace)?;
+        let journey = find_published(&self.api, space, &request.journey)?;
+        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
+            return Ok(v1::ListConversionsResponse::default());
+        };
+        check_version(&journey, request.version)?;
+
+        let workspace = space.to_owned();
+        let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();
+        let page = ConversionPage::new(request.clone(), journey.clone())?;
+        let listing = run_resumable(&self.paths, &call, space, key, move |paths| {
+            Box::pin(async move {
+                let add = ConversionPage::add_slice;
+                let page = fold(&paths, &call, &workspace, &journey, &goal, page, add).await?;
+                Ok(page.into_response())
+            })
+        });
+        listing.await
     }
 
     pub(super) async fn list_results(
@@ -114,6 +138,15 @@ impl GoalsService {
         });
         counting.await
     }
+}
+
+/// Checks that the journey has this version, unless it is 0.
+fn check_version(journey: &JourneyView, version: u32) -> Result<(), Status> {
+    if version != 0 && !journey.versions.contains_key(&version) {
+        let text = format!("journey {} has no version {version}", journey.name);
+        return Err(with_reason(Code::NotFound, "not_found", text));
+    }
+    Ok(())
 }
 
 /// A version's goal, if that is a signal.

@@ -9,6 +9,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     let api = registry.api.clone();
     rpcs!(registry, GoalsService { api, paths } => goals {
         Get => GoalsService::get, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListConversions => GoalsService::list_conversions, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
         ListResults => GoalsService::list_results, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -33,7 +33,8 @@ const SIGNAL_ACTIVITY: &str = "(signal)";
 const FIRST_COLUMN: Column = Column::GoalValue(0);
 /// A split's group or a signal's currency.
 const SECOND_COLUMN: Column = Column::GoalValue(1);
-/// A signal's time, a space and the record that it is about. Its event has the time of its case.
+/// The ID of the execution that has purchases or sent the email. For a signal, it is the time, a
+/// space and the record that it is about, because its event has the time of its case.
 const THIRD_COLUMN: Column = Column::GoalValue(2);
 
 /// Which goal a log is about.
@@ -75,6 +76,10 @@ pub(crate) struct Purchase<'a> {
     pub currency: &'a str,
     /// The hash of its customer.
     pub customer: u64,
+    /// The name and value of its customer's key.
+    pub customer_key: (&'a str, &'a str),
+    /// The execution that it counts for, or that sent the email; empty for an assignment.
+    pub execution: &'a str,
     /// The event time, in microseconds.
     pub time: i64,
     /// The order or other record that it is about; empty if the goal has no `once_per`.
@@ -89,14 +94,14 @@ pub(crate) fn for_each_goal_case(
     let values: Vec<&str> = log.values().collect();
     let columns = [FIRST_COLUMN, SECOND_COLUMN, THIRD_COLUMN]
         .map(|column| log.property_column(&column.key()));
-    let mut purchases = Vec::new();
     log.for_each_case(|case| {
         let texts = |event: usize| {
             columns.map(|column| {
                 column.map_or("", |at| values[case.value(event, at).uninherited_value() as usize])
             })
         };
-        purchases.clear();
+        let [name, group, execution_id] = texts(0);
+        let mut purchases = Vec::new();
         for event in 1..case.times.len() {
             let [amount, currency, details] = texts(event);
             let (time, record) = details.split_once(' ').unwrap_or_default();
@@ -104,12 +109,13 @@ pub(crate) fn for_each_goal_case(
                 amount: parse_amount(amount),
                 currency,
                 customer: case.id.key,
+                customer_key: (case.id.identifier, case.id.name),
+                execution: execution_id,
                 time: time.parse().unwrap_or_default(),
                 record,
             });
         }
 
-        let [name, group, _] = texts(0);
         let execution = |result| GoalSubject::Execution(result, Time(case.times[0]));
         let activity: &str = &log.names()[case.activities[0] as usize];
         let subject = match activity {
@@ -129,6 +135,8 @@ struct CustomerFacts<'a> {
     runs: Vec<GoalRun>,
     /// The version in which each of `runs` started.
     versions: Vec<u32>,
+    /// The ID of each of `runs`.
+    ids: Vec<ExecutionId>,
     signals: Vec<GoalSignal>,
     /// The emails of any journey that can earn credit for a purchase, in order of sending.
     emails: Vec<MessageEvent>,
@@ -168,13 +176,16 @@ pub(super) fn write_goal_cases(
                 GoalResult::Late | GoalResult::NotReached => UNREACHED_ACTIVITY,
             };
             let version = facts.versions[found.run];
-            cases.add(version, (activity, ["", "", ""]), found.last_entry, found.earned);
+            // Only purchases are listed, so the other executions' IDs would waste memory.
+            let id = found.earned.first().map(|_| facts.ids[found.run].to_string());
+            let id = id.unwrap_or_default();
+            cases.add(version, (activity, ["", "", id.as_str()]), found.last_entry, found.earned);
         }
 
         for signal in &facts.signals {
             let email = last_email_before(signal, &facts.emails, source.email_window);
             if let Some(email) = email.filter(|email| email.journey == source.journey) {
-                let subject = (EMAIL_ACTIVITY, [email.place.as_str(), "", ""]);
+                let subject = (EMAIL_ACTIVITY, [email.place.as_str(), "", sender_id(email)]);
                 cases.add(email.version, subject, signal.at.time, [signal]);
             }
         }
@@ -184,6 +195,11 @@ pub(super) fn write_goal_cases(
             cases.add(version, (ASSIGNMENT_ACTIVITY, [split, group, ""]), at.time, signals);
         }
     }
+}
+
+/// The ID of the execution that sent a message, with which the message's own ID starts.
+fn sender_id(message: &MessageEvent) -> &str {
+    message.id.split('.').next().unwrap_or_default()
 }
 
 /// The email that earns the credit for a purchase, by the rule of emails cards.
@@ -227,6 +243,7 @@ impl<'a> FactReader<'a> {
                     Row::Execution { id, version, time, .. } => {
                         indexes.insert(id, facts.runs.len());
                         facts.versions.push(version);
+                        facts.ids.push(id);
                         let instance = Some(id.slot).filter(|slot| *slot != without_instance);
                         facts.runs.push(GoalRun::new(instance, at(time)));
                     }
@@ -276,7 +293,7 @@ impl<'a> FactReader<'a> {
                 continue;
             }
 
-            let execution = message.id.split('.').next().and_then(|id| id.parse().ok());
+            let execution = sender_id(&message).parse().ok();
             if let Some(index) = execution.and_then(|id: ExecutionId| indexes.get(&id)) {
                 let sent = Occurrence { time: Time(message.time), arrival: message.time };
                 facts.runs[*index].first_message.get_or_insert(sent);

@@ -80,6 +80,10 @@ pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
             let page: v1::ListExecutionsResponse = decode(response);
             key_hashes(&page.executions, |row| row.customer.as_ref())
         }
+        rpc::goals::ListConversions::PATH => {
+            let page: v1::ListConversionsResponse = decode(response);
+            key_hashes(&page.conversions, |row| row.customer.as_ref())
+        }
         rpc::linking::ListConflicts::PATH => {
             let page: v1::ListConflictsResponse = decode(response);
             key_hashes(&page.conflicts, |row| row.customer.as_ref())

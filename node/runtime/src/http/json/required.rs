@@ -100,6 +100,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("LinkRequest", &["identifiers", "id"]),
     ("ListAudienceMembersRequest", &["name"]),
     ("ListBatchResultsRequest", &["number"]),
+    ("ListConversionsRequest", &["journey"]),
     ("ListRecordsRequest", &["customer"]),
     ("ListTemplateRevisionsRequest", &["name"]),
     ("LoginProvider", &["name"]),
