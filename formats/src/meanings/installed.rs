@@ -27,7 +27,8 @@ pub struct InstalledPreset {
 
 /// A built-in preset, which is parsed when it is first needed.
 fn built_in_preset(wanted: &str) -> Option<&'static Preset> {
-    static PARSED: OnceLock<Vec<(&str, Files, OnceLock<Option<Preset>>)>> = OnceLock::new();
+    type LazyPreset = OnceLock<Option<Preset>>;
+    static PARSED: OnceLock<Vec<(&str, Files, LazyPreset)>> = OnceLock::new();
     let all = PARSED.get_or_init(|| {
         Files::built_in().map(|(name, files)| (name, files, OnceLock::new())).collect()
     });
