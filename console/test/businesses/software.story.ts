@@ -46,8 +46,8 @@ const expectedMessages: Message<keyof typeof subjects>[] = [
 
 // Only a real payment that follows a message is that journey's revenue, so Dan's, Jo's and Ned's are not.
 const expectedRevenue = {
-  trial_ending: /^\$49(\.00)? from 1 conversion/,
-  failed_payment: /^\$99(\.00)? from 1 conversion/,
+  trial_ending: /^US\$49(\.00)? from 1 conversion/,
+  failed_payment: /^US\$99(\.00)? from 1 conversion/,
 };
 
 const trialUsers = ["ada", "bo", "cleo", "dan", "eve", "finn", "ines"];
