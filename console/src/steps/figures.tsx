@@ -6,6 +6,7 @@ import type { Figure, JourneyResults } from "./results";
 import style from "./steps.module.css";
 
 const RecipientsDialog = lazy(() => import("./recipients"));
+const ConversionsDialog = lazy(() => import("./conversions"));
 
 interface FigureLinkProps {
   results: JourneyResults;
@@ -14,7 +15,8 @@ interface FigureLinkProps {
   subject?: string;
 }
 
-export function FigureLink({ results, figure: { value, words, to, messages }, subject }: FigureLinkProps) {
+export function FigureLink({ results, figure, subject }: FigureLinkProps) {
+  const { value, words, to, messages, conversions } = figure;
   const [isOpen, setOpen] = useState(false);
   const seesPeople = useCan("executions.read");
   const text = `${value} ${words}`.trim();
@@ -31,15 +33,17 @@ export function FigureLink({ results, figure: { value, words, to, messages }, su
       </Link>
     );
   }
-  if (!seesPeople || !messages) return content;
+  if (!seesPeople || !(messages || conversions)) return content;
 
+  const dialog = { results, title: label, close: () => setOpen(false) };
   return (
     <>
       <button type="button" className="plain-link" aria-label={label} onClick={() => setOpen(true)}>
         {content}
       </button>
       <Suspense>
-        {isOpen && <RecipientsDialog results={results} title={label} {...messages} close={() => setOpen(false)} />}
+        {isOpen && messages && <RecipientsDialog {...dialog} {...messages} />}
+        {isOpen && conversions && <ConversionsDialog {...dialog} selection={conversions} />}
       </Suspense>
     </>
   );

@@ -1,13 +1,13 @@
 // Lists the customers for whom one message of a journey had a given result.
-import { createPortal } from "react-dom";
 import { type Execution, Executions, call, useApiQuery } from "../api";
 import { toApiFilter } from "../api/executions/list";
 import { type MessageRecord, MessageStatus, listMessages, statusTitle } from "../api/messaging/messages";
-import { Button, type Column, Dialog, DialogForm, ReadResult, usePager } from "../components";
+import { type Column, ReadResult, usePager } from "../components";
 import { MessageTable } from "../components/message-table";
 import { parsePlace } from "../document/place";
 import { Link, useRoute } from "../routing";
-import { type JourneyResults, type MessageCounts, type MessageResult, executionFilter } from "./results";
+import { PeopleDialog } from "./people-dialog";
+import type { JourneyResults, MessageCounts, MessageResult } from "./results";
 
 const MIN_ROWS_PER_PAGE = 25;
 /** Message records are read by customer, for this many executions at a time. */
@@ -44,11 +44,14 @@ async function readPage(
   from: string,
   signal: AbortSignal,
 ) {
-  const filter = toApiFilter(executionFilter(results, { visited: [counts.stage] }));
+  // A message counts in the version that sent it, even if its execution has been migrated since.
+  const filter = toApiFilter({ journey: [results.journey], visited: [counts.stage] });
+  const isListed = (message: MessageRecord) =>
+    (results.version ?? message.version) === message.version && isCountedIn(counts, results.report.messages, message);
   const readMessages = async ({ id, customer }: Execution) => {
     const query = { workspace, customer, only: statuses[result] };
     const { items } = await listMessages(query, MAX_MESSAGES_PER_CUSTOMER, "", signal);
-    return items.filter((one) => one.execution === id && isCountedIn(counts, results.report.messages, one));
+    return items.filter((one) => one.execution === id && isListed(one));
   };
 
   const found: MessageRecord[] = [];
@@ -84,17 +87,11 @@ export default function RecipientsDialog(props: RecipientsProps) {
     every: false,
     keep: key.length,
   });
-  return createPortal(
-    // React passes a portal's events on to the canvas, which has shortcuts.
-    <div role="presentation" onKeyDown={(event) => event.stopPropagation()}>
-      <Dialog wide title={title} close={close}>
-        <DialogForm buttons={<Button onClick={close}>Done</Button>}>
-          <ReadResult read={read} lines={6}>
-            {(page) => <MessageTable page={page} pager={pager} caption="Recipients" columns={columns} />}
-          </ReadResult>
-        </DialogForm>
-      </Dialog>
-    </div>,
-    document.body,
+  return (
+    <PeopleDialog title={title} close={close}>
+      <ReadResult read={read} lines={6}>
+        {(page) => <MessageTable page={page} pager={pager} caption="Recipients" columns={columns} />}
+      </ReadResult>
+    </PeopleDialog>
   );
 }

@@ -60,6 +60,13 @@ export function useJourneyResults({ workspace, journey, liveVersion, version, is
   return { report, goal, live, results, rate: successRateOf(live, counts, goalResults) };
 }
 
+/** Which of a goal's signals a figure counts, as in `Goals.ListConversions`. */
+export interface ConversionSelection {
+  firstOnly?: boolean;
+  currency?: string;
+  email?: Pick<MessageCounts, "place" | "stage" | "label">;
+}
+
 /** A number with its words, and the way to the people whom it counts. */
 export interface Figure {
   value: string;
@@ -67,9 +74,10 @@ export interface Figure {
   isWarning?: boolean;
   to?: Route;
   messages?: { counts: MessageCounts; result: MessageResult };
+  conversions?: ConversionSelection;
 }
 
-export const executionFilter = ({ journey, version }: JourneyResults, filter: Filter): Filter => ({
+const executionFilter = ({ journey, version }: JourneyResults, filter: Filter): Filter => ({
   journey: [journey],
   ...(version !== undefined && { version: [String(version)] }),
   ...filter,
@@ -118,10 +126,11 @@ export function messageFigures(results: JourneyResults, { stage, action }: Actio
   const figure = (result: MessageResult, rest?: Partial<Figure>) =>
     countFigure(counts[result], result, { messages: { counts, result }, ...rest });
   const revenue = results.goal ? findEmailResults(results.goal, counts).revenue : [];
+  const email = { place: counts.place, stage: counts.stage, label: counts.label };
   return [
     ...figure("sent"),
     ...figure("clicked", { value: formatPercent(counts.clicked, trackedCount(counts)) }),
-    ...(revenue.length > 0 ? [{ value: formatRevenue(revenue), words: "" }] : []),
+    ...(revenue.length > 0 ? [{ value: formatRevenue(revenue), words: "", conversions: { email } }] : []),
     ...figure("skipped", { isWarning: true }),
     ...figure("failed", { isWarning: true }),
   ];

@@ -7,7 +7,7 @@ import { firstStages } from "../document/steps/graph";
 import { isEndWithoutActions } from "../document/steps/stages";
 import { valueAt } from "../document/values";
 import { goalAchievement } from "../document/wording/sentences";
-import { formatMoney } from "../format/money";
+import { type Money, formatMoney } from "../format/money";
 import { formatNumber, formatPercent, pluralise } from "../format/numbers";
 import { useRoute } from "../routing";
 import { FigureLink } from "./figures";
@@ -33,9 +33,17 @@ function successFigure(results: JourneyResults, rate: SuccessRate, achievement: 
   return {
     value: `${mayBeLow ? "At least " : ""}${formatPercent(successes, entries)}`,
     words: `${measure === "goal" ? achievement : "converted"} (${formatNumber(successes)} of ${formatNumber(entries)})`,
-    to: measure === "converted" ? recordsOf(results, { outcome: ["converted"] }) : undefined,
+    ...(measure === "goal"
+      ? { conversions: { firstOnly: true } }
+      : { to: recordsOf(results, { outcome: ["converted"] }) }),
   };
 }
+
+const revenueFigure = (money: Money): Figure => ({
+  value: formatMoney(money),
+  words: "revenue, before refunds",
+  conversions: { currency: money.currency },
+});
 
 interface SummaryProps {
   results: JourneyResults;
@@ -51,7 +59,7 @@ export function JourneySummary({ results, live, rate }: SummaryProps) {
   const figures: Figure[] = [
     ...enteredFigures(results, live),
     ...(rate && rate.entries > 0n ? [successFigure(results, rate, achievement)] : []),
-    ...(goal?.revenue ?? []).map((money) => ({ value: formatMoney(money), words: "revenue, before refunds" })),
+    ...(goal?.revenue ?? []).map(revenueFigure),
     ...countFigure(report.active, "in progress", { to: recordsOf(results, IN_PROGRESS) }),
     ...(version === undefined ? [] : countFigure(report.migratedIn, "migrated in")),
     ...(version === undefined ? [] : countFigure(report.migratedOut, "migrated out")),

@@ -70,6 +70,20 @@ test("a goal that is added later counts orders after the last email, with their 
   await user.open(`/w/${workspace}/journeys/reminder`);
   await user.sees(/^40% .* within 7 days \(2 of 5\)$/);
   await stepsCanvas(page).getByText("€40.50 and £25.00").waitFor();
+  const lists: [RegExp, RegExp[]][] = [
+    [/^40% /, [/^cy@.*Still thinking\?£25.00$/, /^bo@.*Still thinking\?€40.50$/]],
+    [/^£25.00 revenue/, [/^cy@.*£25.00$/]],
+    [/^€40.50 and £25.00/, [/^cy@.*£25.00$/, /^bo@.*€40.50$/]],
+  ];
+  for (const [name, expected] of lists) {
+    await page.getByRole("button", { name }).click();
+    const rows = async () =>
+      (await page.getByRole("dialog").locator("tbody tr").allTextContents()).toSorted().toReversed();
+    await expect.poll(rows).toEqual(expected.map((row) => expect.stringMatching(row)));
+    await saveScreenshot(user, "goal-conversions");
+    await button(page, "Done").click();
+  }
+
   const goal = page.getByRole("region", { name: "Goal" });
   await goal.getByText("order.placed within 7 days of the entry.").waitFor();
   expect(await goal.getByRole("definition").allTextContents()).toEqual([
