@@ -49,3 +49,12 @@ test.each([
 ])("the card of %s says what its title leaves out", (stage, words) =>
   expect(read([`stage: a, ${stage}`])).toEqual([expect.stringMatching(words), "End"]),
 );
+
+test("a last wait says that it lets an exit cancel the email before it, if that is so", () => {
+  const withExit = "entry: [{ on: a }]\nexit: [{ on: b }]";
+  const series = (email: string) => [`stage: a, enter: [${email}], transitions: [{ to: done, after: 1d }]`];
+  expect(read(series(mail), withExit)[1]).toMatch(/^Wait 1 day; .*cancelled for anyone who leaves/);
+  expect(read(series(mail))[1]).toBe("Wait 1 day");
+  expect(read(series(mail.replace("Hi", "Hi, required: true")), withExit)[1]).toBe("Wait 1 day");
+  expect(read(series(mail.replace("customer.email", "customer.email_of_manager")), withExit)[1]).toBe("Wait 1 day");
+});

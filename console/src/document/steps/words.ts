@@ -1,5 +1,5 @@
 /** What the cards say. The journey's labels must already be sentences, from `titledJourney`. */
-import { type EntryRule, type Journey, type Stage, type Transition, humaniseId } from "../model";
+import { type Action, type EntryRule, type Journey, type Stage, type Transition, humaniseId } from "../model";
 import type { Path, Value } from "../nodes";
 import { NEUTRAL_OUTCOME } from "../outcomes";
 import { fillWithSamples } from "../samples";
@@ -15,7 +15,7 @@ import {
 import { waitLabel } from "../wording/times";
 import { capitalise, uncapitalise } from "../wording/vocabulary";
 import { type ActionStep, type ChoiceStep, type FlowStep, type OpenEnd, type TriggerStep } from "./flow";
-import { awaitsResult, findStageByName, leavesAtOnce } from "./stages";
+import { awaitsResult, entryActions, findStageByName, leavesAtOnce, transitionActions } from "./stages";
 
 export interface CardText {
   /** The kind of step, above the title. */
@@ -90,12 +90,16 @@ export function timingLabel({ stage, action }: ActionStep, wording: Wording): st
   return valueAt(rule, ["on"]) === undefined ? label : `Whenever ${awaitedClause(rule, wording, stage.name)}`;
 }
 
+function isToCustomer(email: Value | undefined): boolean {
+  const to = textOf(valueAt(email, ["to"]));
+  return /\bcustomer\.email\b/.test(to) || (to.includes("{{") && valueAt(email, ["internal"]) === false);
+}
+
 function describeEmail(email: Value | undefined, subjectOf: SubjectLookup): Omit<CardText, "notes"> {
   const text = (key: string) => textOf(valueAt(email, [key]));
   const to = text("to");
-  const isCustomer = to.includes("customer.email") || valueAt(email, ["internal"]) === false;
   const recipient = to === "owner" ? "the owner" : to.includes("{{") ? "someone else" : to || "a colleague";
-  const kind = isCustomer ? "Email" : `Email to ${recipient}`;
+  const kind = isToCustomer(email) ? "Email" : `Email to ${recipient}`;
 
   const template = text("template");
   if (text("subject") === "" && template.includes("{")) return { kind, title: "Chosen for each customer" };
@@ -138,6 +142,20 @@ function waitTitle(step: ChoiceStep, wording: Wording): string {
   return waitSentence(limit, wording, stage.name).replace(/^Wait /, "Wait up to ");
 }
 
+/** Whether a wait is the last step, and follows an email that an exit could withdraw before it is sent. */
+function guardsLastEmail({ stage, ways }: ChoiceStep, { root }: Wording): boolean {
+  const [only, ...others] = ways;
+  if (only?.trigger !== "time" || others.length > 0 || itemPaths(root, ["exit"]).length === 0) return false;
+
+  const next = itemPaths(root, ["stages"]).find((path) => valueAt(root, [...path, "stage"]) === only.to);
+  const ends = next && valueAt(root, [...next, "end"]) !== undefined && !valueAt(root, [...next, "enter"]);
+  const canBeWithdrawn = ({ kind, path }: Action) => {
+    const email = valueAt(root, [...path, kind]);
+    return kind === "email" && isToCustomer(email) && valueAt(email, ["required"]) !== true;
+  };
+  return Boolean(ends) && transitionActions(stage, only).length === 0 && entryActions(stage).some(canBeWithdrawn);
+}
+
 function waitNotes(step: ChoiceStep, wording: Wording): string[] {
   const { stage, ways, restarts, meanwhile } = step;
   const notes = restarts.map((way) => {
@@ -158,6 +176,8 @@ function waitNotes(step: ChoiceStep, wording: Wording): string[] {
   if (valueAt(rule, ["if_past"]) === "skip") notes.push("Anyone who arrives later stays here");
   if (ways.length > 1 && ways.some(({ otherwise }) => otherwise))
     notes.push("“Otherwise” applies once no date or result is pending");
+  if (guardsLastEmail(step, wording))
+    notes.push("If the email is delayed, it is cancelled for anyone who leaves during this wait");
   return notes;
 }
 

@@ -50,3 +50,25 @@ test("a wait between two emails of a stage leaves its ID with the second, so tha
     ],
   });
 });
+
+test("deleting a wait unties only its own stage's message", () => {
+  const source = `journey: j
+entry: [{ on: a }]
+stages:
+  - stage: passed
+    enter: [{ email: { template: never, only_in_stage: true } }]
+    transitions: [{ to: sent, otherwise: true }]
+  - stage: sent
+    enter: [{ email: { template: kept, only_in_stage: true } }]
+    transitions: [{ to: done, after: 1d }]
+  - { stage: done, end: neutral }
+`;
+  const reading = parseJourney(source);
+  const flow = "journey" in reading ? readSteps(reading.journey).flow : undefined;
+  const wait = flow && findStep(flow, ["stages", 1, "transitions"]);
+  const edit = wait && deleteFlowStep(wait, { vocabulary: emptyVocabulary, root: parsePlainValue(source) });
+
+  const result = applyChanges(source, edit?.(source).changes ?? []);
+  expect(result).toContain("{ template: never, only_in_stage: true }");
+  expect(result).toContain("{ template: kept }");
+});

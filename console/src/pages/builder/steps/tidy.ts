@@ -16,9 +16,8 @@ import { type Edit, combineEdits, planJourneyEdit, planStageEdit, setOrRemove } 
 const doomedMessageKeys = (journey: Journey, root: Value) =>
   journey.stages
     .filter((stage) => leavesAtOnce(root, stage))
-    .flatMap(entryActions)
-    .map(({ path, kind }) => [...path, kind, "only_in_stage"])
-    .filter((key) => valueAt(root, key) === true);
+    .flatMap((stage) => entryActions(stage).map(({ path, kind }) => ({ stage, key: [...path, kind, "only_in_stage"] })))
+    .filter(({ key }) => valueAt(root, key) === true);
 
 const UNTIED_NOTICE = "No wait follows the message any more, so it is now sent even if the customer has moved on.";
 
@@ -27,10 +26,14 @@ export const withMessagesKept = (edit: Edit): Edit =>
   planJourneyEdit((before, rootBefore) => (text) => {
     const result = edit(text);
     const untie = planJourneyEdit((journey, root) => {
-      const keys = doomedMessageKeys(journey, root);
-      if (keys.length <= doomedMessageKeys(before, rootBefore).length) return undefined;
+      const earlier = doomedMessageKeys(before, rootBefore);
+      const now = doomedMessageKeys(journey, root);
+      if (now.length <= earlier.length) return undefined;
+
+      // A message elsewhere that was already never sent must not start going out because of this edit.
+      const keys = now.filter(({ stage }) => !earlier.some((one) => one.stage.name === stage.name));
       const notice = [UNTIED_NOTICE, result.notice].filter(Boolean).join(" ");
-      return combineEdits(...keys.map((key) => setOrRemove(key, undefined)), () => ({ changes: [], notice }));
+      return combineEdits(...keys.map(({ key }) => setOrRemove(key, undefined)), () => ({ changes: [], notice }));
     });
     return combineEdits(() => result, untie)(text);
   });
