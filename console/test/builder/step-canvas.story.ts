@@ -1,9 +1,9 @@
 // The canvas of steps: editing by keyboard and by mouse, an email's panel, and the results of a live journey.
 import { join } from "node:path";
-import { afterEach, expect, inject, test } from "vitest";
+import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { button, field, fillField, group, openAdvanced, stepButton, stepsCanvas } from "../support/canvas";
-import { apiOf } from "../support/server";
+import { apiOf, startSojournWithTracking } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { runId, send } from "../support/world";
 
@@ -114,6 +114,10 @@ test("an email's panel changes its subject, previews the latest signal and sends
   await panel.frameLocator("iframe").getByText("It comes to 61.").waitFor();
   await checkScreen(user, "steps-email");
   await fillField(panel, "Subject", "You left something");
+  await panel.getByText("Saving takes effect at once in Abandoned checkout").waitFor();
+  await checkScreen(user, "steps-subject");
+  expect((await api.templates.list({ workspace, name: "basket" })).templates[0]?.subject).toBe("Your basket");
+  await button(panel, "Save subject").click();
   await stepButton(page, "Email You left something").waitFor();
   const { templates } = await api.templates.list({ workspace, name: "basket" });
   expect(templates[0]?.text).toMatch(/^Subject: You left something\n\nIt comes to/);
@@ -221,5 +225,36 @@ test("a live journey shows each step's results, and each figure opens its people
     await (isLink ? page.goBack() : button(page, "Done").click());
     await stepsCanvas(page).locator("[data-figure=sent]").first().waitFor();
   }
+  expect(user.errors).toEqual([]);
+});
+
+test("an email's click rate opens the people who clicked, each once", { tags: ["slow"] }, async () => {
+  const { api: own, ...server } = await startSojournWithTracking("--shards", "1");
+  onTestFinished(server.stop);
+  const workspace = "default";
+  const template = "Subject: Hats\n\n[See them](https://shop.test/hats)\n\n[Unsubscribe](unsubscribe:)";
+  await own.templates.put({ workspace, name: "hats", text: template, actor: "Ada" });
+  const text = `journey: hats
+entry: [{ on: shop.joined }]
+stages: [{ stage: sent, enter: [{ email: { to: "{{ customer.email }}", template: hats } }], end: neutral }]
+`;
+  await own.journeys.publish({ workspace, text, actor: "Ada" });
+  const entries = ["ann", "bo", "cy", "di"].map((name) => ({ who: `${name}@example.com`, type: "shop.joined" }));
+  await send(own, entries, workspace);
+  const counts = async () => (await own.journeys.report({ workspace, journey: "hats" })).messages[0];
+  await expect.poll(async () => (await counts())?.sent).toBe(4n);
+
+  const [received] = (await own.templates.listInbox({ workspace, to: "bo@" })).messages;
+  const { message } = await own.templates.getInboxMessage({ workspace, id: received?.id });
+  const link = /href="([^"]*\/mail\/c\/[^"]*)"/.exec(message?.email?.html ?? "")?.[1] ?? "";
+  await fetch(link, { redirect: "manual" });
+  await fetch(link, { redirect: "manual" });
+  await expect.poll(async () => (await counts())?.clicked).toBe(1n);
+
+  const user = await User.create(await sharedBrowser(), server.page);
+  await user.open(`/w/${workspace}/journeys/hats`);
+  await button(user.page, "25% clicked: Hats").click();
+  const rows = () => user.page.getByRole("dialog").locator("tbody tr").allTextContents();
+  await expect.poll(rows).toEqual([expect.stringMatching(/^bo@example.com/)]);
   expect(user.errors).toEqual([]);
 });

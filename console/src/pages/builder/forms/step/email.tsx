@@ -12,6 +12,7 @@ import style from "../forms.module.css";
 import { TemplateSubjectField } from "./subject";
 
 const EmailPreview = lazy(() => import("./email-preview"));
+const PlainEmailPreview = lazy(() => import("./plain-preview"));
 
 const rareKeys = ["template", "to", "with", "topic", "reply_to", "required", "internal", "only_in_stage", "await"];
 
@@ -28,7 +29,9 @@ export function EmailStepForm({ path }: { path: Path }) {
   const [isChoosing, setChoosing] = useState(!hasTemplate);
   if (!hasTemplate && !isChoosing) setChoosing(true);
 
-  const hasOwnSubject = valueAt(value, [...path, "subject"]) !== undefined;
+  const hasKey = (key: string) => valueAt(value, [...path, key]) !== undefined;
+  const isPlainText = template === "" && hasKey("text") && !hasKey("html");
+  const hasOwnSubject = hasKey("subject");
   return (
     <>
       <div className={style.fields} data-path={path.join(".")}>
@@ -39,6 +42,11 @@ export function EmailStepForm({ path }: { path: Path }) {
         )}
         {!isChoosing && !hasOwnSubject && (
           <TemplateSubjectField path={path} name={template} unsavedText={unsavedText} />
+        )}
+        {isPlainText && (
+          <Suspense>
+            <PlainEmailPreview path={path} />
+          </Suspense>
         )}
         {hasTemplate && (
           <Suspense>

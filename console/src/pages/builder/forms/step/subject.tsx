@@ -3,15 +3,19 @@ import { useState } from "react";
 import { callWrite, refreshAll, toApiError, useRead } from "../../../../api";
 import { useCan } from "../../../../api/access/can";
 import { Templates } from "../../../../api/messaging/templates";
-import { ErrorBox, announce } from "../../../../components";
+import { Button, ErrorBox, announce } from "../../../../components";
 import type { Path } from "../../../../document";
 import { parseTemplate, printTemplate } from "../../../../email/draft";
+import { useSenders } from "../../../../email/use-senders";
 import { type ApiError, clientSideError } from "../../../../format/api-error";
 import { currentUserName } from "../../../../format/me";
+import { formatList } from "../../../../format/numbers";
+import { journeyTitle } from "../../../../format/states";
 import { useRoute } from "../../../../routing";
 import { useForm } from "../context";
 import { usePassFields } from "../edit-email";
 import { Field } from "../fields";
+import style from "../forms.module.css";
 import { CommittingInput } from "../input";
 import { nameSubjectFields } from "./subject-fields";
 
@@ -32,6 +36,7 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
   const saved = useRead(Templates.method.list, { workspace, name, usage: true }, { every: 30_000 }).data?.templates[0];
   const text = saved?.text ?? unsavedText;
   const [pending, setPending] = useState<string>();
+  const [proposed, setProposed] = useState<string>();
   const [error, setError] = useState<ApiError>();
 
   const save = async (subject: string) => {
@@ -49,7 +54,8 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
       if ((await callWrite(Templates.method.put, request)).saved) {
         announce("Subject saved");
         passFields(name);
-      } else setError(clientSideError("Someone has just changed this email", "Enter the subject again."));
+        setProposed(undefined);
+      } else setError(clientSideError("Someone has just changed this email", "Check it, and try again."));
       await refreshAll();
     } catch (failure) {
       setError(toApiError(failure));
@@ -58,26 +64,41 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
   };
 
   const { shown, restore } = nameSubjectFields(pending ?? parseTemplate(text ?? "").subject ?? "");
-  const isLive = isPublished || (saved?.usedBy.length ?? 0) > 0;
+  const senders = useSenders(workspace, saved).map(({ journey, title }) => journeyTitle({ name: journey, title }));
+  // A template is not part of the draft, so a subject that customers may get is never saved just by leaving its field.
+  const needsConfirmation = isPublished || senders.length > 0;
+  const isUnsaved = proposed !== undefined && proposed !== shown;
   return (
     <>
-      <Field
-        path={[...path, "subject"]}
-        label="Subject"
-        hint={maySave && isLive && "A change to the email takes effect at once, without publishing."}
-      >
+      <Field path={[...path, "subject"]} label="Subject">
         {(control) => (
           <CommittingInput
             {...control}
-            whole
+            whole={!needsConfirmation}
             spellCheck
             readOnly={!maySave || text === undefined}
-            value={shown}
-            validate={(subject) => (subject === "" ? "Enter a subject." : undefined)}
-            commit={(subject) => void save(restore(subject))}
+            value={proposed ?? shown}
+            validate={(subject) => (subject === "" && !needsConfirmation ? "Enter a subject." : undefined)}
+            commit={(subject) => (needsConfirmation ? setProposed(subject) : void save(restore(subject)))}
           />
         )}
       </Field>
+      {isUnsaved && (
+        <>
+          <p className={style.hint} role="status">
+            Not saved yet.
+            {senders.length > 0 && ` Saving takes effect at once in ${formatList(senders)}, without publishing.`}
+          </p>
+          <div className={style.buttons}>
+            <Button small look="primary" disabled={proposed === ""} onClick={() => void save(restore(proposed))}>
+              Save subject
+            </Button>
+            <Button small onClick={() => setProposed(undefined)}>
+              Cancel
+            </Button>
+          </div>
+        </>
+      )}
       {error && <ErrorBox error={error} />}
     </>
   );
