@@ -63,10 +63,10 @@ pub(crate) struct OrderColumns {
 /// What the orders with several rows show about the unclear amount.
 #[derive(Default)]
 pub(crate) struct AmountEvidence {
-    /// It has different values within an order.
-    varies: bool,
-    /// It is on several rows of an order.
-    repeats: bool,
+    /// The number of orders in which it has different values.
+    varying_orders: u64,
+    /// The number of orders that have it on several rows, always with the same value.
+    repeating_orders: u64,
     /// It differs from the row's quantity times its price.
     differs_from_product: bool,
 }
@@ -154,36 +154,47 @@ impl OrderColumns {
     ) {
         let read = |row: usize, column: Option<usize>| reader.read(&cell(row, column?)).ok()?;
         let mut first = None;
+        let mut repeats = false;
+        let mut varies = false;
         for row in 0..row_count {
             let Some(amount) = read(row, self.unclear_amount) else { continue };
-            evidence.repeats |= first.is_some();
-            evidence.varies |= *first.get_or_insert(amount) != amount;
+            repeats |= first.is_some();
+            varies |= *first.get_or_insert(amount) != amount;
 
             if let Some((price, quantity)) = read(row, self.price).zip(read(row, self.quantity)) {
                 evidence.differs_from_product |= (price * quantity - amount).abs() > 0.01;
             }
         }
+
+        evidence.varying_orders += u64::from(varies);
+        evidence.repeating_orders += u64::from(repeats && !varies);
     }
 
     /// Gives the unclear amount its role.
     ///
     /// # Errors
-    /// It is the same on all rows of each order, and no other column shows what it stands for.
+    /// It is the same on all rows of most orders, and no other column shows what it stands for.
     pub fn settle(&mut self, evidence: &AmountEvidence, headings: &[String]) -> Result<(), String> {
         let Some(column) = self.unclear_amount.take() else { return Ok(()) };
         let has_product = self.price.is_some() && self.quantity.is_some();
+        let varies = evidence.varying_orders > 0;
+        let repeats = evidence.repeating_orders > 0;
 
-        if evidence.varies {
+        // A few odd orders, such as those with a row for a refund, must not multiply all other totals.
+        if varies && evidence.varying_orders >= evidence.repeating_orders {
             self.item_total = self.item_total.or(Some(column));
-        } else if !evidence.repeats || evidence.differs_from_product || self.item_total.is_some() {
+        } else if !varies
+            && (!repeats || evidence.differs_from_product || self.item_total.is_some())
+        {
             self.order_total = Some(column);
-        } else if has_product {
-            self.item_total = Some(column);
+        } else if has_product && !evidence.differs_from_product {
+            self.item_total = self.item_total.or(Some(column));
         } else {
+            let orders = if varies { "most orders" } else { "each order" };
             let heading = &headings[column];
             let quoted = heading.replace('\'', r"'\''");
             return Err(format!(
-                "column {heading:?} is the same on all rows of each order, so it could be the order's total or each \
+                "column {heading:?} is the same on all rows of {orders}, so it could be the order's total or each \
                  item's amount; use --order-total '{quoted}' or --item-total '{quoted}'"
             ));
         }

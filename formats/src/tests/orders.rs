@@ -92,6 +92,16 @@ fn an_amount_that_could_be_the_orders_or_the_items_raises_a_question() {
 }
 
 #[test]
+fn one_odd_order_does_not_turn_a_repeated_total_into_each_items_amount() {
+    let rows = ["1,30", "1,30", "2,8", "2,8", "3,20", "3,-5"];
+    let question = totals("Total", &rows, "").unwrap_err();
+    assert!(question.contains("the same on all rows of most orders"), "{question}");
+
+    let priced = ["1,1,5,5", "1,1,5,5", "2,1,4,4", "2,1,4,4", "3,2,4,8", "3,1,5,5"];
+    assert_eq!(totals("Quantity,Price,Total", &priced, "").unwrap(), ["10", "8", "13"]);
+}
+
+#[test]
 fn an_order_with_a_bad_row_is_rejected_as_a_whole() {
     for (headings, bad_row, expected) in [
         (
