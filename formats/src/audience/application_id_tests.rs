@@ -97,6 +97,13 @@ fn the_export_of_another_application_is_said_to_lack_the_id() {
 }
 
 #[test]
+fn another_crms_ids_are_not_taken_for_hubspots() {
+    let file = open(&["hubspot"], "Id,Email,Lifecycle stage\n101,a@example.org,Lead");
+    assert_eq!(proposed_ids(&file), [""]);
+    assert!(proposed_notes(&file).contains("no column supplies the IDs of hubspot"));
+}
+
+#[test]
 fn a_rounded_or_shared_id_links_nobody_but_its_row_is_imported() {
     let ids = ["7.21045E+12", "7.21045e+12", "7210450000000", "7210448301122", "55", "55"];
     let rows = ids.iter().enumerate().map(|(n, id)| format!("\n{id},{n}@example.org,yes"));
