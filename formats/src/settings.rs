@@ -62,6 +62,9 @@ pub struct ReadSettings {
     pub text_columns: Vec<String>,
     /// Whether and how the rows of each order become one signal.
     pub gather: GatherSettings,
+    /// Whether gathered orders are backfilled history, which starts no journey.
+    #[doc(hidden)]
+    pub backfills_orders: bool,
     /// Set by [`ReadSettings::read_orders_of`].
     pub(crate) shop: Option<Shop>,
     pub(crate) detected: DetectionCache,

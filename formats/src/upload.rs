@@ -229,6 +229,7 @@ fn build_read_settings(mapping: &EventLogMapping, layout: &Layout) -> Result<Rea
 
     let mut settings = base_settings(mapping, file)?;
     settings.stage_columns.clone_from(&mapping.stage_columns);
+    settings.backfills_orders = true;
     settings.gather = GatherSettings {
         order_number: non_empty(&mapping.gather),
         order_total: non_empty(&mapping.order_total),

@@ -145,6 +145,8 @@ pub(super) async fn run(
 
     if let Some(integration) = &args.orders_of {
         orders::read_as_export(&client, integration, args, &mut mapping).await?;
+    } else if args.history && mapping.gather.order_number.is_some() {
+        orders::read_as_past_orders(&client, &mut mapping).await?;
     }
 
     if is_contact_list(&mapping) {

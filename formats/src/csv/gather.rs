@@ -15,7 +15,7 @@ use crate::whole_numbers::{check_precision, float_to_integer_text};
 use crate::{OpenError, Row, RowError, cells, names};
 use csv::ByteRecord;
 use serde_json::{Map, Value};
-use sojourn_proto::v1::EventLogOrders;
+use sojourn_proto::v1::{Backfill, BackfillField, EventLogOrders, History};
 use sojourn_types::Signal;
 
 /// A table whose rows have been grouped by order.
@@ -220,6 +220,11 @@ impl CsvRows {
         self.id = names::shorten_signal_id(number.clone());
         let mut signal = self.build_signal()?;
         signal.wire.time = contents.earliest.or(signal.wire.time);
+        if self.mapping.backfills_orders && signal.wire.time.is_some() {
+            let backfill = self.backfill(signal.kind(), table.number_column, &number);
+            signal.wire.backfill = Some(Box::new(backfill));
+            signal.wire.set_history(History::More);
+        }
 
         let total = self.order_total(&table.columns, &mut contents)?;
         let item_count = contents.items.len();
@@ -236,6 +241,17 @@ impl CsvRows {
         let outline = OrderOutline { number: &number, total, currency: &currency, item_count };
         add_to_summary(&mut table.summary, &signal, &outline);
         Ok(signal.data_bytes(Value::Object(data).to_string()))
+    }
+
+    /// Recognises the customer's other signals of this type that have the order's number in the same
+    /// field.
+    fn backfill(&self, kind: &str, number_column: usize, number: &str) -> Backfill {
+        let field = self.columns.data.iter().find(|field| field.column == number_column);
+        let name = field.map_or_else(|| self.columns.names[number_column].clone(), field_name);
+        Backfill {
+            types: vec![kind.to_owned()],
+            fields: vec![BackfillField { name, values: vec![number.to_owned()] }],
+        }
     }
 
     /// Adds the current row's item and amounts.

@@ -123,3 +123,66 @@ async fn a_shops_exported_orders_count_once_and_start_no_journey() -> Result<()>
     let words = Vec::from_iter(import.split(' '));
     ensure_contains(&server.commands().expect_exit(1, &words).await?, "erased")
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn gathered_history_starts_no_journey_and_skips_an_order_that_was_sent_live() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let journey = REVIEW_JOURNEY.replace("shopify.orders.create", "order.placed");
+    publish(&server.client()?, &journey).await?;
+    run(&server, r#"signal send order.placed --customer email=ann@example.org --data {"order":2}"#)
+        .await?;
+
+    let time = jiff::Timestamp::from_microsecond(now() - 3_600_000_000)?;
+    let mut rows = "email,order,time,Line total".to_owned();
+    for (buyer, order) in [("bo", 1), ("bo", 1), ("ann", 2), ("ann", 2)] {
+        rows += &format!("\n{buyer}@example.org,{order},{time},5");
+    }
+    let file = save(&server, "orders.csv", &rows)?;
+    let mapping = "--customer email=email --type-const order.placed --time time --gather order";
+    let imported = run(&server, &format!("signal import {file} --history {mapping}")).await?;
+    ensure!(imported["rows"] == 2 && imported["fates"]["duplicate"] == 1, "{imported}");
+
+    run(&server, "customer show email=bo@example.org").await?;
+    let executions = server.commands().expect_exit(0, &["execution", "list"]).await?;
+    ensure!(executions.matches("review").count() == 1, "only Ann's order starts one: {executions}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_woocommerce_order_is_skipped_only_if_a_webhook_counted_it_as_placed() -> Result<()> {
+    let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
+    let connect =
+        "integration put woocommerce --only incoming --credential-env webhook_secret=VENDOR";
+    let url = run(&server, connect).await?["hook_url"].as_str().context("no URL")?.to_owned();
+    let journey = REVIEW_JOURNEY.replace("shopify.orders.create", "woocommerce.order.updated");
+    publish(&server.client()?, &journey).await?;
+
+    let days_ago = |days: i64| jiff::Timestamp::from_microsecond(now() - days * 86_400_000_000);
+    let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
+    // The webhooks report a payment, an unpaid order, and an edit of an old order.
+    for (id, status, age, duplicates) in
+        [(1, "processing", 0, 1), (2, "pending", 0, 0), (3, "completed", 200, 0)]
+    {
+        let created = days_ago(age)?;
+        let order = json!({
+            "id": id, "status": status, "billing": { "email": "ann@example.org" }, "line_items": [],
+            "date_created_gmt": created.to_string(), "date_modified_gmt": days_ago(0)?.to_string(),
+            "date_paid_gmt": null, "date_completed_gmt": null,
+        });
+        let signature = BASE64_STANDARD.encode(hmac::sign(&key, order.to_string().as_bytes()));
+        let headers = [
+            ("x-wc-webhook-topic", "order.updated"),
+            ("x-wc-webhook-signature", signature.as_str()),
+        ];
+        post(&url, &headers, &order).await?.with_status(200)?;
+
+        let rows = format!(
+            "order_id,order_date,status,order_total,billing_email\n{id},{created},completed,9,ann@example.org"
+        );
+        let file = save(&server, "orders.csv", &rows)?;
+        let import = format!("signal import {file} --orders-of woocommerce --currency EUR");
+        let imported = run(&server, &import).await?;
+        ensure!(imported["fates"]["duplicate"] == duplicates, "{status}: {imported}");
+    }
+    Ok(())
+}

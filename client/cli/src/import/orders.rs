@@ -1,5 +1,4 @@
-//! The parts of `signal import` that concern whole orders: `--orders-of`, and the summary that
-//! `--gather` shares with it.
+//! The parts of `signal import` that concern whole orders: `--orders-of` and `--gather`.
 
 use super::ImportArgs;
 use crate::exit::CliError;
@@ -40,6 +39,19 @@ pub(super) async fn read_as_export(
         )));
     };
     settings.read_orders_of(shop, args.currency.as_deref()).map_err(CliError::usage)
+}
+
+/// Changes the settings so that gathered orders start no journey.
+pub(super) async fn read_as_past_orders(
+    client: &Client,
+    settings: &mut ReadSettings,
+) -> Result<(), CliError> {
+    client
+        .require_feature(Feature::Backfill, "import gathered orders as history")
+        .await
+        .map_err(CliError::from_query)?;
+    settings.backfills_orders = true;
+    Ok(())
 }
 
 /// Notes with which the user can check a file's orders against their shop.
