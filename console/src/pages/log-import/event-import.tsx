@@ -201,9 +201,9 @@ function LogImportForm({
                   Import {pluralise(Number(preview.events), noun)}
                 </Button>
                 <MutedText>
-                  {isShopExport
+                  {noun === "order"
                     ? "This starts no journey, sends nothing, and skips the orders that are already here."
-                    : "Events are imported as history: journeys that use them catch up, and send nothing for the past."}
+                    : "Events are imported as history: journeys that use them catch up. They send nothing for the past, but do send the messages that are not due yet."}
                 </MutedText>
               </div>
             </div>
