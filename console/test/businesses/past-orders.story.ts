@@ -43,11 +43,8 @@ test("a shop imports its past orders, its customers and another list of items", 
   await send("orders/create", late);
   await user.click(user.link("Open Analytics"));
   await user.click(user.button("How much revenue did we make each month?"));
-  await user.page
-    .getByRole("dialog")
-    .getByText(/(?<![\d.])64(\.00)?(?![\d.])/)
-    .first()
-    .waitFor({ state: "attached", timeout: 15_000 });
+  await user.page.getByRole("dialog").getByText("€64.00").first().waitFor({ state: "attached", timeout: 15_000 });
+  await user.page.getByRole("dialog").getByText("€80", { exact: true }).waitFor();
 
   await user.open(`/w/${workspace}/customers/import`);
   await upload(user, "Contact list", ["ID,Email", "7210448301123,bo@example.org"]);

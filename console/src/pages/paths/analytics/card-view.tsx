@@ -2,7 +2,7 @@
 import { Link } from "../../../routing";
 import { CardHeadingKind, type CardRow, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
 import { Explanation, Notice, MutedText, glossaryLines } from "../../../components";
-import { seriesColourStyle, Legend, type Series } from "../../../components/chart/axes";
+import { seriesColourStyle, Legend, type Series, valueScale } from "../../../components/chart/axes";
 import { BarChart } from "../../../components/chart/bars";
 import { LineChart } from "../../../components/chart/lines";
 import { formatNumber, formatPercent, pluralise } from "../../../format/numbers";
@@ -22,7 +22,7 @@ import {
   FormulaTerms,
   LinkedValue,
 } from "./cells";
-import { formatWithUnit, formatCardValue, formatTick } from "./formats";
+import { formatWithUnit, formatCardValue, formatTick, moneyTickFormatter } from "./formats";
 import { cardCaption, useJourneyTitle, withTitledHeadings } from "./titles";
 
 /** The number of series that colours can tell apart. */
@@ -73,6 +73,9 @@ function TimeChart(of: ComputedCard) {
   // Without the year, a period that spans several would be ambiguous.
   const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
   const ticks = isOneYear ? short : rows.map(({ heading }) => formatHeading(heading, card.by).replace("Week of ", ""));
+  const format = result.columns.at(isRates ? 1 : -1)?.format;
+  const currency = format?.currency;
+  const moneyTick = currency ? moneyTickFormatter(valueScale(series).steps, currency) : undefined;
   const Chart = card.type === "bar" ? BarChart : LineChart;
   return (
     <>
@@ -80,14 +83,15 @@ function TimeChart(of: ComputedCard) {
         label={`${result.metric}, as ${card.type === "bar" ? "bars" : "lines"}`}
         places={ticks}
         series={series}
-        words={(value) => formatCardValue(card, value, unit, result.columns.at(isRates ? 1 : -1)?.format)}
-        tick={(value) => formatTick(value, unit)}
+        words={(value) => formatCardValue(card, value, unit, format)}
+        tick={moneyTick ?? ((value) => formatTick(value, unit))}
         partial={rows.map(({ heading }) => heading?.incomplete === true)}
         href={(index, place) => {
           const [row, isEarlier] = [rows[place], hasEarlier && index === 1];
           return row && recordsRouteOf({ of, row, at: shown[isEarlier ? 0 : index] ?? 0, isEarlier });
         }}
       />
+      {currency && !moneyTick && <p className={style.note}>Amounts are in {currency}.</p>}
       {isCompared && !hasEarlier && <p className={style.note}>Switch to the table to see the comparison.</p>}
       {result.terms.length > 0 && (
         <p className={style.note}>Switch to the table to see the formula’s terms and open their records.</p>

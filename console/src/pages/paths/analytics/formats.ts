@@ -23,13 +23,25 @@ export function formatCardValue(card: Card, value: number, unit: CardUnit, colum
   return value >= 0.01 && value < 0.1 ? `${formatDecimal(value * 100)}%` : formatPercent(value, 1);
 }
 
+/** The most characters that fit beside a chart. */
+const MAX_TICK_LENGTH = 8;
+
+const neededDecimals = (value: number) =>
+  [0, 1, 2, 3, 4, 5].find((count) => Math.abs(value - Number(value.toFixed(count))) < 1e-9) ?? 6;
+
 /** A value on a chart's axis, which has no room for a unit or for needless decimals. */
 export function formatTick(value: number, unit: CardUnit): string {
   const shown = unit === CardUnit.SHARE ? value * 100 : value;
   if (unit !== CardUnit.SHARE && unit !== CardUnit.SECONDS && Math.abs(value) >= 1_000_000)
     return `${formatDecimal(value / 1_000_000)}M`;
-  const decimals = [0, 1, 2, 3, 4, 5].find((count) => Math.abs(shown - Number(shown.toFixed(count))) < 1e-9) ?? 6;
-  return formatWithUnit(value, unit, { decimals });
+  return formatWithUnit(value, unit, { decimals: neededDecimals(shown) });
+}
+
+/** Formats an axis with these ticks as money, unless a label would not fit. */
+export function moneyTickFormatter(ticks: readonly number[], currency: string) {
+  const decimals = Math.max(0, ...ticks.map(neededDecimals));
+  const format = (value: number) => formatFixed(value, decimals === 1 ? 2 : decimals, currency);
+  return ticks.every((tick) => format(tick).length <= MAX_TICK_LENGTH) ? format : undefined;
 }
 
 /** The change since the earlier period: in points for a share, and as a difference if the earlier value is zero. */
