@@ -81,7 +81,8 @@ export function usePurchaseChoice(workspace: string) {
       options: purchaseChoices.map(({ source }) => ({ value: source, label: titleOf(source) })),
       set: choose,
     },
-    error,
+    // Without its meanings, a form would guess the purchase, and might count an order twice.
+    error: read.data ? error : read.error,
   };
 }
 

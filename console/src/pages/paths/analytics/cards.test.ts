@@ -142,3 +142,10 @@ test("editing a dashboard preserves its comments and string values", () => {
   expect(text).toContain('title: "No"');
   expect(text).toContain('"404"');
 });
+
+test("a card keeps its purchase while it uses the purchase's currency or amount", () => {
+  const card: Card = { title: "Orders", type: "bar", purchase: { on: ["shop.order"] } };
+  expect(normaliseCard({ ...card, by: "event.purchase.currency" }).purchase).toEqual(card.purchase);
+  expect(normaliseCard({ ...card, metric: "sum", variable: "event.purchase.amount" }).purchase).toEqual(card.purchase);
+  expect(normaliseCard({ ...card, by: "event.currency" }).purchase).toBeUndefined();
+});

@@ -9,7 +9,7 @@ import type {
   Unit,
   PropertyConditions,
 } from "../../../api/analytics/dashboards";
-import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT } from "../../../api/analytics/purchase";
+import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY } from "../../../api/analytics/purchase";
 
 type LabelledOptions<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
@@ -277,9 +277,11 @@ function pickTypeKeys(card: Card): Partial<Card> {
   }
 }
 
-/** Whether a card names the purchase anywhere: as an activity, in a step, in a term or in a filter. */
-export const namesPurchase = (card: Partial<Card>) =>
-  JSON.stringify({ ...card, title: "", purchase: undefined }).includes(JSON.stringify(PURCHASE_ACTIVITY));
+/** Whether a card names the purchase, its amount or its currency anywhere, such as in a step, a term or a filter. */
+export function namesPurchase(card: Partial<Card>): boolean {
+  const text = JSON.stringify({ ...card, title: "", purchase: undefined });
+  return [PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY].some((name) => text.includes(JSON.stringify(name)));
+}
 
 /** A draft as it is saved: without the keys and variables that its type doesn't use. `kept` are properties that its dashboard needs. */
 export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
@@ -291,7 +293,7 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   // A filter names a variable without its prefix under `vars`, and with it under `where`.
   const isFiltered = (name: string) => JSON.stringify(filter ?? []).includes(JSON.stringify(name));
   const isUsed = (name: string) => used.includes(`vars.${name}`) || [name, `vars.${name}`].some(isFiltered);
-  const usesPurchase = namesPurchase({ ...card, goals, hide, filter }) || used.includes(PURCHASE_AMOUNT);
+  const usesPurchase = namesPurchase({ ...card, goals, hide, filter });
   return withoutUnset({
     ...card,
     unit: effectiveUnit({ ...card, unit: draft.unit }),

@@ -35,7 +35,10 @@ export function useCardPurchase(workspace: string, card: Card, vocabulary: Sourc
       ...names,
       title: (name) => (name === PURCHASE_ACTIVITY ? "Purchase (each order once)" : names.title(name)),
     },
-    properties: [...purchaseProperties, ...properties.filter(({ value }) => !value.startsWith("event.purchase."))],
+    properties: [
+      ...purchaseProperties,
+      ...properties.filter(({ value }) => value !== PURCHASE_AMOUNT && value !== PURCHASE_CURRENCY),
+    ],
   };
 
   /** Adds what a change needs. Choosing the amount also selects the purchases in the most common currency. */

@@ -33,7 +33,8 @@ function describeMatchValue(wanted: MatchValue): string {
 
 /** The most common values of a property in a card's data source. */
 function useCommonPropertyValues(workspace: string, card: Card, by: string): string[] {
-  const probe: Card = { title: "Values", type: "number", ...sourceKeysOf(card), variables: card.variables };
+  const { variables, purchase } = card;
+  const probe: Card = { title: "Values", type: "number", ...sourceKeysOf(card), variables, purchase };
   const read = useCards({ workspace, cards: [probe], filters: [{ title: "Values", by }] }, { every: false });
   return read.data?.result.filters[0]?.values.filter((value) => value !== "") ?? [];
 }
