@@ -44,17 +44,19 @@ export function withGoalConversions<P extends CountedPeriod>(
   return { ...period, journeys };
 }
 
-/** The first of `periods` is the current one. Its result is kept while only the ends of the periods move. */
+/**
+ * The first of `periods` is the current one. The ends of the periods move with the clock, so they are not in the
+ * query's key: a new key would cancel a report that takes longer than a minute.
+ */
 function useGoalPeriods(workspace: string, periods: readonly (CountedPeriod | undefined)[]) {
   const spans = periods.map((period) => ({ from: period?.from ?? 0n, to: period?.to ?? 0n }));
   const starts = spans.map(({ from }) => from).join(" ");
-  const ends = spans.map(({ to }) => to).join(" ");
   const seesReports = useCan("reports.read");
 
   const read = useApiQuery(
-    ["goal periods", workspace, starts, ends],
+    ["goal periods", workspace, starts],
     (signal) => waitForReport(Goals.method.listResults, { workspace, periods: spans }, { signal }),
-    { every: REFRESH_MS, when: seesReports && periods[0] !== undefined, keep: 3 },
+    { every: REFRESH_MS, when: seesReports && periods[0] !== undefined },
   );
   return { results: read.data, error: read.error, isPending: seesReports && !read.data && !read.error };
 }
