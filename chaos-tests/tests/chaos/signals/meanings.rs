@@ -91,9 +91,15 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
     });
     let mut mixed = card.clone();
     mixed["by"] = json!("month");
-    let text = json!({ "dashboard": "sales", "cards": [card, mixed] }).to_string();
+    let filters = json!([{ "title": "Currency", "by": "event.purchase.currency" }]);
+    let text =
+        json!({ "dashboard": "sales", "filters": filters, "cards": [card, mixed] }).to_string();
     let request = RunDashboardRequest { text, ..Default::default() };
-    let mut cards = client.run_dashboard(request).await?.cards;
+    let computed = client.run_dashboard(request).await?;
+    let offered = computed.filters[0].values.iter().filter(|value| !value.is_empty());
+    ensure!(Vec::from_iter(offered) == ["EUR", "USD"], "{:?}", computed.filters);
+
+    let mut cards = computed.cards;
     ensure_contains(&cards[1].warnings.join("; "), "amounts in EUR, USD are added up")?;
     let card = cards.remove(0);
     ensure!(card.warnings.is_empty(), "{card:?}");
@@ -101,6 +107,7 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
         Some(format!("{:.2} {}", row.cells.first()?.value?, row.heading.as_ref()?.label))
     });
     ensure!(Vec::from_iter(rows) == ["49.99 EUR", "8.00 USD"], "{card:?}");
+    ensure!(card.rows[2].cells[0].value.is_none(), "euros and dollars have no total: {card:?}");
     ensure_contains(&card.notes.join("; "), "revenue is before refunds")?;
 
     let today = GoalSpan { from: now() - DAY_MICROS, to: now() + DAY_MICROS };
@@ -113,6 +120,37 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
         ensure!(figures.reached == 2 && figures.revenue == today.revenue, "{results:?}");
     }
     ensure!(results.periods[1] == wire::GoalPeriod::default(), "{results:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_edited_order_counts_once_across_journeys_that_end_as_they_start() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let client = &shop.client;
+    for (name, goal_type) in [("first", "web.placed"), ("second", "web.paid")] {
+        let journey = json!({
+            "journey": name,
+            "goal": {
+                "on": goal_type, "once_per": "signal.data.id",
+                "amount": "signal.data.sum", "currency": "EUR",
+            },
+            "entry": [{ "on": "web.trial", "stage": "waiting" }, { "on": "web.signup", "stage": "done" }],
+            "stages": [
+                { "stage": "waiting", "transitions": [{ "after": "1d", "to": "done" }] },
+                { "stage": "done", "end": "neutral" },
+            ],
+        });
+        publish(client, &journey.to_string()).await?;
+    }
+    report(client, "ann", "web.signup", json!({})).await?;
+    report(client, "ann", "web.placed", json!({ "id": 1, "sum": 50 })).await?;
+    report(client, "ann", "web.paid", json!({ "id": 1, "sum": 45 })).await?;
+
+    let today = GoalSpan { from: now() - DAY_MICROS, to: now() + DAY_MICROS };
+    let results = client.goal_results(vec![today]).await?;
+    ensure!(results.periods[0].journeys.len() == 2, "{results:?}");
+    ensure!(in_cents(&results.periods[0].revenue) == ["50.00 EUR"], "{results:?}");
     Ok(())
 }
 

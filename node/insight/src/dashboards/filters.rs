@@ -5,9 +5,9 @@ use super::plan::source_request;
 use crate::limits;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use sojourn_paths::Property;
 use sojourn_paths::report::key;
 use sojourn_paths::report::types::Pivot;
+use sojourn_paths::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, Property};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
@@ -106,15 +106,23 @@ impl FilterMenu {
         workspace: &str,
         cards: impl Iterator<Item = &'a Card>,
     ) -> FilterMenu {
+        let is_of_purchase = matches!(
+            &filter.property,
+            Property::Event(field) if field == PURCHASE_CURRENCY_FIELD || field == PURCHASE_AMOUNT_FIELD
+        );
+
         let mut requests = Vec::new();
         for card in cards {
             let variables =
                 card.variables.iter().filter(|(name, _)| **name == filter.property.key());
-            let config = json!({
+            let mut config = json!({
                 "variables": Value::from_iter(variables.map(|(name, from)| (name.clone(), from.clone()))),
                 "counts": "events",
                 "pivot": { "rows": filter.property.to_string(), "timings": false },
             });
+            if let Some(purchase) = card.purchase.as_ref().filter(|_| is_of_purchase) {
+                config["purchase"] = json!(purchase);
+            }
             let request = v1::PathReportRequest {
                 report: key::PIVOT.name().to_owned(),
                 config: config.to_string(),

@@ -27,18 +27,21 @@ pub(super) struct GoalPeriods {
 }
 
 /// The marks by which another journey's goal can be seen to count the same purchase. It either
-/// counts the same signal, or another signal about the same order.
+/// counts the same signal, or another signal about the same order, whose total may have been edited.
+/// A purchase without an amount never hides one that has an amount.
 fn fingerprints(purchase: &Purchase<'_>) -> Vec<u64> {
-    let fingerprint = |time: i64, record: &str| {
-        let mut hasher = DefaultHasher::new();
-        (purchase.customer, purchase.amount.map(f64::to_bits), time, record).hash(&mut hasher);
-        hasher.finish()
-    };
-    let mut all = vec![fingerprint(purchase.time, "")];
+    let amount = purchase.amount.map(f64::to_bits);
+    let mut all = vec![hash_of(&(purchase.customer, purchase.time, amount))];
     if !purchase.record.is_empty() {
-        all.push(fingerprint(0, purchase.record));
+        all.push(hash_of(&(purchase.customer, purchase.record, amount.is_some())));
     }
     all
+}
+
+fn hash_of(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 impl GoalPeriods {

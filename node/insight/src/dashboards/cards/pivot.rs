@@ -10,9 +10,8 @@ use crate::dashboards::conditions::{Conditions, strip_property_prefix};
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
-use sojourn_paths::PURCHASE_ACTIVITY;
-use sojourn_paths::Property;
 use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
+use sojourn_paths::{PURCHASE_ACTIVITY, PURCHASE_CURRENCY_FIELD, Property};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
 pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, String> {
@@ -50,7 +49,7 @@ pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, Stri
         None => plain_heading(&metric),
     };
     let headings = columns.iter().map(|column| column.heading.clone());
-    let result = CardResult {
+    let mut result = CardResult {
         row_heading: card.by.as_deref().map(headings::axis_title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
@@ -62,8 +61,34 @@ pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, Stri
         metric,
         ..Default::default()
     };
+    clear_totals_across_currencies(plan, report, &mut result);
     let keys = (headings::keys_with_total(&rows), headings::keys_with_total(&columns));
     Ok(Table::new(result, keys, vec![metric_cell(plan, None, [None, None])]))
+}
+
+/// Empties the totals of revenue along an axis that lists several currencies.
+fn clear_totals_across_currencies(plan: &CardPlan, report: &Pivot, result: &mut CardResult) {
+    let card = &plan.card;
+    if !card.measures_revenue() || !matches!(card.metric(), Metric::Sum | Metric::Mean) {
+        return;
+    }
+    let is_currency = |axis: Option<&str>| {
+        axis.and_then(|name| name.strip_prefix("event.")) == Some(PURCHASE_CURRENCY_FIELD)
+    };
+
+    if is_currency(card.by.as_deref())
+        && report.rows.len() > 1
+        && let Some(totals) = result.rows.last_mut()
+    {
+        for total in &mut totals.cells {
+            total.value = None;
+        }
+    }
+    if is_currency(card.split.as_deref()) && report.columns.len() > 1 {
+        for total in result.rows.iter_mut().filter_map(|row| row.cells.last_mut()) {
+            total.value = None;
+        }
+    }
 }
 
 /// The usual name of the metric, if the card counts only purchases.

@@ -166,7 +166,9 @@ pub(super) fn write_goal_cases(
         for found in source.goal.results(&facts.runs, &facts.signals, source.sends_messages) {
             let run = &facts.runs[found.run];
             let ended_at_once = run.ended_at == run.entry.arrival && run.first_message.is_none();
-            if source.has_blocking_entries && ended_at_once {
+            // In a journey without messages, such a run can still reach the goal and earn revenue.
+            let cannot_convert = source.sends_messages && found.earned.is_empty();
+            if source.has_blocking_entries && ended_at_once && cannot_convert {
                 continue;
             }
 
