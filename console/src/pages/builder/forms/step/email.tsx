@@ -41,7 +41,7 @@ export function EmailStepForm({ path }: { path: Path }) {
           <PersonalisedText keep path={[...path, "subject"]} label="Subject" spellCheck />
         )}
         {!isChoosing && !hasOwnSubject && (
-          <TemplateSubjectField path={path} name={template} unsavedText={unsavedText} />
+          <TemplateSubjectField key={template} path={path} name={template} unsavedText={unsavedText} />
         )}
         {isPlainText && (
           <Suspense>

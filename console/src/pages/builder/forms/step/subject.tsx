@@ -1,5 +1,5 @@
 // Changes the subject of a step's template, without opening the email editor.
-import { useState } from "react";
+import { type KeyboardEvent, useState } from "react";
 import { callWrite, refreshAll, toApiError, useRead } from "../../../../api";
 import { useCan } from "../../../../api/access/can";
 import { Templates } from "../../../../api/messaging/templates";
@@ -68,21 +68,30 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
   // A template is not part of the draft, so a subject that customers may get is never saved just by leaving its field.
   const needsConfirmation = isPublished || senders.length > 0;
   const isUnsaved = proposed !== undefined && proposed !== shown;
+  // Undo discards the unsaved subject, and must not also undo the draft's last edit.
+  const discardOnUndo = (event: KeyboardEvent) => {
+    if (!isUnsaved || !(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== "z") return;
+    event.preventDefault();
+    event.stopPropagation();
+    setProposed(undefined);
+  };
   return (
     <>
-      <Field path={[...path, "subject"]} label="Subject">
-        {(control) => (
-          <CommittingInput
-            {...control}
-            whole={!needsConfirmation}
-            spellCheck
-            readOnly={!maySave || text === undefined}
-            value={proposed ?? shown}
-            validate={(subject) => (subject === "" && !needsConfirmation ? "Enter a subject." : undefined)}
-            commit={(subject) => (needsConfirmation ? setProposed(subject) : void save(restore(subject)))}
-          />
-        )}
-      </Field>
+      <div role="presentation" onKeyDown={discardOnUndo}>
+        <Field path={[...path, "subject"]} label="Subject">
+          {(control) => (
+            <CommittingInput
+              {...control}
+              whole={!needsConfirmation}
+              spellCheck
+              readOnly={!maySave || text === undefined}
+              value={proposed ?? shown}
+              validate={(subject) => (subject === "" && !needsConfirmation ? "Enter a subject." : undefined)}
+              commit={(subject) => (needsConfirmation ? setProposed(subject) : void save(restore(subject)))}
+            />
+          )}
+        </Field>
+      </div>
       {isUnsaved && (
         <>
           <p className={style.hint} role="status">
