@@ -1,6 +1,9 @@
 steps:
   - In WordPress, open WooCommerce → Settings → Advanced → Webhooks.
   - Add an active webhook for each topic below, with this delivery URL, the secret and API version v3.
+only_one: >-
+  Every WooCommerce shop gives out the same customer and order numbers, so two shops’ customers would be mixed up. Connect each
+  shop in a workspace of its own.
 secret:
   label: Secret
   help: Enter it in the field Secret of every webhook.

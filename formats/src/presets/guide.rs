@@ -29,6 +29,8 @@ pub struct Guide {
     pub signs_url: bool,
     /// Whether it can give one person several IDs, which only their address joins.
     pub several_ids: bool,
+    /// Why a workspace can receive the webhooks of only one account; empty if it can have several.
+    pub only_one: String,
     /// Which of its exports to import.
     pub exports: String,
     /// The messages that it can send itself, by the meaning of the event that causes them.

@@ -76,6 +76,24 @@ async fn the_checklist_follows_a_shop_until_its_stopping_event_arrives() -> Resu
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_woocommerce_shop_is_refused_because_their_ids_would_collide() -> Result<()> {
+    let bench = EndpointFixture::start().await?;
+    let put = |name: &str, preset: &str| {
+        let hook = "--only incoming --credential webhook_secret=webhook_secret";
+        format!("integration put {name} --preset {preset} {hook}")
+    };
+
+    bench.run(0, &put("books", "woocommerce")).await?;
+    ensure_contains(&bench.run(1, &put("toys", "woocommerce")).await?, "a workspace of its own")?;
+
+    // The first shop can still be updated, and Shopify's IDs are unique across its shops.
+    bench.run(0, &put("books", "woocommerce")).await?;
+    bench.run(0, &put("toys", "shopify")).await?;
+    bench.run(0, &put("games", "shopify")).await?;
+    Ok(())
+}
+
 /// A Calendly account, which can have one subscription.
 #[derive(Default)]
 struct Calendly {

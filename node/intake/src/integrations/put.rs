@@ -8,6 +8,7 @@
 use super::{
     IntegrationRecord, IntegrationsService, WEBHOOK_SECRET_NAME, describe, overrides, run_blocking,
 };
+use sojourn_engine::catalog::TextKind;
 use sojourn_formats::meanings;
 use sojourn_formats::presets::{Files, PROFILES_SETTING, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
@@ -228,6 +229,7 @@ impl IntegrationsService {
         let mut record = updated_record(before.as_ref(), request)?;
         if !record.custom {
             self.validate_profiles_setting(&record)?;
+            self.refuse_second_account(space, name, &record)?;
             super::outdated::adapt_preset(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
@@ -368,6 +370,30 @@ impl IntegrationsService {
         let invalid = |why: String| errors::invalid_field("files", format!("signals.yaml: {why}"));
         let given = preset.meanings(values).map_err(invalid)?;
         run_blocking(move || meanings::validate(&given)).await?.map_err(invalid)
+    }
+
+    /// Refuses a second hook for an application whose IDs are unique only within one account.
+    fn refuse_second_account(
+        &self,
+        space: &str,
+        name: &str,
+        record: &IntegrationRecord,
+    ) -> Result<(), Status> {
+        let guide = record.guide().filter(|guide| record.incoming && !guide.only_one.is_empty());
+        let Some(guide) = guide else { return Ok(()) };
+
+        let integrations = self.api.catalog.texts(TextKind::Integration);
+        for saved in integrations.in_workspace(space).filter(|saved| saved.name != name) {
+            let other = IntegrationRecord::from_saved(saved);
+            if other.incoming && !other.custom && other.preset == record.preset {
+                let why = format!(
+                    "the integration {} already receives {}’s webhooks. {}",
+                    saved.name, guide.title, guide.only_one
+                );
+                return Err(with_reason(Code::FailedPrecondition, "refused", why));
+            }
+        }
+        Ok(())
     }
 
     fn validate_profiles_setting(&self, record: &IntegrationRecord) -> Result<(), Status> {
