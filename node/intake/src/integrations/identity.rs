@@ -59,10 +59,13 @@ impl ApplicationIds {
 pub(super) struct WorkspaceIdentity {
     settings: Option<Settings>,
     has_customers: bool,
+    has_live_journeys: bool,
     /// The identifiers that have selected the customer of a signal with an email address.
     keys: BTreeSet<String>,
     /// The name and visitor identifier of each browser write key.
     browser_keys: Vec<(String, String)>,
+    /// The visitor identifiers of all write keys.
+    visitors: BTreeSet<String>,
 }
 
 impl WorkspaceIdentity {
@@ -74,18 +77,27 @@ impl WorkspaceIdentity {
         let keys = types.iter().filter(has_address).map(|seen| seen.customer_key.clone());
 
         let mut browser_keys = Vec::new();
+        let mut visitors = BTreeSet::new();
         for saved in api.catalog.hooks().in_workspace(space) {
-            if let Some(key) = crate::hooks::hook_settings(saved).write_key.filter(|k| k.browser) {
-                let [_, visitor] = segment::identifier_names(&key);
+            let Some(key) = crate::hooks::hook_settings(saved).write_key else { continue };
+            let [_, visitor] = segment::identifier_names(&key);
+            visitors.insert(visitor.to_owned());
+            if key.browser {
                 browser_keys.push((saved.name.clone(), visitor.to_owned()));
             }
         }
 
+        let view = api.catalog.newest_view();
+        let mut journeys = view.workspace_or_empty(space).journeys.values();
+        let has_live_journeys = journeys.any(|one| !one.deleted && one.live().is_some());
+
         WorkspaceIdentity {
-            settings: api.catalog.newest_view().identity(space).cloned(),
+            settings: view.identity(space).cloned(),
             has_customers: !types.is_empty(),
+            has_live_journeys,
             keys: keys.collect(),
             browser_keys,
+            visitors,
         }
     }
 
@@ -135,7 +147,15 @@ impl WorkspaceIdentity {
     fn other_keys(&self, user: &str, needed: &[&str]) -> Vec<String> {
         let is_known =
             |name: &str| name == user || needed.contains(&name) || ADDRESS_NAMES.contains(&name);
-        self.keys.iter().filter(|key| !is_known(key.as_str())).cloned().collect()
+        let keys = self.keys.iter().filter(|key| !is_known(key.as_str()));
+        keys.filter(|key| !self.belongs_after_email(key.as_str())).cloned().collect()
+    }
+
+    /// Whether one person can have several of this identifier. Before `email`, it would keep them
+    /// apart for good.
+    fn belongs_after_email(&self, name: &str) -> bool {
+        let guide = name.strip_suffix("_id").and_then(Guide::built_in);
+        self.visitors.contains(name) || guide.is_some_and(|guide| guide.several_ids)
     }
 
     fn cautions(&self, ids: &ApplicationIds, proposed: &Settings, added: &[String]) -> Vec<String> {
@@ -144,6 +164,14 @@ impl WorkspaceIdentity {
             cautions.push(format!(
                 "A workspace can link at most {MAX_SIGNAL_IDENTIFIERS} identifiers, so these cannot be added."
             ));
+        }
+
+        if self.settings.is_none() && self.has_customers && self.has_live_journeys {
+            cautions.push(
+                "This turns on linking for all of the workspace’s signals, and affects its live journeys. A merge can move \
+                 a customer on, send messages and change the ID by which journeys know them."
+                    .to_owned(),
+            );
         }
 
         let new_user = ids.user.as_ref().filter(|user| added.contains(*user));
@@ -207,6 +235,7 @@ mod tests {
             ("shopify", "user_id shopify_id email"),
             ("stripe segment", "user_id email stripe_id anonymous_id"),
             ("segment stripe", "user_id email anonymous_id stripe_id"),
+            ("zoho_books zoho_crm", "user_id email zoho_books_id zoho_crm_id"),
             ("calendly zoho_crm zoho_books", "user_id zoho_crm_id email zoho_books_id"),
         ] {
             let connected = connect(&mut WorkspaceIdentity::default(), applications);
@@ -249,5 +278,29 @@ mod tests {
 
         assert_eq!(proposal.other_keys, ["crm_id", "loan"]);
         assert_eq!(proposal.added, ["user_id", "crm_id", "shopify_id", "email"]);
+    }
+
+    #[test]
+    fn a_key_of_which_one_person_has_several_is_never_placed_before_the_address() {
+        let names = ["anonymous_id", "stripe_id"].map(str::to_owned);
+        let visitors = ["anonymous_id".to_owned()].into();
+        let keys = names.clone().into();
+        let workspace = WorkspaceIdentity { keys, visitors, ..Default::default() };
+
+        let proposal = workspace.propose(&ids("shopify"), &names).unwrap();
+
+        assert!(proposal.other_keys.is_empty());
+        assert_eq!(proposal.added, ["user_id", "shopify_id", "email"]);
+    }
+
+    #[test]
+    fn turning_on_linking_under_live_journeys_is_pointed_out_once() {
+        let imported = WorkspaceIdentity { has_customers: true, ..Default::default() };
+        assert!(imported.propose(&ids("shopify"), &[]).unwrap().cautions.is_empty());
+
+        let mut running = WorkspaceIdentity { has_live_journeys: true, ..imported };
+        let (_, cautions) = connect(&mut running, "shopify stripe");
+
+        assert!(matches!(&cautions[..], [one] if one.contains("affects its live journeys")));
     }
 }
