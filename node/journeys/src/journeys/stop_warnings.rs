@@ -9,6 +9,7 @@ use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_formats::hook::segment;
 use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::guide::Guide;
+use sojourn_journey::customers::audience::{Audience, parse_notice_type};
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::{CompiledJourney, Trigger};
 use sojourn_journey::language::seen::is_built_in;
@@ -37,8 +38,24 @@ struct Connection {
 /// The warnings for a journey, with one for each sender. Imported history does not count, because
 /// it says nothing about a webhook.
 pub fn unseen_stops(api: &ApiContext, space: &str, journey: &CompiledJourney) -> Vec<UnseenStop> {
+    unseen_stops_of_draft(api, space, journey, None)
+}
+
+/// Like [`unseen_stops`], for a journey whose audience may not have been saved yet.
+pub(crate) fn unseen_stops_of_draft(
+    api: &ApiContext,
+    space: &str,
+    journey: &CompiledJourney,
+    unsaved: Option<&Audience>,
+) -> Vec<UnseenStop> {
+    let view = api.catalog.newest_view();
+    let mut audiences: Vec<&Audience> = unsaved.into_iter().collect();
+    for saved in view.workspace_or_empty(space).audiences.all() {
+        audiences.push(&saved.audience);
+    }
+
     let has_arrived = |kind: &str| api.shards.signal_types.has_arrived_live(space, kind);
-    let unseen = unseen_types(journey, has_arrived);
+    let unseen = unseen_types(journey, &audiences, has_arrived);
     if unseen.is_empty() {
         return Vec::new();
     }
@@ -111,11 +128,35 @@ fn stops(journey: &CompiledJourney) -> Vec<&[String]> {
     stops
 }
 
+/// The goal's types, if the journey stops when a customer leaves an audience that tests them. A
+/// win-back stops on an order in this way.
+fn goal_that_ends_membership<'a>(
+    journey: &'a CompiledJourney,
+    audiences: &[&Audience],
+) -> Option<&'a [String]> {
+    let goal = journey.signal_goal.as_ref()?;
+    let tests_goal = |name: &str| {
+        let audience = audiences.iter().find(|audience| audience.name == name);
+        let tested = audience.map(|audience| audience.signal_types()).unwrap_or_default();
+        goal.on.iter().any(|kind| tested.contains(kind.as_str()))
+    };
+
+    let mut exits = journey.exit.iter().flat_map(|exit| &exit.on);
+    let leaves = exits.any(|kind| {
+        parse_notice_type(kind).is_some_and(|(name, joined)| !joined && tests_goal(name))
+    });
+    leaves.then_some(goal.on.as_slice())
+}
+
 /// The stopping types to warn about. Once one of a rule's types has arrived, the others matter
 /// only if their application's guide expects them regularly.
-fn unseen_types(journey: &CompiledJourney, has_arrived: impl Fn(&str) -> bool) -> BTreeSet<&str> {
+fn unseen_types<'a>(
+    journey: &'a CompiledJourney,
+    audiences: &[&Audience],
+    has_arrived: impl Fn(&str) -> bool,
+) -> BTreeSet<&'a str> {
     let mut unseen = BTreeSet::new();
-    for stop in stops(journey) {
+    for stop in stops(journey).into_iter().chain(goal_that_ends_membership(journey, audiences)) {
         let kinds = stop.iter().map(String::as_str).filter(|kind| !is_built_in(kind));
         let (arrived, missing): (Vec<_>, Vec<_>) = kinds.partition(|kind| has_arrived(kind));
         unseen.extend(missing.into_iter().filter(|kind| arrived.is_empty() || is_regular(kind)));
@@ -199,7 +240,7 @@ stages:
     fn a_stop_is_reported_until_its_regular_events_have_arrived() {
         let journey = Journey::compile(JOURNEY, &CompileContext::default()).unwrap().compiled;
         let unseen = |arrived: &[&str]| {
-            Vec::from_iter(unseen_types(&journey, |kind| arrived.contains(&kind)))
+            Vec::from_iter(unseen_types(&journey, &[], |kind| arrived.contains(&kind)))
         };
         let refund = "shopify.refunds.create";
         let cancellation = "shopify.orders.cancelled";
@@ -208,5 +249,30 @@ stages:
         assert_eq!(unseen(&[]), [review, cancellation, refund]);
         assert_eq!(unseen(&[review, cancellation]), [refund]);
         assert!(unseen(&[review, refund]).is_empty());
+    }
+
+    const WIN_BACK: &str = "
+journey: win_back
+goal: { on: shopify.orders.create, within: 30d }
+entry: [{ joins: lapsed, per_day: 100 }]
+exit: [{ leaves: lapsed }]
+stages:
+  - { stage: waiting, transitions: [{ after: 7d, to: done }] }
+  - { stage: done, end: done }
+";
+
+    #[test]
+    fn an_order_that_stops_a_journey_through_its_audience_is_reported() {
+        let journey = Journey::compile(WIN_BACK, &CompileContext::default()).unwrap().compiled;
+        let unseen = |tested: &str, has_arrived: bool| {
+            let text = format!("audience: lapsed\nwhen: '!happened(\"{tested}\", 90d)'\n");
+            let audience = Audience::parse(&text).unwrap();
+            Vec::from_iter(unseen_types(&journey, &[&audience], |_| has_arrived))
+        };
+        let order = "shopify.orders.create";
+
+        assert_eq!(unseen(order, false), [order]);
+        assert!(unseen(order, true).is_empty());
+        assert!(unseen("app.opened", false).is_empty());
     }
 }

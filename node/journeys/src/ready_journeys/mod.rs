@@ -9,10 +9,11 @@ mod workspace;
 pub(crate) use register::register;
 
 use crate::executions::run_blocking_read;
-use crate::journeys::stop_warnings::unseen_stops;
+use crate::journeys::stop_warnings::unseen_stops_of_draft;
 use crate::journeys::trial::acquire_trial_permit;
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::ready::{self, Answers, Draft, Error, Plan};
+use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -111,7 +112,8 @@ fn stop_warnings(api: &ApiContext, space: &str, draft: &Draft) -> Result<Vec<Str
             let text = format!("the meanings of your signals do not give a valid journey: {why}");
             with_reason(Code::FailedPrecondition, "refused", text)
         })?;
-    let stops = unseen_stops(api, space, &checked.compiled);
+    let audience = draft.audience.as_ref().and_then(|one| Audience::parse(&one.text).ok());
+    let stops = unseen_stops_of_draft(api, space, &checked.compiled, audience.as_ref());
     Ok(stops.into_iter().map(|stop| stop.message).collect())
 }
 
