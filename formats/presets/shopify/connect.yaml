@@ -1,6 +1,7 @@
 steps:
   - In Shopify’s admin, open Settings → Notifications → Webhooks.
   - Create a webhook for each event below, with this URL and the format JSON.
+  - If an app of yours sends the webhooks, also subscribe it to customer merges and to requests to redact a customer.
 needs_https: true
 secret:
   label: Signing key

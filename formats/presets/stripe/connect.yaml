@@ -13,6 +13,10 @@ events:
   - name: customer.subscription.updated
     type: stripe.customer.subscription.updated
     purpose: Follows a trial that is extended, paid for or cancelled
+  - name: customer.subscription.trial_will_end
+    type: stripe.customer.subscription.trial_will_end
+    purpose: Starts reminders for trials that began before you connected
+    rare: true
   - { name: customer.subscription.deleted, type: stripe.customer.subscription.deleted, purpose: Stops messages about the subscription }
   - { name: invoice.paid, type: stripe.invoice.paid, purpose: Counts revenue and stops payment reminders }
   - { name: invoice.payment_failed, type: stripe.invoice.payment_failed, purpose: Starts payment reminders }
@@ -21,6 +25,10 @@ events:
   - name: checkout.session.completed
     type: stripe.checkout.session.completed
     purpose: Records who declined promotional email in Checkout
+    rare: true
+  - name: checkout.session.expired
+    type: stripe.checkout.session.expired
+    purpose: Records who declined it and then did not pay
     rare: true
 exports: >-
   A subscription’s events have no email address. Import Stripe’s export of customers, so that they reach the people who signed

@@ -183,6 +183,10 @@ fn refusal(latest: &v1::Delivery, checklist: &v1::Checklist) -> Option<String> {
         return None;
     }
     Some(match &checklist.secret {
+        Some(_) if checklist.subscribes => format!(
+            "The latest webhook was refused, because it could not be verified. Subscribe again, so that {} gets the current key.",
+            checklist.title
+        ),
         Some(secret) => format!(
             "The latest webhook was refused, because it could not be verified. Check that {} and Sojourn have the same {}.",
             checklist.title,
