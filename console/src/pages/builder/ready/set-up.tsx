@@ -5,7 +5,7 @@ import { Button, ErrorBox, Icon, MutedText, Notice, Panel, useActorFields } from
 import { InlineCode } from "../../../components/inline-code";
 import { type ApiError, fieldErrors } from "../../../format/api-error";
 import { toSentence } from "../../../format/states";
-import { useCan } from "../../../routing";
+import { usePermissions } from "../../../routing";
 import { MeaningLinks } from "./availability";
 import { type Answers, answersToSend, QuestionField, unansweredQuestions } from "./questions";
 import style from "./ready.module.css";
@@ -44,13 +44,15 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
   const { questions, warnings } = journey;
   const { created, findings, busy } = state;
   const who = useActorFields({ why: false });
-  const mayPublish = useCan("journeys.publish");
+  const can = usePermissions();
+  // The server does not list `journeys.propose` beside `journeys.draft`, which includes it.
+  const mayCreate = can("journeys.publish") && (can("journeys.draft") || can("journeys.propose"));
 
   const fields = Object.fromEntries(questions.map(({ name }) => [name, `answers.${name}`]));
   const { errors, rest } = fieldErrors(state.error ?? refusal, fields);
   const unanswered = unansweredQuestions(questions, typed);
   const isAnswered = created !== undefined || (isCurrent && unanswered.length === 0);
-  const isReady = mayPublish && isAnswered && !busy && who.needs.length === 0;
+  const isReady = mayCreate && isAnswered && !busy && who.needs.length === 0;
 
   const request = () => ({ answers: answersToSend(questions, typed), actor: who.actor(), seen: warnings });
   // Pressing Enter in a field must not start sending email.
@@ -93,8 +95,12 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
           <Button disabled={!isReady} onClick={() => state.edit(request())}>
             {created ? "Edit the draft" : "Edit it first"}
           </Button>
-          {!mayPublish && <MutedText>You need permission to publish journeys, because this saves emails.</MutedText>}
-          {mayPublish && !created && unanswered[0] && <MutedText>Required: {unanswered[0].title}</MutedText>}
+          {!mayCreate && (
+            <MutedText>
+              You need permission to draft and publish journeys, because this saves a draft and emails.
+            </MutedText>
+          )}
+          {mayCreate && !created && unanswered[0] && <MutedText>Required: {unanswered[0].title}</MutedText>}
         </div>
       </form>
     </Panel>
