@@ -26,8 +26,10 @@ export const triggerLabel = (rule: Value | undefined, tasks: readonly string[] =
 function customerChangeLabel(change: CustomerChange, body: Value | undefined): string {
   const [name, value] = attributeToSet(body) ?? [];
   if (name === undefined) return customerChanges[change].label;
-  if (value === "{{ now }}") return `Set ${name} to the current time`;
-  return `Set ${name} to ${fillWithSamples(textOf(value)) || BLANK_PLACEHOLDER}`;
+
+  const words = name.replaceAll(/_+/g, " ").trim();
+  if (value === "{{ now }}") return `Note the time as their ${words}`;
+  return `Set ${words} to ${fillWithSamples(textOf(value)) || BLANK_PLACEHOLDER}`;
 }
 
 /** "Email: Cart reminder". */

@@ -10,6 +10,8 @@ import {
   conditionClause,
   conditionQuestion,
   exitSentence,
+  repeatedClause,
+  triggerOutline,
   waitSentence,
 } from "../wording/sentences";
 import { waitLabel } from "../wording/times";
@@ -160,12 +162,12 @@ function waitNotes(step: ChoiceStep, wording: Wording): string[] {
   const { stage, ways, restarts, meanwhile } = step;
   const notes = restarts.map((way) => {
     const rule = ruleOf(wording, way);
-    const clause = awaitedClause(rule, wording, stage.name) || "someone restarts it";
+    const clause = repeatedClause(rule, wording, stage.name) || "someone restarts it";
     return way.trigger === "time" ? `Starts again: ${uncapitalise(way.label)}` : `Starts again whenever ${clause}`;
   });
 
   const activity = readInactivity(step, wording)?.activity;
-  if (activity) notes.push(`Starts again whenever ${awaitedClause(activity, wording, stage.name)}`);
+  if (activity) notes.push(`Starts again whenever ${repeatedClause(activity, wording, stage.name)}`);
   if (meanwhile.some(({ action }) => action.path[2] === "remind"))
     notes.push("Reminders follow the date, and are skipped if their time has already passed");
 
@@ -210,6 +212,13 @@ export function describeStep(step: FlowStep, wording: Wording, subjectOf: Subjec
   // With several starts, each branch is labelled with its own rules.
   const starts = new Set(step.rules.map(({ stage }) => stage ?? textOf(valueAt(wording.root, ["stages", 0, "stage"]))));
   if (starts.size > 1) return { title: "Enters in one of these ways", notes: [] };
+
+  // Below several rules, a line would not show which of them it restricts.
+  const [only] = step.rules.length === 1 ? step.rules : [];
+  if (only) {
+    const { title: label, conditions } = triggerOutline(valueAt(wording.root, only.path), wording);
+    return { title: entryLabel({ ...only, label }), notes: conditions };
+  }
   const [title = "Choose a trigger", ...others] = step.rules.map(entryLabel);
   return { title, notes: others.map((label) => `Or: ${label}`) };
 }

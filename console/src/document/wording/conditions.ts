@@ -23,6 +23,7 @@ import {
   BLANK_PLACEHOLDER,
   describeAmount,
   describeField,
+  eventCountedBy,
   eventMarkedBy,
   findMeantField,
   meantFieldName,
@@ -30,7 +31,7 @@ import {
 } from "./fields";
 import { conditionForType, splitComparison, termKey } from "./logic";
 import { describeEvent, describeType, quotedSignal } from "./signals";
-import { type BusinessEvent, type RuleWording, type Wording, capitalise } from "./vocabulary";
+import { type BusinessEvent, type RuleWording, type Wording, capitalise, recordOf } from "./vocabulary";
 
 interface ConditionWords {
   /** Follows "if". */
@@ -39,6 +40,8 @@ interface ConditionWords {
   awaited?: string;
   /** Without its capital and question mark. */
   question: string;
+  /** Follows "Not if", for a condition that is easier to read as the customers whom it keeps out. */
+  opposite?: string;
 }
 
 export const CUSTOM_CONDITION = "a custom condition";
@@ -86,7 +89,8 @@ function askAbout(subject: string, predicate: string): string {
 /** A statement about the customer, such as "are in Dormant". */
 function aboutCustomer(state: string, negated: boolean): ConditionWords {
   const predicate = `${negated ? "not " : ""}${state}`;
-  return { statement: `customer is ${predicate}`, question: `are they ${predicate}` };
+  const opposite = negated ? `they are ${state}` : undefined;
+  return { statement: `customer is ${predicate}`, question: `are they ${predicate}`, opposite };
 }
 
 const amountOperators: Partial<Record<Operator, string>> = { greater: "is over", less: "is under" };
@@ -104,28 +108,56 @@ function describeOperand({ operator, value }: FieldCondition, kind: string | und
 }
 
 /** The rows that read better without the name of their field. */
-function describeUsualRow({ field, operator, value, includesMissing }: FieldCondition): ConditionWords | undefined {
+function describeUsualRow(row: FieldCondition, wording: RuleWording): ConditionWords | undefined {
+  const { field, operator, value, includesMissing } = row;
   const isLaterInvoice =
     field === "signal.data.billing_reason" && operator === "is_not" && value === "subscription_create";
   if (isLaterInvoice && includesMissing)
     return {
       statement: "it is not the subscription’s first invoice",
       question: "is it not the subscription’s first invoice",
+      opposite: "it is the subscription’s first invoice",
     };
 
   const address = addressNames[field];
   if (address && operator === "set") return { statement: `they have ${address}`, question: `do they have ${address}` };
   if (address && operator === "not_set")
     return { statement: `they lack ${address}`, question: `do they lack ${address}` };
+
+  const counted = operator === "is" && value === "0" && !includesMissing && eventCountedBy(field, wording);
+  if (counted) {
+    const record = `the ${recordOf(wording.vocabulary, counted)}`;
+    return { statement: `${record} is empty`, question: `is ${record} empty` };
+  }
   if (field !== "signal.time" || operator !== "in_last" || value === "") return undefined;
 
   const period = `in the last ${spellOutDuration(value)}`;
-  return { statement: `it happened ${period}`, question: `did it happen ${period}` };
+  const [event, ...others] = wording.events ?? [];
+  if (!event?.meaning.endsWith(".updated") || others.length > 0)
+    return { statement: `it happened ${period}`, question: `did it happen ${period}` };
+
+  const record = `the ${recordOf(wording.vocabulary, event)}`;
+  return { statement: `${record} changed ${period}`, question: `did ${record} change ${period}` };
+}
+
+/** A date that is either missing or old enough, which is how a journey limits how often it runs. */
+function describeNotRecent({ field, value }: FieldCondition, wording: RuleWording): ConditionWords {
+  const { name, subject } = describeField(field, wording);
+  const predicate = `is unset or more than ${spellOutDuration(value)} ago`;
+  // Any other date could be in the future, which the opposite would leave out.
+  const isPast = /^last\b/.test(name);
+  return {
+    statement: `${name} ${predicate}`,
+    question: askAbout(subject, predicate),
+    opposite: isPast ? `${subject} was${periodOf({ within: value })}` : undefined,
+  };
 }
 
 function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords {
-  const usual = !wording.isTechnical && describeUsualRow(row);
+  const usual = !wording.isTechnical && describeUsualRow(row, wording);
   if (usual) return usual;
+  if (row.operator === "older" && row.includesMissing && row.value !== "" && !wording.isTechnical)
+    return describeNotRecent(row, wording);
 
   const marked = row.operator === "true" && !row.includesMissing && eventMarkedBy(row.field, wording);
   if (marked) {
@@ -145,7 +177,7 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   };
 }
 
-const periodOf = ({ within }: HistoryCondition) =>
+const periodOf = ({ within }: Pick<HistoryCondition, "within">) =>
   within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
 
 /** `where` is a condition on the signal, which must be that of a business event. */
@@ -174,6 +206,7 @@ function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""
     return {
       statement: happened ? `they ${past}${ending}` : `they ${auxiliary} not${action}`,
       question: `${auxiliary} they${not}${action}`,
+      opposite: happened || onlyTracked ? undefined : `they ${past}${period}`,
     };
   }
 
@@ -182,6 +215,7 @@ function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""
   return {
     statement: `${subject} ${happened ? "happened" : "did not happen"}${period}`,
     question: `did ${subject}${happened ? "" : " not"} happen${period}`,
+    opposite: happened || onlyTracked ? undefined : `${subject} happened${period}`,
   };
 }
 
@@ -255,7 +289,8 @@ function describeExclusion(source: string, wording: RuleWording): ConditionWords
     (one) => signals.some((type) => one.on.includes(type)) && signals.every((type) => isTestOf(one, type)),
   );
   const action = event && `${describeEvent(event, wording).clause.replace(/^they /, "")} at the same time`;
-  return action === undefined ? undefined : { statement: `they don’t ${action}`, question: `do they not ${action}` };
+  if (action === undefined) return undefined;
+  return { statement: `they don’t ${action}`, question: `do they not ${action}`, opposite: `they ${action}` };
 }
 
 /** `!(has(x) && x == 1)`, which also accepts a missing value. */
@@ -299,6 +334,17 @@ const isPerfect = (statement = "") => /^they have (?!an? )/.test(statement);
 const isNullTest = (item: Condition | undefined, field: string) =>
   item !== undefined && "source" in item && item.source === `${field} == null`;
 
+/** "A or B" for conditions that each keep someone out, or "A, unless B" if B is an alternative to the first. */
+function oppositeOfGroup(match: ConditionGroup["match"], parts: readonly ConditionWords[]): string | undefined {
+  const opposites = parts.flatMap(({ opposite }) => (opposite && !opposite.includes(", unless ") ? opposite : []));
+  if (match === "all")
+    return parts.length > 0 && opposites.length === parts.length ? opposites.join(" or ") : undefined;
+
+  const [first, exception, ...others] = parts;
+  const isException = first?.opposite === opposites[0] && opposites.length === 1 && others.length === 0;
+  return isException && exception ? `${opposites[0]}, unless ${exception.statement}` : undefined;
+}
+
 function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, nested: boolean): ConditionWords {
   const [guard, second] = items;
   const row = items.at(-1);
@@ -331,6 +377,7 @@ function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, n
     statement: join(({ statement }) => statement),
     awaited: join(({ statement, awaited }) => awaited ?? statement),
     question: join(({ question }) => question),
+    opposite: oppositeOfGroup(match, parts),
   };
 }
 
@@ -362,11 +409,25 @@ export function conditionClause(source: string, wording: RuleWording, isAwaited 
 export const conditionQuestion = (source: string, wording: RuleWording) =>
   `${capitalise(describeSource(source, wording).question)}?`;
 
+const parseSources = (sources: readonly string[], { events = [] }: RuleWording) =>
+  sources.filter((source) => source.trim() !== "").map((source) => parseCondition(withMeantAliases(source, events)));
+
+const requiredConditions = (condition: Condition): Condition[] =>
+  condition.kind === "group" && condition.match === "all" ? condition.items.flatMap(requiredConditions) : [condition];
+
+/** A line for each condition that must be true: "Only if plan is pro", "Not if they placed an order in the last day". */
+export function conditionLines(sources: readonly string[], wording: RuleWording): string[] {
+  const conditions = parseSources(sources, wording).flatMap(requiredConditions);
+  const lines = conditions.map((one) => {
+    const { statement, opposite } = one.kind === "group" ? describeGroup(one, wording, false) : describe(one, wording);
+    return opposite === undefined ? `Only if ${statement}` : `Not if ${opposite}`;
+  });
+  return [...new Set(lines)];
+}
+
 /** Several conditions that must all be true, as one clause. Empty ones are left out. */
 export function allConditionsClause(sources: readonly string[], wording: RuleWording, isAwaited = false): string {
-  const groups = sources
-    .filter((source) => source.trim() !== "")
-    .map((source) => parseCondition(withMeantAliases(source, wording.events ?? [])));
+  const groups = parseSources(sources, wording);
   const items = groups.flatMap((group) => (group.match === "all" || groups.length === 1 ? group.items : [group]));
   if (items.length === 0) return "";
 

@@ -104,7 +104,7 @@ export function eventMarkedBy(field: string, wording: RuleWording): BusinessEven
 }
 
 /** The event whose items a variable counts. */
-function eventCountedBy(field: string, wording: RuleWording): BusinessEvent | undefined {
+export function eventCountedBy(field: string, wording: RuleWording): BusinessEvent | undefined {
   const { from, on } = variableOf(field, wording);
   const value = valueForType(from, on[0] ?? "");
   const meant = /^size\(_+\)$/.test(maskNestedParts(value) ?? "")

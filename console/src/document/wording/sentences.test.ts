@@ -87,7 +87,7 @@ test.each<[Value, string]>([
       on: "web.visit",
       when: '!has(customer.reminded) || customer.reminded == null || timestamp(customer.reminded) + duration("7d") <= now',
     },
-    "web.visit, if reminded is more than 7 days ago (or is not set)",
+    "web.visit, if reminded is unset or more than 7 days ago",
   ],
   [{ idle: "shopify.orders.create", for: "90d" }, "Doesn’t place an order for 90 days"],
   [
@@ -158,7 +158,8 @@ test.each([
   ["vars.total > 100", "Is the checkout’s total over £100?"],
   ["vars.item_count >= 2", "Is the item count at least 2?"],
   ['customer.plan == "pro" || customer.city.contains("a")', "Is their plan pro or does their city contain a?"],
-  ["vars.lines == 0", "Is the number of items in the checkout 0?"],
+  ["vars.lines == 0", "Is the checkout empty?"],
+  ["vars.lines == 1", "Is the number of items in the checkout 1?"],
   ["vars.paid", "Have they paid an invoice?"],
   ["!has(vars.paid) || vars.paid", "Is “paid” true (or not set)?"],
   [

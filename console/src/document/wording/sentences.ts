@@ -8,7 +8,7 @@ import type { Value } from "../nodes";
 import { humaniseId } from "../ids";
 import { actionResultName } from "../results";
 import { isMap, itemPaths, textOf, toStringList, valueAt } from "../values";
-import { CUSTOM_CONDITION, allConditionsClause } from "./conditions";
+import { CUSTOM_CONDITION, allConditionsClause, conditionLines } from "./conditions";
 import { readGoalSelection } from "./events";
 import { isWeekdayWait, waitLabel } from "./times";
 import {
@@ -17,6 +17,7 @@ import {
   describeConditions,
   describeSignals,
   describeTrigger,
+  updatedRecord,
 } from "./triggers";
 import type { Wording } from "./vocabulary";
 
@@ -39,10 +40,28 @@ function tasksOf(wording: Wording, stage: string | undefined): string[] {
 export const triggerSentence = (rule: Value | undefined, wording: Wording, stage?: string, isBare = false) =>
   describeTrigger(rule, wording, { stage, tasks: tasksOf(wording, stage), isBare });
 
+/** An entry trigger as a title that names only its event, and a line for each of its conditions. */
+export function triggerOutline(rule: Value | undefined, wording: Wording): { title: string; conditions: string[] } {
+  const trigger = describeBareTrigger(rule, wording);
+  if (!trigger) return { title: triggerSentence(rule, wording), conditions: [] };
+
+  // The filter of a silence says which signals count, so it belongs to the title.
+  const title = trigger.sentence + (trigger.isSilence ? conditionsSuffix({}, trigger) : "");
+  const sources = [trigger.isSilence ? "" : trigger.filter, textOf(valueAt(rule, ["when"]))];
+  return { title, conditions: conditionLines(sources, trigger.wording) };
+}
+
 /** What a rule waits for, to follow "until" or "as soon as". Empty for a manual transition. */
 export function awaitedClause(rule: Value | undefined, wording: Wording, stage?: string): string {
   const trigger = describeBareTrigger(rule, wording, stage);
   return trigger ? trigger.clause + conditionsSuffix(rule, trigger) : describeConditions(rule, trigger, wording, true);
+}
+
+/** As `awaitedClause`, for signals that arrive again and again: "their checkout changes". */
+export function repeatedClause(rule: Value | undefined, wording: Wording, stage?: string): string {
+  const trigger = valueAt(rule, ["on"]) === undefined ? undefined : describeBareTrigger(rule, wording, stage);
+  const record = trigger && updatedRecord(trigger.wording);
+  return record ? `their ${record} changes${conditionsSuffix(rule, trigger)}` : awaitedClause(rule, wording, stage);
 }
 
 /** These triggers stay satisfied, so their transition goes on waiting until its `when` is true. */

@@ -101,6 +101,13 @@ function describeSteps(rule: Value | undefined, key: string, wording: Wording, s
   };
 }
 
+/** The record, such as "checkout", if a rule's signals are exactly its updates. */
+export function updatedRecord({ vocabulary, signals = [], events = [] }: RuleWording): string | undefined {
+  const [event, ...others] = events;
+  const isUpdate = event?.meaning.endsWith(".updated") && signals.length === event.on.length && others.length === 0;
+  return event && isUpdate ? recordOf(vocabulary, event) : undefined;
+}
+
 /** `absent` and `idle`, which fire when signals have not arrived. */
 function describeSilence(rule: Value | undefined, key: string, wording: Wording, stage?: string): TriggerWords {
   const start = textOf(valueAt(rule, ["after"]));
@@ -111,14 +118,9 @@ function describeSilence(rule: Value | undefined, key: string, wording: Wording,
 
   // The filter also applies to the signal that starts the period, so it cannot be folded into the words.
   const words = describeSignalsAt(rule, key, wording, stage);
-  const [event, ...others] = words.wording.events;
-  if (
-    key === "idle" &&
-    event?.meaning.endsWith(".updated") &&
-    words.wording.signals.length === event.on.length &&
-    others.length === 0
-  ) {
-    const unchanged = `their ${recordOf(wording.vocabulary, event)} is unchanged${period}`;
+  const record = updatedRecord(words.wording);
+  if (key === "idle" && record !== undefined) {
+    const unchanged = `their ${record} is unchanged${period}`;
     return { ...words, sentence: capitalise(unchanged), clause: unchanged };
   }
 
