@@ -20,8 +20,8 @@ pub fn register(registry: &mut Registry<'_>) {
     cloud_events::register(registry);
     customer_import::register(registry);
     let hooks = hooks::register(registry);
-    integrations::register(registry, hooks);
+    integrations::register(registry, hooks.clone());
     meanings::register(registry);
     signal_types::register(registry);
-    signals::register(registry);
+    signals::register(registry, hooks);
 }

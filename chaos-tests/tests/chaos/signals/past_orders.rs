@@ -9,6 +9,7 @@ use base64::prelude::BASE64_STANDARD;
 use ring::hmac;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restore_server;
 
 const SECRET: &str = "0123456789abcdef";
 /// Its timer would still be ahead for an order from last week.
@@ -36,10 +37,14 @@ async fn run(server: &Server, line: &str) -> Result<Value> {
 }
 
 async fn deliver_order(url: &str, order: &Value) -> Result<()> {
+    deliver(url, "orders/create", order).await
+}
+
+async fn deliver(url: &str, topic: &str, order: &Value) -> Result<()> {
     let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
     let signature = BASE64_STANDARD.encode(hmac::sign(&key, order.to_string().as_bytes()));
     let headers = [
-        ("x-shopify-topic", "orders/create"),
+        ("x-shopify-topic", topic),
         ("x-shopify-event-id", signature.as_str()),
         ("x-shopify-hmac-sha256", signature.as_str()),
     ];
@@ -125,6 +130,49 @@ async fn a_shops_exported_orders_count_once_and_start_no_journey() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_order_with_another_contact_address_stays_with_its_customer() -> Result<()> {
+    let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
+    run(&server, "identity put shopify_id email").await?;
+    let connect = "integration put shopify --only incoming --credential-env webhook_secret=VENDOR";
+    let url = run(&server, connect).await?["hook_url"].as_str().context("no URL")?.to_owned();
+    publish(&server.client()?, REVIEW_JOURNEY).await?;
+    let refunds = REVIEW_JOURNEY.replace("review", "refunded").replace("orders.", "refunds.");
+    publish(&server.client()?, &refunds).await?;
+
+    // Ann gives her office's address for the first order. No webhook brings the second.
+    let ann = json!({ "id": 7001, "email": "ann@example.org" });
+    deliver_order(&url, &json!({ "id": 1, "email": "office@example.org", "customer": ann }))
+        .await?;
+    let orders = export(&[(1, "office", 0, "40.00"), (2, "cy", 7, "5.00")])?;
+    let file = save(&server, "orders.csv", &orders)?;
+    let import = format!("signal import {file} --orders-of shopify");
+    let first = run(&server, &import).await?;
+    ensure!(first["fates"]["duplicate"] == 1, "{first}");
+    let buyers = members(&server, "buyers", "happened(shopify.orders.create)").await?;
+    ensure!(buyers.contains("cy@example.org") && !buyers.contains("office@"), "{buyers}");
+
+    deliver(&url, "refunds/create", &json!({ "id": 9, "order_id": 2 })).await?;
+    let executions = server.commands().expect_exit(0, &["execution", "list"]).await?;
+    let is_cys_refund = |line: &str| line.contains("refunded") && line.contains("cy@example.org");
+    ensure!(executions.lines().any(is_cys_refund), "{executions}");
+
+    // An update names the second order's account, whose history does not have that order.
+    let account = json!({ "id": 7002, "email": "cyril@example.org" });
+    deliver(&url, "orders/updated", &json!({ "id": 2, "customer": account })).await?;
+    let backups = server.scratch().join("backups").display().to_string();
+    server.commands().expect_exit(0, &["backup", "now", "--to", &backups]).await?;
+    let (copy, _) = restore_server(&backups, Setup::default().env("VENDOR", SECRET)).await?;
+    run(&copy, "cluster begin-restored").await?;
+    copy.wait_until_ready().await?;
+    let second = run(&copy, &import).await?;
+    ensure!(second["fates"]["duplicate"] == 2, "{second}");
+
+    run(&server, "customer erase shopify_id=7001 --now --yes --reason=asked").await?;
+    let words = Vec::from_iter(import.split(' '));
+    ensure_contains(&server.commands().expect_exit(1, &words).await?, "erased")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gathered_history_starts_no_journey_and_skips_an_order_that_was_sent_live() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let journey = REVIEW_JOURNEY.replace("shopify.orders.create", "order.placed");
@@ -184,5 +232,49 @@ async fn a_woocommerce_order_is_skipped_only_if_a_webhook_counted_it_as_placed()
         let imported = run(&server, &import).await?;
         ensure!(imported["fates"]["duplicate"] == duplicates, "{status}: {imported}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_woocommerce_order_whose_billing_address_changed_counts_once() -> Result<()> {
+    let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
+    let connect =
+        "integration put woocommerce --only incoming --credential-env webhook_secret=VENDOR";
+    let url = run(&server, connect).await?["hook_url"].as_str().context("no URL")?.to_owned();
+    let journey = REVIEW_JOURNEY.replace("shopify.orders.create", "woocommerce.order.updated");
+    publish(&server.client()?, &journey).await?;
+
+    let minutes_ago = |count: i64| jiff::Timestamp::from_microsecond(now() - count * 60_000_000);
+    let created = minutes_ago(10)?;
+    let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
+    // The first address is corrected before the payment, and the second after it.
+    for (id, status, buyer, age) in [
+        (1, "pending", "an", 9),
+        (1, "processing", "ann", 8),
+        (2, "processing", "bbo", 9),
+        (2, "on-hold", "bo", 8),
+    ] {
+        let order = json!({
+            "id": id, "status": status, "billing": { "email": format!("{buyer}@example.org") },
+            "date_created_gmt": created.to_string(),
+            "date_modified_gmt": minutes_ago(age)?.to_string(),
+            "line_items": [], "date_paid_gmt": null, "date_completed_gmt": null,
+        });
+        let signature = BASE64_STANDARD.encode(hmac::sign(&key, order.to_string().as_bytes()));
+        let headers = [
+            ("x-wc-webhook-topic", "order.updated"),
+            ("x-wc-webhook-signature", signature.as_str()),
+        ];
+        post(&url, &headers, &order).await?.with_status(200)?;
+    }
+
+    let mut rows = "order_id,order_date,status,order_total,billing_email".to_owned();
+    for (id, buyer) in [(1, "ann"), (2, "bo")] {
+        rows += &format!("\n{id},{created},completed,9,{buyer}@example.org");
+    }
+    let file = save(&server, "orders.csv", &rows)?;
+    let import = format!("signal import {file} --orders-of woocommerce --currency EUR");
+    let imported = run(&server, &import).await?;
+    ensure!(imported["fates"]["duplicate"] == 2, "{imported}");
     Ok(())
 }

@@ -19,6 +19,7 @@ pub(crate) mod segment;
 mod validate;
 pub(crate) mod verify;
 
+pub(crate) use records::PastOrder;
 pub(crate) use register::register;
 
 use crate::limits::MAX_HOOKS_PER_WORKSPACE;

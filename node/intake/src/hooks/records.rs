@@ -2,9 +2,11 @@
 //! records' customers.
 
 mod owner;
+mod past_orders;
 mod waiting;
 
 pub(super) use owner::{apply_and_route, peer_service};
+pub(crate) use past_orders::PastOrder;
 pub(super) use waiting::deliver_waiting;
 
 use super::deliver::HookIntake;

@@ -6,7 +6,9 @@ pub mod unmatched;
 
 pub(crate) use register::register;
 
+use crate::hooks::{HooksService, PastOrder};
 use crate::limits;
+use futures::future::join_all;
 use sojourn_engine::request::{CustomerInput, Reply, Responder};
 use sojourn_journey::customers::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
@@ -30,7 +32,10 @@ use tokio::time::Instant;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Status, Streaming};
 
-service!(SignalsService);
+service!(SignalsService {
+    /// Knows whose orders a shop's webhooks have brought.
+    hooks: HooksService,
+});
 
 type AckSender = mpsc::Sender<Result<Encoded<v1::StreamResponse>, Status>>;
 type AckStream = Pin<Box<dyn Stream<Item = Result<Encoded<v1::StreamResponse>, Status>> + Send>>;
@@ -76,7 +81,9 @@ impl SignalsService {
     ) -> Result<v1::SendResponse, Status> {
         let workspace = request.workspace;
         let mut signal = request.signal;
+        let mut order = None;
         if let Some(signal) = &mut signal {
+            order = PastOrder::route(&self.hooks, &call, &workspace, signal);
             call.add_trace(signal);
         }
 
@@ -85,10 +92,13 @@ impl SignalsService {
             .inspect_err(|_| self.api.metrics.count_invalid())?;
 
         let shard = self.api.shards.shard_of(customer.hash);
-        let reply = match admit_one(&self.api, &call, &customer.workspace, &input) {
+        let mut reply = match admit_one(&self.api, &call, &customer.workspace, &input) {
             Ok(()) => self.api.send(customer, input, &call).await,
             Err(reply) => reply,
         };
+        if let Some(order) = order.filter(|_| matches!(reply, Reply::Receipt(_))) {
+            reply = Box::pin(order.finish()).await.unwrap_or(reply);
+        }
         record_reply(&self.api.metrics, &call, &reply);
 
         match reply {
@@ -114,9 +124,32 @@ impl SignalsService {
     pub(crate) async fn send_batch(
         &self,
         call: CallContext,
-        request: v1::SendBatchRequest,
+        mut request: v1::SendBatchRequest,
     ) -> Result<v1::SendBatchResponse, Status> {
-        send_batch(&self.api, call, request).await
+        let mut orders = Vec::new();
+        for (index, signal) in request.signals.iter_mut().enumerate() {
+            if let Some(order) = PastOrder::route(&self.hooks, &call, &request.workspace, signal) {
+                orders.push((index, order));
+            }
+        }
+
+        let mut response = send_batch(&self.api, call, request).await?;
+        let mut indexes = Vec::new();
+        let mut finishing = Vec::new();
+        for (index, order) in orders {
+            if matches!(response.results[index].result, Some(v1::item_result::Result::Receipt(_))) {
+                indexes.push(index);
+                finishing.push(order.finish());
+            }
+        }
+
+        let replacements = join_all(finishing).await;
+        for (index, replacement) in indexes.into_iter().zip(replacements) {
+            if let Some(reply) = replacement {
+                response.results[index] = to_item_result(reply);
+            }
+        }
+        Ok(response)
     }
 
     pub(crate) async fn stream<R: Rpc + 'static>(
@@ -137,7 +170,7 @@ impl SignalsService {
         let window = Arc::new(Semaphore::new(max_signals));
 
         let reader = StreamReader {
-            api: self.api.clone(),
+            hooks: self.hooks.clone(),
             opened,
             operation: R::PATH,
             own_workspace,
@@ -156,7 +189,7 @@ impl SignalsService {
 
 /// The half of a signal stream that reads signals and submits them.
 struct StreamReader {
-    api: Arc<ApiContext>,
+    hooks: HooksService,
     /// The call that opened the stream.
     opened: CallContext,
     operation: &'static str,
@@ -172,7 +205,7 @@ struct StreamReader {
 impl StreamReader {
     async fn run(self, mut incoming: Streaming<v1::StreamRequest>) {
         let StreamReader {
-            api,
+            hooks,
             opened,
             operation,
             own_workspace,
@@ -181,6 +214,7 @@ impl StreamReader {
             replies_tx,
             acks_tx,
         } = self;
+        let api = hooks.api.clone();
         let bytes = Arc::new(Semaphore::new(max_bytes));
         let closing = &api.closing;
         let mut access = SourceCheck::new(&api, &opened, operation);
@@ -216,7 +250,9 @@ impl StreamReader {
             }
             let number = request.number;
             let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
-            let mut prepared = decoded.and_then(|signal| {
+            let mut order = None;
+            let mut prepared = decoded.and_then(|mut signal| {
+                order = PastOrder::route(&hooks, &opened, &request.workspace, &mut signal);
                 validate_and_authorize(&api, &mut access, &request.workspace, Some(signal))
             });
             if opened.forwarded {
@@ -228,7 +264,10 @@ impl StreamReader {
             match prepared {
                 Ok((customer, input)) => {
                     let call = opened.with_fresh_deadline(Instant::now());
-                    let responder = ack_responder(&api, call, number, room, replies_tx.clone());
+                    let mut responder = ack_responder(&api, call, number, room, replies_tx.clone());
+                    if let Some(order) = order {
+                        responder = order.finish_before(responder);
+                    }
                     let admitted = if refused_consent {
                         admit_signals(&api, &call, &customer.workspace, 1)
                     } else {

@@ -1,11 +1,13 @@
 //! Registers the RPCs that accept signals.
 
 use super::SignalsService;
+use crate::hooks::HooksService;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 
-pub(crate) fn register(registry: &mut Registry<'_>) {
-    rpcs!(registry, SignalsService::from(registry.api.clone()) => signals {
+pub(crate) fn register(registry: &mut Registry<'_>, hooks: HooksService) {
+    let service = SignalsService { api: registry.api.clone(), hooks };
+    rpcs!(registry, service => signals {
         Send => SignalsService::send, Direct, SignalsSend;
         SendBatch => SignalsService::send_batch, Direct, SignalsSend;
         SendStream => SignalsService::stream::<rpc::signals::SendStream>, Direct, SignalsSend;
