@@ -31,7 +31,8 @@ test.each([
   ["newsletter", "Broadcasts"],
   ["drip campaign", "Journeys"],
   ["contacts", "Customers"],
-  ["import orders", "Import an event log"],
+  ["import orders", "Import past orders"],
+  ["import events", "Import an event log"],
   ["api key", "Applications"],
   ["quotas", "Limits"],
 ])("a search for %s finds the page %s first", (text, title) => {
