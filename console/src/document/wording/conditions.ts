@@ -21,7 +21,6 @@ import { parseSubscriberCondition } from "../subscriber-tests";
 import { readSelection } from "./events";
 import {
   BLANK_PLACEHOLDER,
-  describeAmount,
   describeField,
   eventCountedBy,
   eventMarkedBy,
@@ -99,12 +98,13 @@ const addressNames: Partial<Record<string, string>> = {
   "customer.phone": "a phone number",
 };
 
-function describeOperand({ operator, value }: FieldCondition, kind: string | undefined, wording: RuleWording): string {
+/** An amount has no currency symbol, because the rule compares the number whatever the signal's currency. */
+function describeOperand({ operator, value }: FieldCondition): string {
   const operand = operandKindOf(operator);
   if (operand === "none") return "";
   if (operand === "day") return ` ${dateLabel(value) ?? BLANK_PLACEHOLDER}`;
   if (operand === "duration") return ` ${spellOutDuration(value) || BLANK_PLACEHOLDER}`;
-  return ` ${(kind === "amount" ? describeAmount(value, wording) : value) || BLANK_PLACEHOLDER}`;
+  return ` ${value || BLANK_PLACEHOLDER}`;
 }
 
 /** The rows that read better without the name of their field. */
@@ -170,7 +170,7 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   // The name of a flag is rarely a noun.
   const isFlag = kind === undefined && (row.operator === "true" || row.operator === "false");
   const [verb, ending = ""] = label.split(" …");
-  const predicate = `${verb}${describeOperand(row, kind, wording)}${ending}`;
+  const predicate = `${verb}${describeOperand(row)}${ending}`;
   return {
     statement: `${name} ${predicate}${row.includesMissing ? " (or is not set)" : ""}`,
     question: `${askAbout(isFlag ? `“${name}”` : subject, predicate)}${row.includesMissing ? " (or not set)" : ""}`,
@@ -263,7 +263,7 @@ function describeComparison(source: string, wording: RuleWording): ConditionWord
   const { kind } = meant.field;
   const name = meantFieldName(meant, vocabulary);
   const verb = (kind === "amount" && amountOperators[row.operator]) || operatorLabels[row.operator];
-  const predicate = verb + describeOperand(row, kind, wording);
+  const predicate = verb + describeOperand(row);
   return { statement: `${name} ${predicate}`, question: askAbout(name, predicate) };
 }
 
@@ -399,13 +399,13 @@ function describe(condition: Condition, wording: RuleWording): ConditionWords {
 
 const describeSource = (source: string, wording: RuleWording) => describeGroup(parseCondition(source), wording, false);
 
-/** "the checkout's total is over £100". With `isAwaited`, it is worded to follow "until". */
+/** "the checkout's total is over 100". With `isAwaited`, it is worded to follow "until". */
 export function conditionClause(source: string, wording: RuleWording, isAwaited = false): string {
   const { statement, awaited = statement } = describeSource(source, wording);
   return isAwaited ? awaited : statement;
 }
 
-/** "Is the checkout's total over £100?" */
+/** "Is the checkout's total over 100?" */
 export const conditionQuestion = (source: string, wording: RuleWording) =>
   `${capitalise(describeSource(source, wording).question)}?`;
 

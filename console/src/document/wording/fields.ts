@@ -152,18 +152,3 @@ export function describeField(field: string, wording: RuleWording): FieldWords {
   const name = (steps.startsWith(".") ? label : steps).replaceAll(/[_.[\]"]+/g, " ").trim();
   return { name, subject: `${scope === "customer" ? "their" : "the"} ${name}` };
 }
-
-/** An amount in the journey's currency, or the bare number if it has none. */
-export function describeAmount(amount: string, { root }: RuleWording): string {
-  const currency = textOf(valueAt(root, ["currency"]));
-  if (!/^[A-Z]{3}$/.test(currency) || !/^-?\d+(?:\.\d{1,2})?$/.test(amount)) return amount;
-
-  const digits = amount.includes(".") ? 2 : 0;
-  const options = {
-    style: "currency",
-    currency,
-    minimumFractionDigits: digits,
-    maximumFractionDigits: digits,
-  } as const;
-  return new Intl.NumberFormat("en", options).format(Number(amount));
-}

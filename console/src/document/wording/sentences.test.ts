@@ -46,7 +46,7 @@ test.each<[Value, string]>([
       where: `(${checkout.where}) && (${checkoutStarted.fields["total"]}) > 100`,
       when: "has(customer.email)",
     },
-    "Starts a checkout in Shopify, if the checkout’s total is over £100 and they have an email address",
+    "Starts a checkout in Shopify, if the checkout’s total is over 100 and they have an email address",
   ],
   [
     { on: "web.visit", when: '(timestamp(signal.time) + duration("2d") > now && timestamp(signal.time) <= now)' },
@@ -155,7 +155,7 @@ test.each<[Value, string]>([
 ])("%j reads as a wait", (transition, sentence) => expect(waitSentence(transition, wording, "second")).toBe(sentence));
 
 test.each([
-  ["vars.total > 100", "Is the checkout’s total over £100?"],
+  ["vars.total > 100", "Is the checkout’s total over 100?"],
   ["vars.item_count >= 2", "Is the item count at least 2?"],
   ['customer.plan == "pro" || customer.city.contains("a")', "Is their plan pro or does their city contain a?"],
   ["vars.lines == 0", "Is the checkout empty?"],

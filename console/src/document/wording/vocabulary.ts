@@ -54,7 +54,7 @@ export const emptyVocabulary: Vocabulary = { ...noMeanings, titles: new Map() };
 /** The context in which the parts of one journey are put into words. */
 export interface Wording {
   vocabulary: Vocabulary;
-  /** The whole journey, for its name, variables, emails and currency. */
+  /** The whole journey, for its name, variables and emails. */
   root?: Value;
   /** Names and expressions are shown as they are written, for someone who is tracing a fault. */
   isTechnical?: boolean;
