@@ -58,15 +58,30 @@ const computedFields = (events: readonly BusinessEvent[]) =>
 /** The name under which a filter's rows know a field of its event. */
 export const meantFieldAlias = (name: string, source: string) => (isField(source) ? source : MEANT_PREFIX + name);
 
-/** Replaces each computed field of the event, which a filter has in parentheses, with its alias. */
+/** Replaces a computed field, which a filter has in parentheses. The same text as a call's argument stays. */
+const replaceComputedField = (filter: string, source: string, replacement: string) =>
+  filter
+    .split(`(${source})`)
+    .reduce((before, after) => before + (/\w$/.test(before) ? `(${source})` : replacement) + after);
+
+/** Replaces each computed field of the event with its alias. */
 export const withMeantAliases = (filter: string, events: readonly BusinessEvent[]) =>
   computedFields(events).reduce(
-    (text, [name, source]) =>
-      text
-        .split(`(${source})`)
-        .reduce((before, after) => before + (/\w$/.test(before) ? `(${source})` : MEANT_PREFIX + name) + after),
+    (text, [name, source]) => replaceComputedField(text, source, MEANT_PREFIX + name),
     filter,
   );
+
+/** Replaces the computed fields of other events with the fields of `event` that have the same names. */
+export function withFieldsOf(event: BusinessEvent, filter: string, { events }: Meanings): string {
+  const ownSources = Object.values(event.fields);
+  const foreign = events
+    .flatMap((other) => computedFields([other]))
+    .filter(([, source]) => !ownSources.includes(source));
+  return foreign.reduce((text, [name, source]) => {
+    const own = event.fields[name];
+    return own === undefined ? text : replaceComputedField(text, source, isField(own) ? own : `(${own})`);
+  }, filter);
+}
 
 /** The reverse of `withMeantAliases`. */
 export function withoutMeantAliases(filter: string, events: readonly BusinessEvent[]): string {

@@ -160,7 +160,6 @@ function SignalGoalFields() {
   return (
     <>
       <SignalsField
-        one
         path={["goal", "on"]}
         label="Goal signal"
         hint="It also counts after the customer has left the journey."

@@ -53,7 +53,6 @@ export function RuleTriggerFields({ path }: { path: Path }) {
       </Field>
       {kind === "on" && (
         <SignalsField
-          one
           path={key}
           label="Signal"
           hint={`A customer ${isEntry ? "enters" : "exits"} when this signal arrives.`}

@@ -7,9 +7,11 @@ import { type SignalSelection, forRevenue } from "../../../document/wording/even
 import { describeSelection } from "../../../document/wording/signals";
 import { emptyVocabulary, noMeanings } from "../../../document/wording/vocabulary";
 import { useRoute } from "../../../routing";
+import { combineEdits } from "../edits";
 import { setGoalSelection } from "../goal";
 import { isEngagement } from "../own-email";
 import { isGoalPath, selectionAt, selectionKeys, setSelection } from "../selection";
+import { carryFilter } from "../signal-data/carried-filter";
 import { useForm, useValue } from "./context";
 import { Field, type FieldProps, RemovableChip, useProblemsAt } from "./field";
 import style from "./forms.module.css";
@@ -104,7 +106,7 @@ function withoutEmailFilter(selection: SignalSelection, root: Value): string {
 }
 
 /** The `on` or `idle` of a rule, a goal or a metric. One signal is always written without brackets. */
-export function SignalsField({ hint, one: _one, ...field }: FieldProps & { one?: boolean }) {
+export function SignalsField({ hint, ...field }: FieldProps) {
   const { value, signalData, act } = useForm();
   const { path } = field;
   const meanings = (selectionKeys.includes(String(path.at(-1))) && signalData.meanings) || noMeanings;
@@ -116,8 +118,11 @@ export function SignalsField({ hint, one: _one, ...field }: FieldProps & { one?:
   const isBlank = useProblemsAt(path, true).some((problem) => problem.blank);
 
   const write = (change: Partial<SignalSelection>) => {
-    const next = { ...selection, ...change };
-    act(isGoal ? setGoalSelection(next, meanings) : setSelection(path, next));
+    const changed = { ...selection, ...change };
+    const { filter, notice } = carryFilter(changed, signalData.received, meanings);
+    const next = { ...changed, filter };
+    const edit = isGoal ? setGoalSelection(next, meanings) : setSelection(path, next);
+    act(notice === undefined ? edit : combineEdits(edit, () => ({ changes: [], notice })));
   };
   const add = (chosen: string) => {
     const event = choices.find((choice) => choice.value === chosen)?.event;

@@ -32,12 +32,7 @@ function MetricFields({ path }: { path: Path }) {
   return (
     <>
       <TextValueField keep path={keyPath("title")} label="Metric name" placeholder="Revenue" />
-      <SignalsField
-        one
-        path={keyPath("on")}
-        label="Signals to count"
-        hint="They also count after the customer has left."
-      />
+      <SignalsField path={keyPath("on")} label="Signals to count" hint="They also count after the customer has left." />
       <ExpressionField
         path={keyPath("sum")}
         label="Amount"

@@ -122,7 +122,7 @@ function TriggerKindFields({ stage, way, isWait }: TransitionProps & { isWait?: 
           />
         )}
       </Field>
-      {kind === "on" && <SignalsField one path={keyPath("on")} label="Signal" hint="Any one of these is enough." />}
+      {kind === "on" && <SignalsField path={keyPath("on")} label="Signal" hint="Any one of these is enough." />}
       {isAudienceChange && <AudienceField path={keyPath(kind)} />}
       {kind === "all" && (
         <SignalStepsField path={keyPath("all")} label="Signals" hint="All must arrive, in any order." />
@@ -143,7 +143,7 @@ function TriggerKindFields({ stage, way, isWait }: TransitionProps & { isWait?: 
       )}
       {kind === "idle" && (
         <>
-          <SignalsField one path={keyPath("idle")} label="Activity" hint="Each of these signals restarts the wait." />
+          <SignalsField path={keyPath("idle")} label="Activity" hint="Each of these signals restarts the wait." />
           <WaitField
             period
             path={keyPath("for")}
