@@ -1,13 +1,12 @@
 // A shop that sends its own signals says once what an order is, and then gets its revenue everywhere.
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import type { Locator } from "playwright-core";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { Audiences, BroadcastState } from "../../src/api/audiences/audiences";
 import { Integrations } from "../../src/api/generated/sojourn/v1/integrations_pb";
 import { Meanings } from "../../src/api/generated/sojourn/v1/meanings_pb";
 import { sharedBrowser } from "../support/browser";
-import { expectFitsPhone, saveScreenshot } from "../support/screens";
+import { checkAppearance, expectTexts, saveScreenshot } from "../support/screens";
 import { startSojourn } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, send } from "../support/world";
@@ -62,18 +61,6 @@ async function openShop(workspace: string) {
 
 /** A chart has its exact values in titles, which are not visible. */
 const inChart = { state: "attached" } as const;
-
-const expectTexts = (elements: Locator, texts: string[]) =>
-  expect
-    .poll(async () => (await elements.allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").trim()))
-    .toEqual(texts);
-
-async function checkAppearance(user: User, name: string) {
-  await saveScreenshot(user, name);
-  await expectFitsPhone(user, name);
-  expect(await user.accessibilityViolations()).toEqual([]);
-  expect(user.errors).toEqual([]);
-}
 
 test("a user says which signal is an order, and a question then counts each order once", async () => {
   const { user, dialog, select, choose } = await openShop("own");

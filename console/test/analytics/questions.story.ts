@@ -3,12 +3,11 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { RunDashboardRequestSchema } from "../../src/api/analytics/dashboards";
 import { Audiences, BroadcastState } from "../../src/api/audiences/audiences";
 import { sharedBrowser } from "../support/browser";
-import { expectFitsPhone, saveScreenshot } from "../support/screens";
+import { checkAppearance, expectTexts } from "../support/screens";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -54,18 +53,6 @@ async function openShop(name: string) {
   const choose = (field: string, label: string) =>
     dialog.getByRole("combobox", { name: field, exact: true }).selectOption({ label });
   return { workspace, user, dialog, choose };
-}
-
-const expectTexts = (elements: Locator, texts: string[]) =>
-  expect
-    .poll(async () => (await elements.allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").trim()))
-    .toEqual(texts);
-
-async function checkAppearance(user: User, name: string) {
-  await saveScreenshot(user, name);
-  await expectFitsPhone(user, name);
-  expect(await user.accessibilityViolations()).toEqual([]);
-  expect(user.errors).toEqual([]);
 }
 
 test("preset questions add cards to an empty Analytics page without any typing", slowTestOptions, async () => {

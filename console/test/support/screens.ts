@@ -1,5 +1,6 @@
-// Checks a page at a phone's width, and saves screenshots if PICTURES names a folder.
+// Checks what a page shows, also at a phone's width, and saves screenshots if PICTURES names a folder.
 import { join } from "node:path";
+import type { Locator } from "playwright-core";
 import { expect } from "vitest";
 import type { User } from "./user";
 
@@ -13,4 +14,16 @@ export async function expectFitsPhone(user: User, name: string) {
   await expect.poll(() => user.page.evaluate(() => document.documentElement.scrollWidth), { message: name }).toBe(390);
   await saveScreenshot(user, `${name}-phone`);
   await user.page.setViewportSize({ width: 1280, height: 800 });
+}
+
+export const expectTexts = (elements: Locator, texts: string[]) =>
+  expect
+    .poll(async () => (await elements.allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").trim()))
+    .toEqual(texts);
+
+export async function checkAppearance(user: User, name: string) {
+  await saveScreenshot(user, name);
+  await expectFitsPhone(user, name);
+  expect(await user.accessibilityViolations()).toEqual([]);
+  expect(user.errors).toEqual([]);
 }
