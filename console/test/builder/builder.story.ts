@@ -70,7 +70,9 @@ describe("the builder", () => {
     expect(user.clicks).toBeLessThanOrEqual(3);
     user.resetClickCount();
     await user.click(user.button("Publish…"));
-    await user.sees(/Doesn’t open an email .* within 5 days \(was: Doesn’t open an email .* within 3 days\)/);
+    await user.sees(
+      "Doesn’t open an email of this journey within 5 days (was: Doesn’t open an email of this journey within 3 days)",
+    );
     await user.click(user.button("Publish version 2"));
     expect(user.clicks).toBe(2);
     await user.sees("Version 2 is live");
