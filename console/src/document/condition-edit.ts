@@ -105,9 +105,11 @@ export function missingRowInput(row: FieldCondition | HistoryCondition): "field"
   return operandKindOf(row.operator) !== "none" && rowValues(row).length === 0 ? "value" : undefined;
 }
 
-/** Whether a comparison ends without a value, as an unfinished row about a computed field does. */
+/** Whether a comparison lacks its value, as an unfinished row about a computed field does. */
 export const lacksOperand = (source: string) =>
-  /(?:[=!<>]=|[<>])\s*(?:$|\)|&&|\|\|)/.test(source.replaceAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g, '""'));
+  /(?:[=!<>]=|[<>])\s*(?:$|\)|&&|\|\|)|(?<!\w)\(\) in\b/.test(
+    source.replaceAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g, '""'),
+  );
 
 export const flattenRows = (condition: Condition): (FieldCondition | HistoryCondition)[] =>
   condition.kind === "group"

@@ -3,8 +3,8 @@ import { type Operator, type FieldCondition, isNumber, operandKindOf } from "./c
 import { isAmbiguous } from "./condition-edit";
 import { dateOperators } from "./date-tests";
 
-/** `texts` and `numbers` are lists. `digits` is text that an audience can also read as a number. */
-export type FieldType = "text" | "digits" | "number" | "boolean" | "date" | "texts" | "numbers";
+/** `texts`, `numbers` and `objects` are lists. `digits` is text that an audience can also read as a number. */
+export type FieldType = "text" | "digits" | "number" | "boolean" | "date" | "texts" | "numbers" | "objects";
 
 const valueOperators = ["is", "is_not", "in", "not_in"] as const;
 const listOperators = ["includes", "not_includes", "empty", "not_empty"] as const;
@@ -18,6 +18,7 @@ const operatorsByType: Record<FieldType, readonly Operator[]> = {
   date: dateOperators,
   texts: listOperators,
   numbers: listOperators,
+  objects: ["empty", "not_empty"],
 };
 
 export const operatorFitsType = (operator: Operator, type: FieldType | undefined) =>
@@ -50,6 +51,7 @@ export function typeOfSample(
   lenient: boolean,
 ): FieldType | undefined {
   if (kind === "number" || kind === "boolean") return kind;
+  if (kind === "list" && example.startsWith("[{")) return "objects";
   if (kind === "list") return /^\[-?\d/.test(example) ? "numbers" : "texts";
   if (kind !== "text") return undefined;
   if (lenient && /^-?\d+\.\d\d$/.test(example)) return "number";

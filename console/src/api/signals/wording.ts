@@ -2,6 +2,7 @@
 import { useMemo } from "react";
 import type { Journey } from "../../document/model";
 import type { Value } from "../../document/nodes";
+import { withProducts } from "../../document/wording/products";
 import { titledJourney } from "../../document/wording/titled-journey";
 import { type Meanings, type Vocabulary, type Wording, noMeanings } from "../../document/wording/vocabulary";
 import { describeNoticeSignal } from "../../format/notices";
@@ -15,7 +16,7 @@ async function readMeanings(workspace: string, signal: AbortSignal) {
   // Imported on demand, so that this service's code does not delay the canvas.
   const { Meanings: service } = await import("../generated/sojourn/v1/meanings_pb");
   const { kinds, events } = await call(service.method.list, { workspace }, signal);
-  return JSON.stringify({ kinds, events } satisfies Meanings);
+  return JSON.stringify(withProducts({ kinds, events }));
 }
 
 /** Parts that are still loading, or that the user may not read, are empty. */

@@ -208,6 +208,11 @@ function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCo
           />
         )}
       </div>
+      {type === "objects" && operandKindOf(row.operator) === "value" && (
+        <p className={style.whole} role="status">
+          Each item of this list has several fields, so no item ever equals this value.
+        </p>
+      )}
       {!known.measures && !type && isAmbiguous(row) && (
         <div className={style.whole}>
           <Checkbox

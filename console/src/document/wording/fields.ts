@@ -52,8 +52,11 @@ export function findMeantField(
 /** In a filter, the name that stands for a computed field of the rule's event, so that a condition row can test it. */
 const MEANT_PREFIX = "meant.";
 
+/** Longest first, because one field's expression can contain another's. */
 const computedFields = (events: readonly BusinessEvent[]) =>
-  events.length === 1 ? Object.entries(events[0]?.fields ?? {}).filter(([, source]) => !isField(source)) : [];
+  Object.entries((events.length === 1 && events[0]?.fields) || {})
+    .filter(([, source]) => !isField(source))
+    .toSorted(([, a], [, b]) => b.length - a.length);
 
 /** The name under which a filter's rows know a field of its event. */
 export const meantFieldAlias = (name: string, source: string) => (isField(source) ? source : MEANT_PREFIX + name);
@@ -142,6 +145,8 @@ export function meantFieldName({ event, field }: MeantField, meanings: Meanings)
   const record = recordOf(meanings, event);
   const title = uncapitalise(field.title);
   if (field.kind === "boolean") return `“${field.title}”`;
+  // "The order includes Boston fern".
+  if (field.kind === "names") return `the ${record}`;
   const standsAlone = title.includes(record) || /['’]s | the | ID$/.test(title);
   return standsAlone ? `the ${title}` : `the ${record}’s ${title}`;
 }

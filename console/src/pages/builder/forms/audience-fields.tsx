@@ -20,6 +20,7 @@ import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
 import { filterFieldGroups } from "../signal-data/offers";
+import { joinPath } from "../signal-data/received";
 import { useForm, useValue } from "./context";
 import {
   ChipsField,
@@ -74,7 +75,11 @@ export function JourneyConditionRows({
   const signalFields = [...filterFieldGroups(events, signalData), ...useSignalFields(path)];
   const ofSignals = new Map(signalFields.flatMap((group) => group.fields.map((field) => [field.expression, field])));
   const examples = [...ofSignals].map(([field, { example }]): [string, string[]] => [field, example ? [example] : []]);
-  const values = new Map([...known.values, ...examples]);
+  // Other types can have a property of the same name, such as a refund's `id` beside an order's.
+  const ownExamples = enclosingSignalTypes(value, path)
+    .flatMap((type) => known.received.get(type) ?? [])
+    .map((field): [string, string[]] => [joinPath("signal.data", field.path), field.example ? [field.example] : []]);
+  const values = new Map([...known.values, ...ownExamples, ...examples]);
   const typeOf = (field: string) =>
     ofSignals.get(field)?.type ??
     (field.startsWith("vars.")

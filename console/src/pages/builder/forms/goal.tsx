@@ -45,7 +45,7 @@ function PropertySelect({ none, value, set, ...field }: GoalPropertyProps) {
   const types = journey.goalSignals ?? [];
   const [first] = events;
   const meant = meantFieldsOf(events, signalData.meanings)
-    .filter(({ kind }) => kind !== "items")
+    .filter(({ kind }) => kind !== "items" && kind !== "names")
     .map(({ name, title }) => ({
       title,
       expression: printMeantField(events, types, ({ fields }) => fields[name]) ?? "",

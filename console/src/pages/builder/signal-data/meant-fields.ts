@@ -60,10 +60,27 @@ export function printMeantField(
   return clauses.join("") + NO_VALUE;
 }
 
-/** A received value of the field, if its expression only reads and converts one field of the data. */
+/** For an expression that maps over a list in the data: the list, the item fields it reads, and those that give the name. */
+export function readItemPaths(expression: string): { list: string; fields: string[]; names: string[] } | undefined {
+  const [list] = pathsBelow("signal.data", expression);
+  const item = /\.map\((\w+),/.exec(expression)?.[1];
+  if (list === undefined || item === undefined) return undefined;
+
+  const name = /"name": (.*?)(?:, "\w+":|\})/.exec(expression)?.[1] ?? "";
+  const names = pathsBelow(item, name.replaceAll(/\bhas\([^)]*\)/g, ""));
+  return { list, fields: pathsBelow(item, expression), names };
+}
+
+/** A received value of the field, if its expression only reads and converts one field of the data or names its items. */
 export function meantExample(expression: string, types: readonly string[], received: FieldsBySignal): string {
   const examples = types.flatMap((type) => {
     const value = valueForType(expression, type);
+    const items = readItemPaths(value);
+    if (items) {
+      const list = received.get(type)?.find((field) => field.path === items.list);
+      return list?.items?.find((field) => field.path === items.names[0])?.example || [];
+    }
+
     const [path, ...others] = pathsBelow("signal.data", value);
     if (path === undefined || others.length > 0 || /[/*+]/.test(value)) return [];
     return received.get(type)?.find((field) => field.path === path && field.kind !== "null")?.example || [];

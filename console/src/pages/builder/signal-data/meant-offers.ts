@@ -31,6 +31,7 @@ export const meantFieldTypes: Partial<Record<string, FieldType>> = {
   amount: "number",
   time: "date",
   boolean: "boolean",
+  names: "texts",
 };
 
 export const triggerEvents = (journey: Journey, root: Value, meanings?: Meanings) =>
@@ -109,7 +110,12 @@ export function listMeantOffers(journey: Journey, root: Value, known: SignalKnow
 }
 
 function toOption({ name, field }: OfferedField, { title, kind }: MeantOffer, money: string): SignalFieldOption {
-  const option = { expression: `vars.${name}`, title, example: field.example, isList: kind === "items" };
+  const option = {
+    expression: `vars.${name}`,
+    title,
+    example: field.example,
+    isList: kind === "items" || kind === "names",
+  };
   if (kind !== "items") {
     const format = kind === "amount" ? money : kind === "time" ? 'date: "long"' : "";
     return { ...option, format, type: meantFieldTypes[kind] ?? "text" };
@@ -120,7 +126,7 @@ function toOption({ name, field }: OfferedField, { title, kind }: MeantOffer, mo
     { expression: "quantity", title: "Quantity", isList: false },
     { expression: "total", title: "Total", format: money, isList: false },
   ];
-  return { ...option, items, type: "texts" };
+  return { ...option, items, type: "objects" };
 }
 
 /** The events that can have happened when the part of the journey at `path` is evaluated, each with its fields. */
