@@ -65,8 +65,10 @@ export interface ConditionVocabulary {
   variables?: readonly string[];
   /** The names and titles of the audiences that a journey can test. */
   audiences?: readonly (readonly [string, string])[];
-  /** The filters and titles of the emails that an audience can choose from. */
+  /** The filters and titles of the emails that a row can choose from. */
   emails?: readonly (readonly [string, string])[];
+  /** `emails` are a journey's own. A row about one of them covers the customer's run, instead of a period. */
+  hasOwnEmails?: boolean;
   /** Chooses among the links of one of `emails`. */
   LinkSelect?: ComponentType<{ email: string; value: string; choose: (filter: string) => void }>;
   /** Tags to suggest. Without them, no tag rows are offered. */
@@ -302,22 +304,26 @@ function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) 
         className={`${controlClass} ${style.lead}`}
         value={item.email ?? ""}
         options={[["", "any email"], ...(known.emails ?? [])]}
-        choose={(email) => update({ email, link: undefined })}
+        choose={(email) => update({ email, link: undefined, ...(known.hasOwnEmails && { within: "" }) })}
       />
       {item.within !== "" && <span className={style.word}>in the last</span>}
-      <DurationInput
-        control={{ "aria-label": "In the last", placeholder: "Ever" }}
-        label="In the last"
-        text={item.within}
-        commit={(within, join) => update({ within }, join)}
-      />
+      {known.hasOwnEmails && item.email ? (
+        <span className={style.word}>since they entered this journey</span>
+      ) : (
+        <DurationInput
+          control={{ "aria-label": "In the last", placeholder: "Ever" }}
+          label="In the last"
+          text={item.within}
+          commit={(within, join) => update({ within }, join)}
+        />
+      )}
       {item.signal === "email.clicked" && known.LinkSelect && (
         <div className={`${style.line} ${style.whole}`}>
           <span className={style.word}>on</span>
           <known.LinkSelect email={item.email ?? ""} value={item.link ?? ""} choose={(link) => update({ link })} />
         </div>
       )}
-      {matchesUntracked(item) && (known.emails || item.onlyTracked) && (
+      {matchesUntracked(item) && ((known.emails && !known.hasOwnEmails) || item.onlyTracked) && (
         <div className={style.whole}>
           <Checkbox
             label="Only readers who were sent a tracked email"
@@ -456,14 +462,14 @@ interface GroupFieldsProps extends RowEditorProps<ConditionGroup> {
 
 function GroupFields({ item: group, subject, known, change, nested, noun = "condition" }: GroupFieldsProps) {
   const { items, match } = group;
-  const renderAddButton = (what: string, item: Condition, kept = items) => (
+  // A row of another kind is often the whole condition, so it replaces the blank row that a condition starts with.
+  const started = items.length === 1 && items.every(isUntouchedRow) ? [] : items;
+  const renderAddButton = (what: string, item: Condition, kept = started) => (
     <Button small look="quiet" onClick={() => change({ ...group, items: [...kept, item] })}>
       <Icon name="plus" size={14} /> Add {what}
     </Button>
   );
   const ofCustomer = subject === "customer";
-  // A tag or topic is often the whole condition, so it replaces the blank row that a condition starts with.
-  const started = items.length === 1 && items.every(isUntouchedRow) ? [] : items;
   return (
     <div className={style.conditions}>
       {items.length > 1 && (
@@ -512,11 +518,11 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
         );
       })}
       <div className={style.line}>
-        {renderAddButton(noun, blankRow)}
-        {ofCustomer && known.tags && renderAddButton("tag condition", newSubscriberRow("has_tag"), started)}
+        {renderAddButton(noun, blankRow, items)}
+        {ofCustomer && known.tags && renderAddButton("tag condition", newSubscriberRow("has_tag"))}
         {ofCustomer &&
           !!known.testableTopics?.length &&
-          renderAddButton("topic condition", newSubscriberRow("subscribed"), started)}
+          renderAddButton("topic condition", newSubscriberRow("subscribed"))}
         {ofCustomer && renderAddButton("earlier signal", blankHistoryCondition)}
         {ofCustomer && renderAddButton("email activity", { ...blankHistoryCondition, signal: "email.sent" })}
         {ofCustomer &&
@@ -525,11 +531,15 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
         {ofCustomer && !!known.audiences?.length && renderAddButton("audience", expressionCondition("in_audience()"))}
         {!nested &&
           items.length > 0 &&
-          renderAddButton("group", {
-            kind: "group",
-            match: match === "all" ? "any" : "all",
-            items: [blankRow, blankRow],
-          })}
+          renderAddButton(
+            "group",
+            {
+              kind: "group",
+              match: match === "all" ? "any" : "all",
+              items: [blankRow, blankRow],
+            },
+            items,
+          )}
       </div>
     </div>
   );

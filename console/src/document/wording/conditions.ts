@@ -5,6 +5,7 @@ import {
   type FieldCondition,
   type HistoryCondition,
   type Operator,
+  emailFilter,
   filteredUrl,
   isField,
   maskNestedParts,
@@ -15,6 +16,7 @@ import {
   parseMembership,
 } from "../condition";
 import { spellOutDuration } from "../duration";
+import { readEmailActivities } from "../email-activity";
 import { humaniseId } from "../ids";
 import { type CompletionCondition, toCompletionCondition } from "../results";
 import { parseSubscriberCondition } from "../subscriber-tests";
@@ -153,8 +155,19 @@ function describeNotRecent({ field, value }: FieldCondition, wording: RuleWordin
   };
 }
 
+/** A test of the variable that records what the customer did with one email. */
+function describeEmailActivity({ field, operator }: FieldCondition, wording: RuleWording): ConditionWords | undefined {
+  const name = /^vars\.(\w+)$/.exec(field)?.[1];
+  const activity = name === undefined ? undefined : readEmailActivities(wording.root).get(name);
+  if (!activity || (operator !== "set" && operator !== "not_set")) return undefined;
+
+  const { signal, template } = activity;
+  const email = emailFilter("template", template);
+  return describeHistory({ kind: "history", signal, happened: operator === "set", within: "", email }, wording);
+}
+
 function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords {
-  const usual = !wording.isTechnical && describeUsualRow(row, wording);
+  const usual = !wording.isTechnical && (describeUsualRow(row, wording) ?? describeEmailActivity(row, wording));
   if (usual) return usual;
   if (row.operator === "older" && row.includesMissing && row.value !== "" && !wording.isTechnical)
     return describeNotRecent(row, wording);

@@ -19,6 +19,7 @@ import { findStarterEmail } from "../../email/designs/starter-emails";
 import { unseenSignalType } from "../../api/core/legacy";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
+import { checkEmailActivity } from "./signal-data/email-activity";
 import { checkRecordKey } from "./signal-data/record-key";
 import { type SignalDataContext, checkSignalFields } from "./signal-data/sync";
 import { checkEarlyUnsubscribes } from "./steps/early-unsubscribes";
@@ -179,7 +180,7 @@ function ownFindings(text: string, properties: PropertiesBySignal, signalData: S
   if ("journey" in reading) {
     const { journey, value } = reading;
     own.push(...checkSignalFields(journey, value, signalData), ...checkRecordKey(journey, value, signalData));
-    own.push(...checkEarlyUnsubscribes(journey, value));
+    own.push(...checkEarlyUnsubscribes(journey, value), ...checkEmailActivity(journey, value));
   }
   return own;
 }

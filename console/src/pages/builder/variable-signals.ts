@@ -1,5 +1,6 @@
 // Works out which signals should update a variable, which its `on` names.
 import { type Journey, type Value, isMap, textOf, toStringList, valueAt } from "../../document";
+import { readEmailActivities } from "../../document/email-activity";
 import { listTriggerSignals } from "../../document/model";
 import type { ValidationFinding } from "./checks";
 import { type Edit, combineEdits, setOrRemove } from "./edits";
@@ -23,9 +24,9 @@ export function readVariables(root: Value): Variable[] {
   }));
 }
 
-/** The variables that the author declared, as opposed to those that keep a signal's field for a step. */
+/** The variables that the author declared, as opposed to those that the builder writes for its steps. */
 export function readOwnVariables(root: Value): Variable[] {
-  const kept = new Set(readKeptFields(root).map(({ name }) => name));
+  const kept = new Set([...readKeptFields(root).map(({ name }) => name), ...readEmailActivities(root).keys()]);
   return readVariables(root).filter(({ name }) => !kept.has(name));
 }
 

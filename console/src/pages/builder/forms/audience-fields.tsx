@@ -10,15 +10,18 @@ import { Button } from "../../../components";
 import { Combobox } from "../../../components/combobox";
 import { fieldChoices, groupFields } from "../../../components/field-picker";
 import { ConditionRows, type ConditionRowsProps } from "../../../components/conditions/rows";
-import { type Path, type Value, textOf, toStringList, valueAt } from "../../../document";
+import { type Path, type Value, humaniseId, textOf, toStringList, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { suggestDailyLimit } from "../../../document/ceilings";
+import { emailFilter } from "../../../document/condition";
 import { requiredLink, withRequiredLink } from "../../../document/email-links";
 import { LinkSelect } from "../../../email/link-select";
+import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import type { FieldType } from "../../../document/field-types";
 import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
+import { listTestableTemplates, withActivityRows, withoutActivityRows } from "../signal-data/email-activity";
 import { filterFieldGroups } from "../signal-data/offers";
 import { joinPath } from "../signal-data/received";
 import { useForm, useValue } from "./context";
@@ -87,12 +90,29 @@ export function JourneyConditionRows({
       : received(field, enclosingSignalTypes(value, path)));
   const fields = useAvailableFields(path);
   const filtersClicks = rows.subject === "signal.data" && enclosingSignalTypes(value, path).join() === "email.clicked";
+  const recordsActivity = path[0] === "stages" && known.featureLevel >= VARIABLE_SIGNALS_FEATURE_LEVEL;
+  const emails = (recordsActivity ? listTestableTemplates(value) : []).map(
+    (template) => [emailFilter("template", template), `the email “${humaniseId(template)}”`] as const,
+  );
   return (
     <>
       {filtersClicks && <ClickedLinkField source={rows.source} change={rows.change} />}
       <ConditionRows
         {...rows}
-        known={{ ...known, fields, signals, signalFields, values, audiences, typeOf, timeless }}
+        source={withActivityRows(rows.source, value)}
+        change={(source, join) => rows.change(withoutActivityRows(source), join)}
+        known={{
+          ...known,
+          fields,
+          signals,
+          signalFields,
+          values,
+          audiences,
+          typeOf,
+          timeless,
+          emails,
+          hasOwnEmails: true,
+        }}
       />
     </>
   );

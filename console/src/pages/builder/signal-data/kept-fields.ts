@@ -29,7 +29,7 @@ export interface KeptField {
   filter: string;
 }
 
-const MAX_NAME_LENGTH = 32;
+export const MAX_NAME_LENGTH = 32;
 const MAX_SIGNAL_WORD_LENGTH = 10;
 /** A field of the data never has two underscores straight after its prefix. */
 const MEANT_NAME_PATTERN = /^(?:trigger|on_\w+?)__([a-z]\w*)$/;
@@ -39,7 +39,7 @@ const toNamePart = (text: string) =>
     .filter((word) => /^[a-z\d]+$/.test(word))
     .join("_");
 
-function shortHash(text: string): string {
+export function shortHash(text: string): string {
   const hash = [...text].reduce((sum, character) => (sum * 31 + (character.codePointAt(0) ?? 0)) % 1_679_609, 7);
   return hash.toString(36).padStart(4, "0");
 }

@@ -11,7 +11,7 @@ const listensForEngagement = ({ signals }: Transition) => signals.some(isEngagem
 
 function describeEarlyBranch(stage: Stage, way: Transition): string | undefined {
   if (way.trigger !== "condition" || !stage.ways.some(({ otherwise }) => otherwise)) return undefined;
-  if (runsOnEntry(stage, "email") && /email\.(opened|clicked)/.test(way.text))
+  if (runsOnEntry(stage, "email") && /email\.(?:opened|clicked)|\b(?:opened|clicked)__/.test(way.text))
     return "This branch is decided before anyone can open this step’s email. To test that email, wait first and branch in the next step.";
   if (runsOnEntry(stage, "add_tags", "remove_tags") && way.text.includes("has_tag("))
     return "This branch is decided before this step’s tags change. To test those tags, wait first and branch in the next step.";
