@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { parsePlainValue } from "../../document";
 import {
   acceptActualResults,
+  acceptAllActualResults,
   parseJourneyTests,
   withStageRenamed,
   withStartTime,
@@ -65,4 +66,11 @@ test("durations are formatted in journey syntax", () => {
   expect(formatJourneyDuration(3n * 86_400n * second)).toBe("3d");
   expect(formatJourneyDuration(90n * 60n * second + 1n)).toBe("1h30m1s");
   expect(formatJourneyDuration(0n)).toBe("0s");
+});
+
+test("accepting the results of several tests leaves the others alone", () => {
+  const expecting = (...stages: string[]) =>
+    `tests:\n${stages.map((stage) => `  - { test: a, steps: [{ after: 1d, expect: { stage: ${stage} } }] }\n`).join("")}`;
+  const accepted = acceptAllActualResults(expecting("old", "old", "old"), expecting("new", "new", "new"), [0, 2]);
+  expect(accepted).toBe(expecting("new", "old", "new"));
 });

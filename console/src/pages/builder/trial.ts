@@ -135,6 +135,10 @@ export function acceptActualResults(text: string, found: string, trial: number):
   return edits.text;
 }
 
+/** Accepts the actual results of several tests. */
+export const acceptAllActualResults = (text: string, found: string, trials: readonly number[]): string =>
+  trials.reduce((now, trial) => acceptActualResults(now, found, trial), text);
+
 const durationUnits = [
   ["d", 86_400n],
   ["h", 3_600n],

@@ -4,6 +4,8 @@ import { type Journey, type Value, type ValueMap, isMap, humaniseId } from "../.
 import { spellOutDuration, durationUnits } from "../../document/duration";
 import { Button, Icon, type IconName } from "../../components";
 import { type Choice, Combobox } from "../../components/combobox";
+import type { EmailActivity } from "../../document/email-activity";
+import { emailVerbs } from "../../document/condition";
 import { validateSignalType } from "../../document/signal-type";
 import type { NextSignal, TriedNext } from "../../api";
 import { stageTitle } from "../../api/journeys/journey";
@@ -32,12 +34,14 @@ interface NextStepsProps {
   clock: bigint;
   journey: Journey;
   choices: readonly Choice[];
+  /** What later branches ask about emails. No transition waits for these signals, so `next` lacks them. */
+  activities: readonly EmailActivity[];
   signalTitle: (type: string) => string;
   complete: CompleteData;
   add: (step: JourneyTestStep) => void;
 }
 
-export function NextSteps({ next, clock, journey, choices, signalTitle, complete, add }: NextStepsProps) {
+export function NextSteps({ next, clock, journey, choices, activities, signalTitle, complete, add }: NextStepsProps) {
   const [other, setOther] = useState("");
   const [custom, setCustom] = useState(false);
   const option = (icon: IconName, words: string, step: JourneyTestStep) => (
@@ -59,6 +63,9 @@ export function NextSteps({ next, clock, journey, choices, signalTitle, complete
     <ul className={style.next} aria-label="Next step">
       {next?.signals.map((signal) =>
         option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal, complete)),
+      )}
+      {activities.map(({ signal, template }) =>
+        option("signal", `${emailVerbs.get(signal)?.[0]} “${humaniseId(template)}”`, { signal, data: { template } }),
       )}
       {wait !== undefined && option("clock", `Skip ahead ${spellOutDuration(wait)}`, { after: wait })}
       {next?.results.flatMap(({ action }) => {

@@ -22,6 +22,8 @@ import { describeEffect, timelineItems } from "../../api/executions/timeline";
 import { CommittingInput, DurationInput } from "./forms/input";
 import { PairRows, parseValue, formatValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
+import { readEmailActivities } from "../../document/email-activity";
+import { readKeptFields } from "./signal-data/kept-fields";
 import type { JourneyTestStep } from "./trial";
 import { parsePlace } from "../../document/place";
 import { decodeActionError } from "../../api/core/legacy";
@@ -117,6 +119,10 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
   // A failure is reported by the action, its result, an incident and the test. It is shown once.
   const errors = tried.actions.map(({ error }) => error).filter((error) => error !== "");
   const isShown = (text: string) => errors.some((error) => text.includes(error));
+  const derivedVariables = new Set([
+    ...readKeptFields(journey.definition).map(({ name }) => name),
+    ...readEmailActivities(journey.definition).keys(),
+  ]);
   const results = tried.entries.flatMap((entry): ResultLine[] => {
     const incidents = entry.parts
       .flatMap(({ events }) => events)
@@ -132,6 +138,8 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
           );
         if (what.case === "settled")
           return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
+        // The builder keeps these for later steps, under names that the author never sees.
+        if (what.case === "variable") return !derivedVariables.has(what.value.name);
         if (what.case === "seen") return parsePlace(what.value.place).part !== "deadline";
         if (what.case === "unrendered") return what.value.context?.lacksAddress === true;
         return what.case !== "action" && what.case !== "incident";
@@ -164,7 +172,9 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
       results.push({ at: tried.at, icon: "blocked", text: `Entry refused: ${reason}`, tone: "warn" });
   }
   if (results.length === 0) {
-    const text = tried.receipt === "no_match" ? "No entry trigger matches this signal" : "Nothing happens";
+    const isRemembered = allEvents.some(({ what }) => what.case === "variable" && what.value.changed);
+    const outcome = isRemembered ? "Remembered for a later step" : "Nothing happens";
+    const text = tried.receipt === "no_match" ? "No entry trigger matches this signal" : outcome;
     results.push({ at: tried.at, text, tone: "quiet" });
   }
   if (tried.refused !== "") results.push({ text: `Refused: ${tried.refused}`, tone: "bad" });

@@ -2,14 +2,18 @@
 import { useEffect, useRef, useState } from "react";
 import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, ScreenReaderText, TextArea } from "../../components";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { Status } from "../../api";
 import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
 import { useWording } from "../../api/signals/wording";
+import { readEmailActivities } from "../../document/email-activity";
+import { withSignalTitles } from "../../document/signal-titles";
+import { emailSignalTitles } from "../../document/wording/signals";
 import { signalTitle } from "../../document/wording/sentences";
 import { summariseExecution } from "../../api/executions/why";
 import { InlineCode } from "../../components/inline-code";
 import {
   acceptActualResults,
+  acceptAllActualResults,
   parseJourneyTests,
   withSplitGroup,
   withStartTime,
@@ -69,9 +73,9 @@ export default function TestPanel({
   close,
 }: TestPanelProps) {
   const [asCode, setAsCode] = useState(false);
-  const titles = useSignalTitles(workspace);
   const wording = useWording(workspace, value);
   const titleOf = (type: string) => signalTitle(type, wording);
+  const titles = new Map([...emailSignalTitles, ...wording.vocabulary.titles]);
   const choices = useSignalChoices(workspace, known);
   const trials = parseJourneyTests(tests);
   const index = Math.min(Math.max(at, 1), Math.max(1, trials?.length ?? 1)) - 1;
@@ -85,6 +89,9 @@ export default function TestPanel({
   const finished = tried?.tests === tests && found?.steps.length === steps.length;
   const failed = found !== undefined && countFailures(found) > 0;
   const unsaved = steps.some((step) => step["expect"] === undefined);
+  const failing = response?.tests.flatMap((test, number) => (countFailures(test) > 0 ? number : [])) ?? [];
+  const execution = last?.why?.execution;
+  const stage = execution?.status === Status.ACTIVE ? execution.stage : undefined;
 
   const scroll = useScrollToNewStep(steps.length, finished);
 
@@ -97,26 +104,29 @@ export default function TestPanel({
     <section className={style.try} aria-label="Test">
       <div className={style.head}>
         <h2>Test</h2>
-        {trials?.map(({ name }, number) => {
-          const result = response?.tests[number];
-          return (
-            <button
-              key={`${number} ${name}`}
-              type="button"
-              className={style.who}
-              aria-pressed={number === index}
-              onClick={() => show(number + 1)}
-            >
-              {result && countFailures(result) > 0 && (
-                <span data-tone="bad">
-                  <Icon name="cross" size={12} />
-                  <ScreenReaderText>Fails: </ScreenReaderText>
-                </span>
-              )}
-              <span>{name}</span>
-            </button>
-          );
-        })}
+        <div className={style.tests}>
+          {trials?.map(({ name }, number) => {
+            const result = response?.tests[number];
+            return (
+              <button
+                key={`${number} ${name}`}
+                type="button"
+                className={style.who}
+                title={name}
+                aria-pressed={number === index}
+                onClick={() => show(number + 1)}
+              >
+                {result && countFailures(result) > 0 && (
+                  <span data-tone="bad">
+                    <Icon name="cross" size={12} />
+                    <ScreenReaderText>Fails: </ScreenReaderText>
+                  </span>
+                )}
+                <span>{name}</span>
+              </button>
+            );
+          })}
+        </div>
         <Button small look="quiet" onClick={addCustomer} disabled={!trials}>
           <Icon name="plus" size={14} /> Add customer
         </Button>
@@ -127,7 +137,7 @@ export default function TestPanel({
             disabled={!finished || !response?.asTest || (!unsaved && !failed)}
             onClick={() => change(acceptActualResults(tests, response?.asTest ?? "", index))}
           >
-            {failed && !unsaved ? "Accept new results" : unsaved ? "Save as test" : "Saved as test"}
+            {failed ? "Accept new results" : unsaved ? "Save as test" : "Saved as test"}
           </Button>
         )}
         <Button small look="quiet" aria-pressed={asCode} onClick={() => setAsCode(!asCode)}>
@@ -176,7 +186,23 @@ export default function TestPanel({
                 />
               ))}
             </ol>
-            {last?.why && <p className={style.note}>{titles.within(summariseExecution(last.why, journey, clock))}</p>}
+            {last?.why && (
+              <p className={style.note}>{withSignalTitles(summariseExecution(last.why, journey, clock), titles)}</p>
+            )}
+            {failed && (
+              <p className={style.note}>
+                The journey no longer does what this test recorded. If you meant to change it, accept the new results.{" "}
+                {failing.length > 1 && (
+                  <Button
+                    small
+                    disabled={!finished || !response?.asTest}
+                    onClick={() => change(acceptAllActualResults(tests, response?.asTest ?? "", failing))}
+                  >
+                    Accept for all {failing.length} failing tests
+                  </Button>
+                )}
+              </p>
+            )}
           </>
         ) : (
           <div className={style.note}>
@@ -209,8 +235,9 @@ export default function TestPanel({
           clock={clock}
           journey={journey}
           choices={onlyTypes(choices)}
+          activities={stage === undefined ? [] : [...readEmailActivities(value).values()]}
           signalTitle={titleOf}
-          complete={(type, data) => withSampleData({ journey, value }, received, type, data, wording.vocabulary)}
+          complete={(type, data) => withSampleData({ journey, value, stage }, received, type, data, wording.vocabulary)}
           add={(step) => change(withStep(tests, index, step))}
         />
       )}

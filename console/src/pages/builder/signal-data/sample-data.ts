@@ -1,10 +1,12 @@
 // Data for the signals of a test, so that the journey finds its key and the fields that its steps use.
-import { type Journey, type Value, type ValueMap, isMap } from "../../../document";
-import { isNumber, parseCondition } from "../../../document/condition";
+import { type Journey, type Value, type ValueMap, isMap, textOf, toStringList, valueAt } from "../../../document";
+import { type FieldCondition, isNumber, parseCondition } from "../../../document/condition";
 import { dataPathOf, pathsBelow } from "../../../document/field-paths";
+import { readSelection } from "../../../document/wording/events";
+import { meantFieldAlias, withMeantAliases } from "../../../document/wording/fields";
 import { type Term, conditionForType, valueForType } from "../../../document/wording/logic";
 import { type BusinessEvent, type Meanings, noMeanings } from "../../../document/wording/vocabulary";
-import { eventsOfRules, meantFieldsOf } from "./meant-fields";
+import { eventsOfRules, meantFieldsOf, readItemPaths } from "./meant-fields";
 import { type KeptField, readKeptFields } from "./kept-fields";
 import {
   type FieldsBySignal,
@@ -52,15 +54,21 @@ function sampleOfKept({ path, items, isAmount }: KeptField, field: ReceivedField
 
 type Sample = readonly [path: string, value: Value];
 
-/** Values that make a condition true, as far as it consists of simple tests. */
-function samplesOfCondition(term: Term): Sample[] {
+/** The simple tests of a condition that a sample should pass. Of alternatives, the first is enough. */
+function rowsToPass(term: Term): FieldCondition[] {
   if (typeof term === "boolean") return [];
-  if (typeof term === "object")
-    return (term.match === "all" ? term.items : term.items.slice(0, 1)).flatMap(samplesOfCondition);
+  if (typeof term === "object") return (term.match === "all" ? term.items : term.items.slice(0, 1)).flatMap(rowsToPass);
 
   const [row] = parseCondition(term).items;
-  const path = row?.kind === "row" ? dataPathOf(row.field) : undefined;
-  if (row?.kind !== "row" || path === undefined) return [];
+  return row?.kind === "row" ? [row] : [];
+}
+
+/** A value that passes a test of a field in the data. */
+function samplesOfRow(row: FieldCondition): Sample[] {
+  const path = dataPathOf(row.field);
+  if (path === undefined) return [];
+  if (["starts", "ends", "contains"].includes(row.operator)) return [[path, row.value]];
+
   const [first = ""] = row.value.split(", ");
   if (row.operator === "is" || row.operator === "in")
     return [[path, isNumber(first) && !row.asText ? Number(first) : first]];
@@ -79,16 +87,49 @@ const samplesByKind: Partial<Record<string, Value>> = {
 };
 
 /** A list with one item, for an expression that maps over it. */
-function sampleOfItems(expression: string): Sample[] {
-  const [list] = pathsBelow("signal.data", expression);
-  const item = /\.map\((\w+),/.exec(expression)?.[1];
-  if (list === undefined || item === undefined) return [];
+function sampleOfItems(expression: string, name?: string): Sample[] {
+  const items = readItemPaths(expression);
+  if (!items) return [];
 
-  const values = pathsBelow(item, expression).map((path): Sample => [
+  const named = name === undefined ? [] : items.names.map((path): Sample => [path, name]);
+  const values = items.fields.map((path): Sample => [
     path,
     /quantity/.test(path) ? 2 : /price|total|amount/.test(path) ? 60 : receivedFieldTitle(path),
   ]);
-  return [[list, [withDefaults({}, values)]]];
+  return [[items.list, [withDefaults({}, [...named, ...values])]]];
+}
+
+/** Data that passes a test of a field that the event computes, such as its total or its products. */
+function samplesOfMeantRow({ field, operator, value }: FieldCondition, event: BusinessEvent, type: string): Sample[] {
+  const [, source] = Object.entries(event.fields).find(([name, one]) => meantFieldAlias(name, one) === field) ?? [];
+  if (source === undefined || source === field) return [];
+  if (operator === "includes") return sampleOfItems(valueForType(event.fields["items"] ?? "", type), value);
+
+  const expression = valueForType(source, type);
+  const [path] = pathsBelow("signal.data", expression);
+  const limit = Number(value);
+  const amounts: Partial<Record<string, number>> = {
+    is: limit,
+    at_least: limit,
+    at_most: limit,
+    greater: limit + 20,
+    less: limit / 2,
+  };
+  const amount = amounts[operator];
+  if (path === undefined || amount === undefined || !isNumber(value)) return [];
+  // An expression that divides reads cents.
+  return [[path, expression.includes(" / ") ? Math.round(amount * 100) : amount]];
+}
+
+/** Data that passes the filter of a rule. The server suggests values only for plain comparisons of the data. */
+function samplesOfFilter(rule: Value | undefined, type: string, meanings: Meanings) {
+  const types = toStringList(valueAt(rule, ["on"]));
+  const { events, filter } = readSelection(types, textOf(valueAt(rule, ["where"])), meanings.events);
+  const rows = rowsToPass(conditionForType(withMeantAliases(filter, events), type));
+  return {
+    plain: rows.flatMap(samplesOfRow),
+    computed: events.flatMap((event) => rows.flatMap((row) => samplesOfMeantRow(row, event, type))),
+  };
 }
 
 /** Data with which a signal is the event, and has all of its fields. */
@@ -96,18 +137,22 @@ function samplesOfEvent(event: BusinessEvent, type: string, meanings: Meanings, 
   const ofFields = meantFieldsOf([event], meanings).flatMap(({ name, kind }) => {
     const expression = valueForType(event.fields[name] ?? "", type);
     if (kind === "items") return sampleOfItems(expression);
+    if (kind === "names") return [];
 
     return pathsBelow("signal.data", expression).map((path): Sample => {
       const general = sampleValue(path, findByPath(received.get(type), path));
       return [path, /currency/i.test(path) ? general : (samplesByKind[kind] ?? general)];
     });
   });
-  return [...samplesOfCondition(conditionForType(event.condition, type)), ...ofFields];
+  return [...rowsToPass(conditionForType(event.condition, type)).flatMap(samplesOfRow), ...ofFields];
 }
 
-/** Adds to `data` what the journey reads from a signal of this type. All its signals are about the same record. */
+/**
+ * Adds to `data` what the journey reads from a signal of this type. All its signals are about the same record. The signal
+ * passes the filter of a transition of `stage`, where the test customer is, or else that of an entry trigger.
+ */
 export function withSampleData(
-  { journey, value: root }: { journey: Journey; value: Value },
+  { journey, value: root, stage }: { journey: Journey; value: Value; stage?: string },
   received: FieldsBySignal,
   type: string,
   data: ValueMap,
@@ -119,9 +164,15 @@ export function withSampleData(
     .map((field) => [field.path, sampleOfKept(field, findByPath(received.get(type), field.path))] as const);
   const key: Sample[] = keyPath && !keyPath.startsWith("(") ? [[keyPath, SAMPLE_RECORD_ID]] : [];
 
-  const ways = journey.stages.flatMap((stage) => stage.ways);
+  const ways = journey.stages.flatMap((one) => one.ways);
   const rules = [...journey.entry, ...ways, ...journey.exit].map(({ path }) => path);
   const events = eventsOfRules(root, rules, meanings).filter(({ on }) => on.includes(type));
   const meant = events.slice(0, 1).flatMap((event) => samplesOfEvent(event, type, meanings, received));
-  return withDefaults(data, [...key, ...meant, ...kept]);
+
+  const awaited = journey.stages.find(({ name }) => name === stage)?.ways ?? [];
+  const rule = [...awaited, ...journey.entry].find(({ signals }) => signals.includes(type));
+  const { plain, computed } = samplesOfFilter(rule && valueAt(root, rule.path), type, meanings);
+  // The server's suggestion may only make the signal its event, as an amount over zero makes it a payment.
+  const passing = { ...data, ...withDefaults({}, computed) };
+  return withDefaults(passing, [...plain, ...key, ...meant, ...kept]);
 }
