@@ -118,7 +118,9 @@ function TemplateWorkbench({
       keep(undefined);
       void refreshAll();
       const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
-      announce(`${humaniseId(kind)} ${request.name} saved${caveat}`);
+      // Its author has never seen a generated name.
+      const subject = isUnnamed ? "Email" : `${humaniseId(kind)} ${request.name}`;
+      announce(`${subject} saved${caveat}`);
       onSaved?.(request.name, request.text);
     } else if (isUnnamed) {
       throw new OperationError(clientSideError("Someone has just used this email’s name", "Save it again."));

@@ -4,7 +4,7 @@ import { openBusiness, workspace } from "../businesses/support/business";
 import { HOUR, DAY } from "../businesses/support/calendar";
 import { connectShopify } from "../businesses/support/connection";
 import { expectPlainWords } from "../businesses/support/plain-words";
-import { type Order, orderBody, refundBody } from "../businesses/support/shopify";
+import { type Line, type Order, orderBody, refundBody } from "../businesses/support/shopify";
 import { blankCanvas, button, chooseOption, field, fillField, group, startPlainEmail } from "../support/canvas";
 import { pickSuggestion } from "../support/picker";
 import { saveScreenshot } from "../support/screens";
@@ -70,5 +70,68 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await send("refunds/create", refundBody(refunded, 300, calendar.now()));
   await calendar.advanceBy(DAY + HOUR);
   expect(business.inbox().map(({ to, subject }) => [to, subject])).toEqual([[ann.email, "Thank you for £150.00"]]);
+  await user.leave();
+});
+
+test("a shop sends a guide for one product, and reminds those who did not click it", { tags: ["slow"] }, async () => {
+  const business = await openBusiness(fern);
+  const { calendar, server } = business;
+  const send = await connectShopify(business);
+
+  const { user, page, panel, block } = await blankCanvas(workspace, { base: server.page });
+  await fillField(panel, "Name", "Fern care");
+  await pickSuggestion(field(panel, "Signal"), /^Places an order in Shopify/);
+  const filter = group(panel, "Signal filter");
+  await button(filter, "Add condition").click();
+  await chooseOption(filter, "Field", "Products");
+  await fillField(filter, "Value", "Boston fern");
+  await user.sees("Places an order in Shopify, if the order includes Boston fern");
+
+  await block("Email").click();
+  await button(panel, "Design an email…").click();
+  await page.getByRole("dialog").getByRole("textbox", { name: "Subject" }).click();
+  await user.type("Fern guide");
+  await button(page, "Save email").click();
+  await user.sees("Email saved");
+  await block("Wait").click();
+  await fillField(panel, "Wait", "2");
+  await block("Branch").click();
+  await button(panel, "Add email activity").click();
+  await chooseOption(panel, "Email activity", "Did not click");
+  await chooseOption(panel, "Email", "the email “Fern guide”");
+  await user.sees("Did they not click the email “Fern guide”?");
+  await saveScreenshot(user, "branch-on-click");
+  await block("Email").click();
+  await startPlainEmail(panel, "Did you miss it?");
+  await fillField(panel, "Message", "Here is the guide again.");
+
+  await button(page, "Test").click();
+  const tests = page.getByRole("region", { name: "Test", exact: true });
+  await button(tests, "Send Order created").click();
+  await button(tests, "Clicked “Fern guide”").click();
+  await button(tests, "Skip ahead 2 days").click();
+  await tests.getByText(/^Ended in/).waitFor();
+  await saveScreenshot(user, "test-with-click");
+  expect(await tests.getByText(/Send email/).allInnerTexts()).toEqual([expect.stringContaining("“Fern guide”")]);
+
+  await button(page, "Publish…").click();
+  await page.getByRole("dialog").getByText("Tracking is off, so no new email counts as clicked.").waitFor();
+  await button(page.getByRole("dialog"), "Publish").click();
+  await user.sees("Version 1 is live");
+  expect(user.errors).toEqual([]);
+
+  const ann = { id: 1, email: "ann@example.com", firstName: "Ann" };
+  const bo = { id: 2, email: "bo@example.com", firstName: "Bo" };
+  const pot: Line = ["Clay pot", null, 1, 12];
+  const orders: Order[] = [
+    { number: 1, buyer: ann, lines: [pot, ["Boston fern", "Small", 1, 24]], placedAt: calendar.now() },
+    { number: 2, buyer: bo, lines: [pot], placedAt: calendar.now() },
+  ];
+  for (const order of orders) await send("orders/create", orderBody(order, calendar.now()));
+  await calendar.advanceBy(2 * DAY + HOUR);
+  expect(business.inbox().map(({ to, subject }) => [to, subject])).toEqual([
+    [ann.email, "Fern guide"],
+    [ann.email, "Did you miss it?"],
+  ]);
   await user.leave();
 });

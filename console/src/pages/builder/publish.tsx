@@ -328,7 +328,7 @@ export default function PublishDialog({
       {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <LoadingSkeleton />)}
       {plan?.valid && first && <JourneyOutline journey={journey} wording={wording} />}
       {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
-        <p>Customers who have finished can enter again. To allow it only once, change Re-entry in Journey settings.</p>
+        <p>Customers who have finished can enter again. To allow it only once, change How often in Journey settings.</p>
       )}
       {plan?.valid && first && !journey.goal && !journey.goalSignals && !canConvert(journey) && (
         <p>It will show no conversion rate until you say what counts as success, in Journey settings.</p>

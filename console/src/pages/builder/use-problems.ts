@@ -19,6 +19,7 @@ import { findStarterEmail } from "../../email/designs/starter-emails";
 import { unseenSignalType } from "../../api/core/legacy";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
+import { rewordProblem } from "./plain-problems";
 import { checkEmailActivity } from "./signal-data/email-activity";
 import { checkRecordKey } from "./signal-data/record-key";
 import { type SignalDataContext, checkSignalFields } from "./signal-data/sync";
@@ -167,7 +168,11 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     if (problem.code === Problem_Code.MISSING_TEMPLATE && findStarterEmail(textOf(valueAt(value, place.path))))
       return [];
     const span = line === 0 ? undefined : wordAt(text, line, column);
-    return [locateProblem(text, { ...place, ...span, message, help, warning, blank: false }, index)];
+    const reworded = journey && rewordProblem(message, place.path, journey);
+    const inCode = place.inCode && !reworded?.path;
+    return [
+      locateProblem(text, { ...place, ...span, message, help, ...reworded, inCode, warning, blank: false }, index),
+    ];
   });
 }
 

@@ -98,7 +98,7 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
         <TextValueField
           path={[...path, "to"]}
           label="To"
-          placeholder={recipient === "colleague" ? "{{ customer.owner_email }}" : CUSTOMER_ADDRESS}
+          placeholder={recipient === "colleague" ? "colleague@example.com" : CUSTOMER_ADDRESS}
         />
       )}
     </>
