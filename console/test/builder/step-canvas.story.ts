@@ -217,8 +217,11 @@ test("a live journey shows each step's results, and each figure opens its people
     ["1 sent: Still thinking?", ["bo"]],
   ];
   for (const [name, expected] of people) {
-    const isLink = (await page.getByRole("link", { name, exact: true }).count()) > 0;
-    await page.getByRole(isLink ? "link" : "button", { name, exact: true }).click();
+    const link = page.getByRole("link", { name, exact: true });
+    const figure = link.or(page.getByRole("button", { name, exact: true }));
+    await figure.waitFor();
+    const isLink = await link.isVisible();
+    await figure.click();
     const rows = (isLink ? page.locator("main") : page.getByRole("dialog")).locator("tbody tr");
     const names = async () => (await rows.allInnerTexts()).map((row) => /(\w+)@example/.exec(row)?.[1]).toSorted();
     await expect.poll(names, { message: String(name) }).toEqual(expected);
