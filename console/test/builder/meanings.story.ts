@@ -31,7 +31,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await chooseOption(filter, "Field", "Total");
   await chooseOption(filter, "Operator", "is greater than");
   await fillField(filter, "Value", "100");
-  await user.sees("Only if the order’s total is over 100");
+  await user.sees("Places an order in Shopify, if the order’s total is over 100");
   await chooseOption(panel, "How often", "Once per order");
   await saveScreenshot(user, "trigger-by-meaning");
 
@@ -46,6 +46,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
 
   await block("Wait").click();
   await fillField(panel, "Wait", "1");
+  await user.sees("Only if the order’s total is over 100");
   await block("Email").click();
   await startPlainEmail(panel, "Thank you for");
   await field(panel, "Subject").press("End");
