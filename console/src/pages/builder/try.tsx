@@ -198,7 +198,7 @@ export default function TestPanel({
                     disabled={!finished || !response?.asTest}
                     onClick={() => change(acceptAllActualResults(tests, response?.asTest ?? "", failing))}
                   >
-                    Accept for all {failing.length} failing tests
+                    Accept for the {failing.length} failing tests
                   </Button>
                 )}
               </p>
