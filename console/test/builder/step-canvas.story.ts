@@ -196,8 +196,11 @@ test("a live journey shows each step's results, and each figure opens its people
   await sendTo("day.passed", "ann", "bo", "cy");
   await sendTo("order.placed", "flo");
   const report = () => api.journeys.report({ workspace, journey: "checkout" });
-  const settled = async () => (await report()).messages.reduce((sum, { sent, skipped }) => sum + sent + skipped, 0n);
-  await expect.poll(settled).toBe(7n);
+  const outcomes = async () =>
+    (await report()).messages.map(({ label, sent, skipped }) => `${label}: ${sent} sent, ${skipped} skipped`);
+  await expect
+    .poll(outcomes)
+    .toEqual(["basket: 3 sent, 1 skipped", "offer: 1 sent, 0 skipped", "question: 1 sent, 1 skipped"]);
 
   await page.reload();
   await group(page, "Results").getByText("17% converted (1 of 6)").waitFor();
