@@ -31,6 +31,21 @@ const StepIcon = ({ name }: { name: IconName }) => (
   </div>
 );
 
+const MAX_OPEN_TRIGGER_NOTES = 2;
+
+/** A trigger with many notes folds them away, so that its event and its exits stand out. */
+function Notes({ step, notes }: { step: FlowStep; notes: readonly string[] }) {
+  const lines = notes.map((note) => <p key={note}>{note}</p>);
+  if (step.kind !== "trigger" || notes.length <= MAX_OPEN_TRIGGER_NOTES) return lines;
+
+  return (
+    <details className={style.conditions}>
+      <summary>{notes.length} conditions</summary>
+      {lines}
+    </details>
+  );
+}
+
 interface CardProps {
   step: FlowStep;
   picture: ReactNode;
@@ -54,9 +69,7 @@ function Card({ step, picture, timing, details, children }: CardProps) {
             {caption && <small>{caption} </small>}
             {title}
           </StepButton>
-          {notes.map((note) => (
-            <p key={note}>{note}</p>
-          ))}
+          <Notes step={step} notes={notes} />
           {details}
         </div>
       </div>

@@ -27,6 +27,9 @@ function findDrawingFaults(canvas: HTMLElement): string[] {
     const parent = texts.currentNode.parentElement;
     const card = parent?.closest("[data-kind], [data-box]")?.getBoundingClientRect();
     if (!parent || !card || parent.closest("[title]") || texts.currentNode.textContent?.trim() === "") continue;
+    const isFoldedAway = parent.matches("details:not([open]) > p");
+    if (isFoldedAway) continue;
+
     const range = document.createRange();
     range.selectNode(texts.currentNode);
     const { left, right, top, bottom } = range.getBoundingClientRect();
