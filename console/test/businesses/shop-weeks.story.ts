@@ -287,9 +287,7 @@ test("a Shopify shop's customers get exactly the right emails", { tags: ["slow"]
     // The guest's checkout has only a shipping address, which does not say who she is.
     expect(text).toContain(`Hi ${id === undefined ? "there" : firstName},`);
   }
-  expect(emailsTo(shop, "eve")[0]?.text).toMatch(
-    /2 × Boston fern.*1 × Clay pot.*Total\s+May include delivery, tax and discounts\s+£44\.50/s,
-  );
+  expect(emailsTo(shop, "eve")[0]?.text).toMatch(/2 × Boston fern.*1 × Clay pot.*Checkout total\s+£44\.50/s);
   expect(emailsTo(shop, "fay", "checkout1")[1]?.text).toMatch(/^(?!.*(?:Boston|seeds)).*Brass mister/s);
   expect(emailsTo(shop, "max")[0]?.text).toMatch(/Order #1006.*Brass mister/s);
   expect(emailsTo(shop, "max")[0]?.html).toContain(reviewLink);
