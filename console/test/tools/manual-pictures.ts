@@ -13,7 +13,7 @@ import { binary, consoleDirectory, type Sojourn, startDemo, startSojourn } from 
 import { User } from "../support/user";
 
 const docs = join(consoleDirectory, "..", "docs");
-const maxBytes = 85_000;
+const maxBytes = 92_000;
 const margin = 12;
 
 // Text without subpixel colours compresses better, and survives scaling.
