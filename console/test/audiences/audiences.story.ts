@@ -374,7 +374,7 @@ test("a birthday journey emails customers on their birthday in their own time zo
   await chooseOption(panel, "Trigger", "On a date");
   await fillField(panel, "Date attribute", "birthday");
   await addEmail(canvas, "Birthday");
-  await user.button("Every year on the date in “birthday” at 09:00, up to 100 a day").click();
+  await user.button("Every year on their birthday at 09:00, up to 100 a day").click();
   await checkAccessibility(user, "builder-date");
   // Without a time of day a date keeps its own, so the test need not wait until 9:00.
   await fillField(panel, "Time of day", "");
