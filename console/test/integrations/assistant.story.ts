@@ -96,7 +96,7 @@ test(
     const link = new URL(saved.slice(saved.indexOf("http")));
     expect(link.origin).toBe(new URL(sojourn.page).origin);
     await user.open(link.href.slice(link.origin.length));
-    await user.sees("Waiting for the order");
+    await user.button("Email Your cart").waitFor();
     await user.click(user.button("Publish…"));
     await user.page.getByRole("dialog").getByText("1 test passes").waitFor();
     await user.click(user.button(/^Publish$/));
