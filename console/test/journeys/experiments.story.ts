@@ -134,10 +134,11 @@ test("an experiment's winning group is not recommended if it earns less revenue"
   await publish(api, trialJourney.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);
   const steps = (type: string, count: number, data = {}) =>
     Array.from({ length: count }, (_, number) => ({ who: `c${number}@example.com`, type, data }));
-  await send(api, steps("trial.started", 320), workspace);
-  await send(api, [...steps("coupon.used", 200), ...steps("order.paid", 30, { amount: 10 })], workspace);
+  // The groups differ in each run, so there must be enough customers for any split to give a clear lead.
+  await send(api, steps("trial.started", 640), workspace);
+  await send(api, [...steps("coupon.used", 400), ...steps("order.paid", 60, { amount: 10 })], workspace);
   const stages = await Promise.all(
-    steps("", 60).map(async ({ who }) => {
+    steps("", 120).map(async ({ who }) => {
       const execution = { workspace, journey: "trial", customer: { name: "email", value: who } };
       return { who, stage: (await api.executions.get({ execution })).execution?.stage };
     }),
