@@ -122,7 +122,8 @@ fn check_cases(part: &str, body_of: impl Fn(&str, &Json) -> Json) {
             let meanings = application.meanings_of(copy.as_ref().unwrap_or(&event.signal));
             let expected = case["means"].as_object().cloned().unwrap_or_default();
 
-            let (customer, profile) = (describe_customer(&event), describe_profile(&event));
+            let customer = describe_customer(&event);
+            let profile = describe_profile(&event);
             let is_right = event.notes.is_empty()
                 && case["customer"] == customer
                 && case["profile"].as_str().unwrap_or_default() == profile

@@ -237,7 +237,8 @@ async fn write(args: &WriteArgs, global: &GlobalOpts, output: &mut Output) -> Re
 
     let names = Vec::from_iter(paths.iter().map(|path| path.display().to_string()));
     if output.json() {
-        let (omitted, warnings) = (&journey.omitted, &journey.warnings);
+        let omitted = &journey.omitted;
+        let warnings = &journey.warnings;
         output.value(&json!({ "files": names, "omitted": omitted, "warnings": warnings }));
     } else {
         output.data(names.join("\n"));
