@@ -333,6 +333,10 @@ pub enum Feature {
     ListAnswers,
     /// `profile` and `unescape` in a hook document, and the alert about a hook's opt-outs.
     HookProfiles,
+    /// `replies` in a hook document, and replies in message records.
+    Replies,
+    /// Re-evaluating an execution's conditions after a signal whose type alone changes consent.
+    ConsentWake,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
     /// A signal's `backfill`, with which a shop's past orders are imported.
@@ -528,6 +532,8 @@ impl Feature {
             Feature::CatchUpAfterResults => (12, "catching up after an action's result"),
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::HookProfiles => (12, "`profile` or `unescape` in a hook document"),
+            Feature::Replies => (12, "replies to emails"),
+            Feature::ConsentWake => (12, "waking executions after a change of consent"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),

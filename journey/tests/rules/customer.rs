@@ -283,3 +283,26 @@ fn customer_changes_during_a_hold_apply_on_resume() {
         ],
     );
 }
+
+#[test]
+fn a_signal_whose_type_changes_consent_wakes_conditions_from_feature_level_12() {
+    let cases = [
+        ("email.unsubscribed", "email.subscribed", "customer.unsubscribed == false"),
+        ("email.subscribed", "email.unsubscribed", "customer.unsubscribed"),
+        ("email.tracking.declined", "email.tracking.agreed", "customer.email_tracking_consent"),
+    ];
+    for (first, second, condition) in cases {
+        let journey = format!(
+            "journey: consent\nentry: [{{ on: a.start }}]\nstages:\n\
+             - {{ stage: one, transitions: [{{ to: done, when: '{condition}' }}] }}\n\
+             - {{ stage: done, end: done }}"
+        );
+        for (level, expected) in [(11, "unmatched"), (12, "moved one -> done")] {
+            let mut world = World::new(&[&journey]);
+            world.simulation.set_level(level);
+            world.step("0s", "a.start");
+            assert_eq!(world.step("1h", first).0, "unmatched", "{first}");
+            assert_eq!(world.step("2h", second).0, expected, "{second} at level {level}");
+        }
+    }
+}

@@ -153,6 +153,12 @@ pub(crate) fn may_change_consent(signal: &Signal) -> bool {
         || signal.kind == SUBSCRIBED_SIGNAL
 }
 
+/// Whether a signal of this type can set the attributes of consent or tracking without having any.
+pub(crate) fn is_consent_signal_type(kind: &str) -> bool {
+    [UNSUBSCRIBED_SIGNAL, SUBSCRIBED_SIGNAL, CONFIRMED_SIGNAL].contains(&kind)
+        || super::tracking::choice_of_signal_type(kind).is_some()
+}
+
 /// Adds to `change` what a signal says about consent. Returns a remark for each part of the signal
 /// that was ignored.
 pub(crate) fn apply_consent_signal(

@@ -87,7 +87,8 @@ pub(crate) fn decide_and_catch_up(
     // Imported history never catches up, even if it was queued during a hold.
     let is_imported = signal.is_some_and(|signal| signal.history)
         || decided.0.iter().any(|event| event.at != moment.at);
-    let changes_customer = signal.is_some_and(|signal| may_change_customer(compiled, signal));
+    let changes_customer =
+        signal.is_some_and(|signal| may_change_customer(compiled, signal, moment.level));
     let start = catch_up.catch_up_start(cause, changes_customer, &decided.0);
     let scope = if state.awaits_catch_up() {
         let after = Vec::from_iter(start.filter(|_| origin.is_some()));

@@ -36,9 +36,9 @@ impl ResendPeriod {
 }
 
 /// Whether a signal can move a running execution, or change a value that it reads.
-fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal) -> bool {
+fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal, level: u32) -> bool {
     compiled.uses_signal_type(&signal.kind)
-        || may_change_customer(compiled, signal)
+        || may_change_customer(compiled, signal, level)
         || compiled.variables.iter().any(|variable| variable.accepts(Some(signal)))
         || compiled.exit.iter().any(|exit| exit.tests_every_signal())
 }
@@ -108,7 +108,7 @@ impl CatchUpWindow {
             }
             (Some(state), _) if moment.waited || state.has_queued_inputs() => return None,
             (Some(_), Some(TurnInput::Signal(sent)))
-                if !may_affect_execution(compiled, sent.signal) =>
+                if !may_affect_execution(compiled, sent.signal, moment.level) =>
             {
                 return None;
             }

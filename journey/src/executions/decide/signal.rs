@@ -3,7 +3,7 @@
 
 use super::{DecisionBuilder, EvaluationFailed, JourneyGate};
 use crate::customers::broadcast;
-use crate::customers::contact::{EMAIL_CHANNEL, unconfirmed};
+use crate::customers::contact::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::plan::SIGNAL_DROPPED_REASON;
 use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
@@ -43,7 +43,7 @@ impl DecisionBuilder<'_> {
         if self.refuse_if_before_start(signal) {
             // The signal's attributes were still applied to the customer, so conditions must be
             // re-evaluated after the import.
-            if may_change_customer(self.compiled, signal) {
+            if may_change_customer(self.compiled, signal, self.level) {
                 self.set_wake_marker();
             }
             return;
@@ -106,7 +106,7 @@ impl DecisionBuilder<'_> {
         // import ends.
         self.has_untested_values = self.take_wake_marker()
             || (self.compiled.wakes_on_customer
-                && may_change_customer(self.compiled, signal)
+                && may_change_customer(self.compiled, signal, self.level)
                 && !self.state.awaits_wake());
 
         if let Some(reason) = self.stale_reason(signal) {
@@ -580,9 +580,11 @@ impl DecisionBuilder<'_> {
 }
 
 /// Whether a signal may change what the journey knows about its customer: it has attributes or
-/// further identifiers, or the journey asks whether it has happened.
-pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -> bool {
+/// further identifiers, the journey asks whether it has happened, or its type changes consent.
+pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal, level: u32) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)
+        || (consent::is_consent_signal_type(&signal.kind)
+            && Feature::ConsentWake.is_available_at(level))
 }

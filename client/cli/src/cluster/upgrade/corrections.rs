@@ -31,6 +31,7 @@ pub(super) const PREVIOUS_FEATURE_LEVEL: u32 = 11;
 pub(super) enum Correction {
     UnconfirmedSignUps,
     LastTopic,
+    ConsentSignals,
     SameSecond,
     AwaitedActions,
     Totals,
@@ -79,6 +80,7 @@ impl Correction {
             Self::MergedRepeats => "merged_repeats",
             Self::UnconfirmedSignUps => "unconfirmed_sign_ups",
             Self::LastTopic => "last_topic",
+            Self::ConsentSignals => "consent_signals",
         }
     }
 
@@ -148,6 +150,10 @@ impl Correction {
                 "After --finish, people whom a form created get no broadcasts until they confirm \
                  or you record their consent, even after an order or an update from a CRM."
             }
+            Self::ConsentSignals => {
+                "After --finish, conditions on `customer.unsubscribed` are checked as soon as a \
+                 customer subscribes or opts out, even if the signal has no attributes."
+            }
             Self::LastTopic => {
                 "After --finish, people whose only consent is that they confirmed some topics get \
                  no broadcasts once they have left all of them."
@@ -175,6 +181,7 @@ pub(super) fn corrections_for_journey(
     let mut entry_types = journey.entry.iter().flat_map(|rule| &rule.on);
     let catches_up = journey.reorder_within.is_some();
     applicable_corrections(&[
+        (Correction::ConsentSignals, journey.wakes_on_customer && reads_consent(text)),
         (Correction::SameSecond, catches_up),
         (Correction::AwaitedActions, catches_up && awaits_action_result(journey)),
         (Correction::Totals, catches_up && uses_entry_type_during_run(journey)),
@@ -185,6 +192,10 @@ pub(super) fn corrections_for_journey(
         (Correction::EnrolledOptOuts, entry_types.any(|kind| kind == "email.subscribed")),
         neutral_ends,
     ])
+}
+
+fn reads_consent(text: &str) -> bool {
+    ["customer.unsubscribed", "customer.resubscribed_at"].iter().any(|name| text.contains(name))
 }
 
 fn awaits_action_result(journey: &CompiledJourney) -> bool {

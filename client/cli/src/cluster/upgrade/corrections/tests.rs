@@ -21,6 +21,8 @@ fn only_exit_rules_that_behave_differently_after_the_upgrade_are_reported() {
         ("{ when: signal.data.lost == true }", vec![ExitRules]),
         ("{ on: crm.updated, when: signal.data.lost == true }", vec![]),
         ("{ when: customer.lost == true }", vec![]),
+        ("{ when: customer.unsubscribed }", vec![ConsentSignals]),
+        ("{ on: crm.updated, when: customer.unsubscribed }", vec![]),
         ("{ joins: buyers }", vec![QuietChanges]),
         ("{ leaves: leads }", vec![]),
         ("{ on: crm.closed, outcome: neutral }", vec![NeutralEnds]),
