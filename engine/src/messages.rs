@@ -70,6 +70,7 @@ pub(crate) fn type_of(event: &MessageEvent) -> &'static str {
         Kind::Bounced | Kind::BouncedLater => "message.bounced",
         Kind::Opened => "message.opened",
         Kind::Clicked | Kind::LinkFollowed => "message.clicked",
+        Kind::Replied => "message.replied",
         Kind::Complained => "message.complained",
         Kind::Unsubscribed => "message.unsubscribed",
     }
@@ -306,6 +307,11 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
                 record.clicked_links.push(link);
             }
             return;
+        }
+        Kind::Replied if record.replied_at.is_some() => return,
+        Kind::Replied => {
+            record.replied_at = Some(event.time);
+            record.reply_subject.clone_from(&event.reply_subject);
         }
         Kind::Complained => first(&mut record.complained_at),
         Kind::Unsubscribed => first(&mut record.unsubscribed_at),

@@ -33,7 +33,7 @@ pub struct RecipientsArgs {
 #[derive(Debug, clap::Args)]
 struct MessageFilterArgs {
     /// Only messages with this result
-    #[arg(long, value_name = "RESULT", value_parser = ["waiting", "skipped", "sent", "failed", "bounced", "opened", "clicked", "complained", "unsubscribed"])]
+    #[arg(long, value_name = "RESULT", value_parser = ["waiting", "skipped", "sent", "failed", "bounced", "opened", "clicked", "replied", "complained", "unsubscribed"])]
     only: Option<String>,
     /// Maximum number of results; 0 means no limit
     #[arg(long, default_value_t = 100, value_name = "N")]
@@ -124,6 +124,7 @@ fn result_text(message: &MessageRecord) -> String {
     for (word, time) in [
         (", opened", message.opened_at),
         (", clicked", message.clicked_at),
+        (", replied", message.replied_at),
         (", complained", message.complained_at),
         (", unsubscribed", message.unsubscribed_at),
     ] {
@@ -167,6 +168,8 @@ fn to_json(message: &MessageRecord) -> serde_json::Value {
         "clicked_at": json::time_to_json(message.clicked_at),
         "clicked_links": links,
         "untracked": message.untracked,
+        "replied_at": json::time_to_json(message.replied_at),
+        "reply_subject": message.reply_subject,
         "complained_at": json::time_to_json(message.complained_at),
         "unsubscribed_at": json::time_to_json(message.unsubscribed_at),
     })

@@ -194,6 +194,7 @@ impl<'a> Recipients<'a> {
             let reactions = [
                 message.opened_at,
                 message.clicked_at,
+                message.replied_at,
                 message.complained_at,
                 message.unsubscribed_at,
             ];

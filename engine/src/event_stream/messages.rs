@@ -23,13 +23,14 @@ const SUBSCRIBED: &str = "consent.subscribed";
 const TOPICS_CHANGED: &str = "consent.topics_changed";
 
 /// The opt-in event types, which a stream receives only if it lists them.
-pub const MESSAGE_TYPES: [&str; 13] = [
+pub const MESSAGE_TYPES: [&str; 14] = [
     "message.sent",
     "message.skipped",
     "message.failed",
     "message.bounced",
     "message.opened",
     "message.clicked",
+    "message.replied",
     "message.complained",
     "message.unsubscribed",
     UNSUBSCRIBED,

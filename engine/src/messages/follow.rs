@@ -22,7 +22,7 @@ use sojourn_journey::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::reason::{SkipCode, changed_recipient};
-use sojourn_journey::data::signal::FEEDBACK;
+use sojourn_journey::data::signal::{FEEDBACK, REPLIED};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Action, ActionOutcome, Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
@@ -350,13 +350,13 @@ impl<'a> MessageTracker<'a> {
         let first = decision.counted.as_ref().and_then(|c| c.engagement.as_deref());
         let is_feedback = signal.r#type == FEEDBACK;
         let is_complaint = data["complaint"] == true;
-        let is_click =
-            signal.r#type == CLICKED_SIGNAL && signal.history() == v1::History::Unspecified;
+        let is_live = signal.history() == v1::History::Unspecified;
 
         for (kind, applies) in [
             (Kind::Opened, first.is_some_and(|first| first.opened)),
             (Kind::Clicked, first.is_some_and(|first| first.clicked)),
-            (Kind::LinkFollowed, is_click),
+            (Kind::LinkFollowed, is_live && signal.r#type == CLICKED_SIGNAL),
+            (Kind::Replied, is_live && signal.r#type == REPLIED),
             (
                 Kind::Unsubscribed,
                 signal.r#type == UNSUBSCRIBED_SIGNAL || first.is_some_and(|first| first.opted_out),
@@ -391,6 +391,7 @@ impl<'a> MessageTracker<'a> {
                 kind: kind.into(),
                 time: decision.occurred.0,
                 reason: text("error"),
+                reply_subject: if kind == Kind::Replied { text("subject") } else { String::new() },
                 url,
                 ..message
             });
@@ -468,7 +469,7 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
         .any(|event| matches!(event.what, EventKind::Settled { .. } | EventKind::Unrendered { .. }))
         || decision.counted.as_ref().is_some_and(|c| c.engagement.is_some())
         || exclusion_event(decision).is_some()
-        || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
+        || matches!(&decision.cause, Cause::Signal(sent) if [FEEDBACK, UNSUBSCRIBED_SIGNAL, REPLIED].contains(&sent.r#type.as_str()))
 }
 
 /// Decodes a decision, or returns `None` if it cannot affect any message event.
@@ -526,7 +527,9 @@ pub(crate) fn may_affect_messages(
         || exists(&LEFT_OUT_FIELD_PATH)?
         || exists(&EXPIRY_FIELD_PATH)?
         || any_field_at(decision, &SIGNAL_TYPE_FIELD_PATH, &|kind| {
-            Ok([UNSUBSCRIBED_SIGNAL, FEEDBACK, CLICKED_SIGNAL].map(str::as_bytes).contains(&kind))
+            Ok([UNSUBSCRIBED_SIGNAL, FEEDBACK, CLICKED_SIGNAL, REPLIED]
+                .map(str::as_bytes)
+                .contains(&kind))
         })?;
     Ok(is_needed)
 }

@@ -82,6 +82,8 @@ pub const TAGGED_SOURCE: &str = "sojourn";
 pub const FEEDBACK: &str = "customer.email_feedback";
 /// The only source that may use [`FEEDBACK`].
 pub const FEEDBACK_SOURCE: &str = "email-provider";
+/// The type of the signal that reports a customer's reply to an email.
+pub const REPLIED: &str = "email.replied";
 
 /// The start of the ID that an import derives from the content of a row that has none.
 pub const DERIVED_ID_PREFIX: &str = "row-";

@@ -12,7 +12,7 @@ pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
 pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 15] = [
+const BUILT_IN_TYPES: [&str; 16] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -20,6 +20,7 @@ const BUILT_IN_TYPES: [&str; 15] = [
     "email.complained",
     "email.opened",
     "email.preferences.changed",
+    "email.replied",
     "email.sent",
     "email.subscribed",
     "email.subscription.confirmed",
@@ -67,6 +68,7 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
             "email.complained" | "email.unsubscribed" => &[EMAIL, &["to"]],
             "email.sent" => &[EMAIL, &["to", "tracked"]],
             "email.opened" => &[EMAIL, TRACKING],
+            "email.replied" => &[EMAIL, &["version", "to", "from", "subject"]],
             "email.subscription.confirmed" => &[&["form", "topics"]],
             "email.preferences.changed" => &[&["actor", "subscribed", "unsubscribed"]],
             _ => &[],

@@ -2,14 +2,14 @@
 //! order, opening one order's email advances only that run.
 
 use super::Instance;
-use crate::data::signal::Signal;
+use crate::data::signal::{REPLIED, Signal};
 use crate::data::value::Value;
 use crate::language::compiled::{CompiledJourney, Reentry};
 
 /// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their
 /// executions.
-const MESSAGE_SIGNAL_TYPES: [&str; 5] =
-    ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked"];
+const MESSAGE_SIGNAL_TYPES: [&str; 6] =
+    ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked", REPLIED];
 
 /// The instance of this journey that sent the email, if the signal names one.
 pub(super) fn sending_instance(signal: &Signal, journey: &str) -> Option<Instance> {

@@ -22,7 +22,7 @@ use std::sync::Arc;
 pub(super) const IN_AUDIENCE: &str = "in_audience";
 pub(super) const SUBSCRIBED: &str = "subscribed";
 pub(super) const TOTAL_FUNCTIONS: [&str; 2] = ["count", "sum"];
-const EMAIL_SIGNALS: [&str; 3] = ["email.sent", "email.opened", "email.clicked"];
+const EMAIL_SIGNALS: [&str; 4] = ["email.sent", "email.opened", "email.clicked", "email.replied"];
 
 /// Quotes every argument of `in_audience`, `subscribed`, `count` and `sum` before the source is
 /// parsed. Signal types and periods such as `90d` may not be valid CEL. The other arguments are

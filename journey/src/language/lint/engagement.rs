@@ -1,4 +1,4 @@
-//! Finds rules that wait for an email open or click without saying which email, so that any email
+//! Finds rules that wait for an email open, click or reply without saying which email, so that any email
 //! would trigger them.
 
 use crate::language::action_kind::Destination;
@@ -6,8 +6,8 @@ use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Location, Problems};
 use crate::language::expr::Expression;
 
-const SIGNALS: [&str; 2] = ["email.opened", "email.clicked"];
-/// The fields of open and click signals that tell emails apart.
+const SIGNALS: [&str; 3] = ["email.opened", "email.clicked", "email.replied"];
+/// The fields of these signals that tell emails apart.
 const EMAIL_IDENTIFYING_FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
 pub(super) fn lint(

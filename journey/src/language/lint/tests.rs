@@ -434,6 +434,8 @@ fn lint_warns_despite_reorder_within_if_a_signal_may_occur_before_its_condition_
 fn lint_warns_if_a_click_trigger_does_not_identify_its_email() {
     for (trigger, warns) in [
         ("on: email.clicked", true),
+        ("on: email.replied", true),
+        ("on: email.replied, where: signal.data.journey == 'j'", false),
         ("on: [a.c, email.opened]", true),
         ("sequence: [email.opened, a.c]", true),
         ("absent: email.opened, within: 3d", true),

@@ -32,6 +32,9 @@ pub(super) fn normalize_settings(
     if has_message_types(&stream) {
         api.require_feature(Feature::MessageRecords)?;
     }
+    if stream.types.iter().any(|kind| kind == "message.replied") {
+        api.require_feature(Feature::Replies)?;
+    }
     let types = [&DEFAULT_EVENT_TYPES[..], &MESSAGE_TYPES].concat();
     if let Some(kind) = stream.types.iter().find(|t| !types.contains(&t.as_str())) {
         let known = types.join(", ");

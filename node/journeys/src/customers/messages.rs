@@ -68,6 +68,7 @@ fn matches(message: &MessageRecord, only: MessageStatus) -> bool {
         MessageStatus::Failed => message.failed_at.is_some(),
         MessageStatus::Opened => message.opened_at.is_some(),
         MessageStatus::Clicked => message.clicked_at.is_some(),
+        MessageStatus::Replied => message.replied_at.is_some(),
         MessageStatus::Complained => message.complained_at.is_some(),
         MessageStatus::Unsubscribed => message.unsubscribed_at.is_some(),
     }
