@@ -55,7 +55,7 @@ pub use log::scan::{FileQueue, FileScan, FileTail, TornTail};
 #[doc(hidden)] // the names in earlier releases
 pub use log::scan::{FileQueue as Row, FileTail as Rest};
 pub use log::{LogStore, MetaKey, Op, StoreError};
-pub use machine::{Cut, EntryKind, HistoryPieces, Machine, MachineEntry, Rebuilt};
+pub use machine::{Cut, EntryKind, HistoryPieces, Machine, MachineEntry, Rebuilt, entry_hash};
 pub use raft_engine::env as log_env;
 pub use replica::{Opened, Source};
 pub use stats::{GroupFigures, HostStats, LogFigures, SYNC_BUCKETS_US};

@@ -4,6 +4,7 @@
 
 use crate::id::Position;
 use bytes::Bytes;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The type of a log entry. The numbers are stored and must never change; 6 to 15 are reserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
@@ -42,6 +43,12 @@ pub struct MachineEntry {
     pub at: Position,
     pub kind: EntryKind,
     pub body: Bytes,
+}
+
+/// A hash of an entry's position and content. It is stored, so it must never change.
+pub fn entry_hash(at: Position, kind: EntryKind, body: &[u8]) -> u64 {
+    let fields = [at.term, at.node, at.index, kind as u64].map(u64::to_le_bytes);
+    xxh3_64_with_seed(body, xxh3_64(fields.as_flattened()))
 }
 
 /// The replicated state machine of one group.

@@ -1,4 +1,5 @@
-//! Converts shards and the catalog to backup pages ([`export`]) and back ([`import`]).
+//! Converts shards and the catalog to backup pages ([`export`]) and back ([`import`]). [`shipped`]
+//! does the same for the log entries that follow a backup.
 //!
 //! [`consent`] and [`stops`] apply later opt-outs, pauses and revocations to a restore; see
 //! `docs/decisions/0022-consent-log.md`.
@@ -7,6 +8,7 @@ pub mod consent;
 pub mod export;
 pub mod import;
 pub mod repeats;
+pub mod shipped;
 pub mod stops;
 
 use prost::Message;

@@ -339,6 +339,8 @@ pub enum Feature {
     ConsentWake,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
+    /// The shipped log, and the marks with which it continues a backup.
+    ContinuousBackup,
     /// A signal's `backfill`, with which a shop's past orders are imported.
     Backfill,
     /// `require_consent`, the record of what consent rests on, and the limits that it sets on
@@ -531,6 +533,7 @@ impl Feature {
             Feature::ConsentRules => (12, "`require_consent`, or counting and recording consent"),
             Feature::CatchUpAfterResults => (12, "catching up after an action's result"),
             Feature::ReasonCodes => (12, "reason codes"),
+            Feature::ContinuousBackup => (12, "continuous backup"),
             Feature::HookProfiles => (12, "`profile` or `unescape` in a hook document"),
             Feature::Replies => (12, "replies to emails"),
             Feature::ConsentWake => (12, "waking executions after a change of consent"),

@@ -9,10 +9,10 @@ use crate::history::send::OutgoingHistory;
 use crate::owner::Shard;
 use bytes::Bytes;
 use prost::Message;
-use sojourn_cluster::{EntryKind, Export, HistoryPieces, Position};
+use sojourn_cluster::{EntryKind, Export, HistoryPieces, Position, entry_hash};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::backup_part::Part;
-use sojourn_proto::stored::{BackupEntry, SeenSignals};
+use sojourn_proto::stored::{BackupEntry, BackupMark, SeenSignals};
 use sojourn_proto::v1;
 use tokio::time::Instant;
 
@@ -22,7 +22,7 @@ pub use crate::owner::merge_pause::{pause_merges, resume_merges};
 /// The target size of a page, before compression.
 const PAGE_BYTES: usize = 1 << 20;
 /// zstd's fastest standard level, which leaves the CPU for signals.
-const COMPRESSION_LEVEL: i32 = 1;
+pub(super) const COMPRESSION_LEVEL: i32 = 1;
 
 /// A snapshot of a shard or the catalog, which a backup reads page by page.
 pub struct BackupPages {
@@ -38,20 +38,27 @@ fn confirmed_time() -> Result<i64, String> {
     Ok(now.0)
 }
 
-/// Fixes the log position at which a shard is backed up. This node must own the shard.
+fn mark_body(anchor: BackupMark, at: i64) -> Bytes {
+    BackupMark { at, ..anchor }.encode_to_vec().into()
+}
+
+/// Fixes the log position at which a shard is backed up. This node must own the shard. With an
+/// `anchor`, the shipped log can continue from that position.
 ///
 /// # Errors
 /// The node has lost the shard, or cannot read it now. A retry may succeed.
 pub async fn begin_shard_backup(
     shard: &Shard,
     history_after: u64,
+    anchor: Option<BackupMark>,
     until: Instant,
 ) -> Result<(v1::MarkBackupResponse, BackupPages), String> {
     let held = shard.group.hold_checkpoint().await;
     let at = confirmed_time()?;
+    let body = anchor.map_or_else(Bytes::new, |anchor| mark_body(anchor, at));
     let mark = shard
         .group
-        .propose(EntryKind::Verify, Bytes::new(), until)
+        .propose(EntryKind::Verify, body.clone(), until)
         .await
         .map_err(|e| e.to_string())?;
     let hash = <[u8; 16]>::try_from(mark.reply.as_ref()).map_err(|e| e.to_string())?;
@@ -66,6 +73,7 @@ pub async fn begin_shard_backup(
         hash: format_hash(u128::from_be_bytes(hash)),
         at,
         history_up_to: history.last_log_index(),
+        entry_hash: anchor.map(|_| entry_hash(mark.at, EntryKind::Verify, &body)),
     };
     Ok((
         answer,
@@ -77,21 +85,33 @@ pub async fn begin_shard_backup(
     ))
 }
 
-/// Takes the catalog's snapshot for a backup. This node must own the catalog.
+/// Takes the catalog's snapshot for a backup. This node must own the catalog. With an `anchor`, the
+/// position is exact, so that the shipped log can continue from it.
 ///
 /// # Errors
 /// The node no longer owns the catalog.
 pub async fn begin_catalog_backup(
     catalog: &Catalog,
     discarded: &SeenSignals,
+    anchor: Option<BackupMark>,
     until: Instant,
 ) -> Result<(v1::MarkBackupResponse, BackupPages), String> {
     let at = confirmed_time()?;
-    let confirmed = catalog.group().read_index(until).await.map_err(|e| e.to_string())?;
+    let group = catalog.group();
+    let confirmed = match anchor {
+        Some(anchor) => {
+            let marked = group.propose(EntryKind::Verify, mark_body(anchor, at), until).await;
+            marked.map(|mark| mark.at)
+        }
+        None => group.read_index(until).await,
+    };
+    let confirmed = confirmed.map_err(|e| e.to_string())?;
 
-    let stored = catalog.state().to_parts();
-    // Read the index after the state, so that no revision in the state is higher.
-    let applied = catalog.group().figures().applied_index;
+    let (state, last_entry) = catalog.state_and_last_entry();
+    let last_entry = last_entry.filter(|_| anchor.is_some());
+    let stored = state.to_parts();
+    // Otherwise, read the index after the state, so that no revision in the state is higher.
+    let applied = last_entry.map(|entry| entry.index).or(group.figures().applied_index);
     let last_row = stored.rest.audit.as_ref().map_or(0, |chain| chain.number);
     let (hash, pages) =
         tokio::task::spawn_blocking(move || (stored.hash(), stored.encode(PAGE_BYTES)))
@@ -111,6 +131,7 @@ pub async fn begin_catalog_backup(
         hash: format_hash(hash),
         at,
         history_up_to: 0,
+        entry_hash: last_entry.map(|entry| entry.hash),
     };
 
     let discarded = Feature::Recording

@@ -168,6 +168,11 @@ impl Catalog {
         self.newest.subscribe()
     }
 
+    /// See [`super::CatalogMachine::state_and_last_entry`].
+    pub fn state_and_last_entry(&self) -> (Arc<CatalogState>, Option<stored::LogLink>) {
+        self.machine.state_and_last_entry()
+    }
+
     /// This replica's applied state, or the private copy during a dry run.
     pub fn state(&self) -> Arc<CatalogState> {
         match rehearsal::current() {

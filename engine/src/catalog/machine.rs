@@ -146,6 +146,9 @@ impl CatalogState {
 pub struct CatalogMachine {
     /// Readers share this instead of copying it, because it holds the text of every journey.
     state: Mutex<Arc<CatalogState>>,
+    /// The last entry that was applied since the state was loaded. It is written and read under the
+    /// lock of `state`.
+    last_entry: Mutex<Option<stored::LogLink>>,
     /// The checkpoint that is being restored.
     restoring: Mutex<CheckpointReader>,
     /// Counts the chunks read from checkpoints, which shows whether loading is making progress.
@@ -168,6 +171,7 @@ impl CatalogMachine {
     pub fn new(history: Arc<Store>) -> Self {
         CatalogMachine {
             state: Mutex::default(),
+            last_entry: Mutex::default(),
             restoring: Mutex::default(),
             loaded_chunks: AtomicU64::new(0),
             history,
@@ -190,13 +194,23 @@ impl CatalogMachine {
         let cluster = Arc::new(restored.cluster.clone());
         self.access.send_replace(restored.access.clone());
         // The old state may be large, so it is freed after the lock is released.
-        let _old = std::mem::replace(&mut *self.state.lock(), Arc::new(restored));
+        let _old = {
+            let mut state = self.state.lock();
+            *self.last_entry.lock() = None;
+            std::mem::replace(&mut *state, Arc::new(restored))
+        };
         self.position.send_replace(position);
         self.cluster.send_replace(cluster);
     }
 
     pub fn state(&self) -> Arc<CatalogState> {
         self.state.lock().clone()
+    }
+
+    /// The state, and the last log entry that it includes unless it has only just been loaded.
+    pub fn state_and_last_entry(&self) -> (Arc<CatalogState>, Option<stored::LogLink>) {
+        let state = self.state.lock();
+        (state.clone(), *self.last_entry.lock())
     }
 }
 

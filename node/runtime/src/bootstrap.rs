@@ -12,7 +12,7 @@ use sojourn_cluster::transport::tls::PeerTls;
 use sojourn_cluster::{GroupId, Host, NodeId, OpenError, Role, damage_advice};
 use sojourn_engine::catalog::{Catalog, CatalogMachine};
 use sojourn_engine::history::Store;
-use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster as wire;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
@@ -265,6 +265,8 @@ async fn open_as_only_voter(
                 shards: config.cluster.shards.into(),
                 format: FORMAT_VERSION,
                 node: Some(me.to_stored(folder.node)),
+                continuous_backup: Feature::ContinuousBackup
+                    .is_available_at(folder.level.required_level()),
             })
             .await
             .map_err(|e| NodeError::other(&e))?;

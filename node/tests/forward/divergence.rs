@@ -41,8 +41,7 @@ async fn mark_backup_with_diverged_replica(
         let before = status(&members[0]).await.shards.remove(0);
         let outlier = members.iter().find(|m| (m.node.id == before.owner) == on_owner)?;
         tamper_with_replica(outlier, 1);
-        let request =
-            v1::MarkBackupRequest { paused: false, session: 1, shard: Some(0), history_after: 0 };
+        let request = v1::MarkBackupRequest { session: 1, shard: Some(0), ..Default::default() };
         let marked = BackupsClient::new(members[0].channel.clone()).mark(request).await;
         tamper_with_replica(outlier, 0);
         let after = status(&members[0]).await.shards.remove(0);

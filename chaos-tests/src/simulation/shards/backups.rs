@@ -53,9 +53,13 @@ impl Simulation {
 async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Result<(), String> {
     let mut segments = backups.lock().history.get(&shard.group.id()).cloned().unwrap_or_default();
     let before = segments.last().cloned().unwrap_or_default();
-    let marked =
-        export::begin_shard_backup(shard, before.up_to, Instant::now() + Duration::from_secs(2))
-            .await;
+    let marked = export::begin_shard_backup(
+        shard,
+        before.up_to,
+        None,
+        Instant::now() + Duration::from_secs(2),
+    )
+    .await;
     let Some((mark, mut pages)) =
         marked.ok().filter(|(mark, _)| mark.history_up_to >= before.up_to)
     else {

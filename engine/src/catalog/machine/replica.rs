@@ -8,7 +8,7 @@ use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::format::decode_cover;
 use sojourn_cluster::id::Position;
-use sojourn_cluster::{Cut, EntryKind, HistoryPieces, Machine, Rebuilt};
+use sojourn_cluster::{Cut, EntryKind, HistoryPieces, Machine, Rebuilt, entry_hash};
 use sojourn_proto::stored;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +19,7 @@ const BYTES_PER_CHECKPOINT_INTERVAL: usize = 4 << 20;
 
 impl Machine for CatalogMachine {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
+        let entry = stored::LogLink { index: at.index, hash: entry_hash(at, kind, body) };
         if kind == EntryKind::Decisions {
             let mut change = stored::CatalogChange::decode(body.clone())
                 .unwrap_or_else(|e| panic!("the catalog cannot apply log entry {}: {e}", at.index));
@@ -30,6 +31,7 @@ impl Machine for CatalogMachine {
             list_changes::record_change(&mut self.list_journal.lock(), at.index, &change);
 
             let mut state = self.state.lock();
+            *self.last_entry.lock() = Some(entry);
             let state = Arc::make_mut(&mut *state);
             let cluster = state.cluster.position;
             let rows = std::mem::take(&mut change.audit);
@@ -46,6 +48,12 @@ impl Machine for CatalogMachine {
             }
             self.position.send_replace(state.position);
             return conflict.unwrap_or_default().into();
+        }
+
+        // A backup's mark changes nothing, but the shipped log continues from it.
+        if kind == EntryKind::Verify && !body.is_empty() {
+            let _state = self.state.lock();
+            *self.last_entry.lock() = Some(entry);
         }
         Bytes::new()
     }

@@ -135,7 +135,7 @@ impl Archive {
     }
 
     /// Encrypts a file, if this location is encrypted.
-    async fn encrypt_if_enabled(&self, plain: Vec<u8>) -> Result<Vec<u8>, BackupError> {
+    pub(super) async fn encrypt_if_enabled(&self, plain: Vec<u8>) -> Result<Vec<u8>, BackupError> {
         let Some(recipient) = self.recipient.clone() else {
             return Ok(plain);
         };
@@ -187,6 +187,13 @@ impl Archive {
         Ok(files.collect())
     }
 
+    /// The names of the directories in a directory.
+    pub(super) async fn folders_in(&self, dir: &str) -> Result<Vec<String>, BackupError> {
+        let found = self.store.list_with_delimiter(Some(&Path::from(dir))).await;
+        let folders = found.map_err(|e| self.store_error(&e))?.common_prefixes;
+        Ok(folders.iter().filter_map(|folder| folder.filename().map(str::to_owned)).collect())
+    }
+
     pub(super) async fn has_file(&self, name: &str) -> Result<bool, BackupError> {
         match self.store.head(&Path::from(name)).await {
             Ok(_) => Ok(true),
@@ -229,17 +236,30 @@ impl Archive {
         Ok(body.and_then(|(_, body)| M::decode(body).ok()))
     }
 
-    async fn read(&self, name: &str) -> Result<Bytes, BackupError> {
+    pub(super) async fn read(&self, name: &str) -> Result<Bytes, BackupError> {
         let read = async { self.store.get(&Path::from(name)).await?.bytes().await };
-        read.await.map_err(|error| match error {
+        read.await.map_err(|error| self.read_error(name, &error))
+    }
+
+    /// Reads at most the first `bytes` of a file.
+    pub(super) async fn read_start(&self, name: &str, bytes: u64) -> Result<Bytes, BackupError> {
+        match self.store.get_range(&Path::from(name), 0..bytes).await {
+            Ok(start) => Ok(start),
+            // An empty file has no such range, and stores differ in how they say so.
+            Err(_) => self.read(name).await,
+        }
+    }
+
+    fn read_error(&self, name: &str, error: &object_store::Error) -> BackupError {
+        match error {
             object_store::Error::NotFound { .. } => {
                 BackupError::Damaged(format!("{name} is missing"))
             }
-            error => self.store_error(&error),
-        })
+            error => self.store_error(error),
+        }
     }
 
-    async fn write(&self, name: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
+    pub(super) async fn write(&self, name: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
         self.store
             .put(&Path::from(name), bytes.into())
             .await

@@ -235,6 +235,8 @@ impl BackupAttempt<'_> {
                 shard,
                 history_after,
                 paused,
+                backup_at: manifest::time_from_backup_id(&self.id)
+                    .map_or(0, jiff::Timestamp::as_microsecond),
             })
             .await?;
         if mark.history_up_to < history_after {
@@ -358,6 +360,7 @@ impl BackupAttempt<'_> {
             newest: last.newest,
             objects: history,
         }));
-        Ok(Group { position: mark.position, hash: mark.hash, history: segments, state })
+        let entry_hash = mark.entry_hash.map(|hash| format!("{hash:016x}"));
+        Ok(Group { position: mark.position, hash: mark.hash, entry_hash, history: segments, state })
     }
 }

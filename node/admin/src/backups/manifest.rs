@@ -3,6 +3,7 @@
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use sojourn_proto::stored::LogLink;
 
 /// The format of unencrypted backups.
 pub const FORMAT: u32 = 1;
@@ -47,6 +48,10 @@ pub struct Group {
     pub position: u64,
     /// The hash of the state at that position.
     pub hash: String,
+    /// The hash of the log entry at that position. Without it, the shipped log cannot continue this
+    /// backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub entry_hash: Option<String>,
     /// Oldest first; all but the last are shared with earlier backups.
     pub history: Vec<Segment>,
     /// The pages of the state.
@@ -71,6 +76,14 @@ pub struct Object {
     pub bytes: u64,
     /// Its checksum, in hex.
     pub sha256: String,
+}
+
+impl Group {
+    /// The entry that the shipped log must follow to continue this group.
+    pub fn anchor(&self) -> Option<LogLink> {
+        let hash = u64::from_str_radix(self.entry_hash.as_ref()?, 16).ok()?;
+        Some(LogLink { index: self.position, hash })
+    }
 }
 
 impl Manifest {

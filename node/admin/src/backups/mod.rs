@@ -20,6 +20,7 @@ pub mod salvage;
 mod schedule;
 pub mod select;
 pub mod service;
+pub mod shipped;
 
 pub(crate) use register::register;
 

@@ -15,6 +15,7 @@ use sojourn_node_runtime::forward::to_owner::CallKind;
 use sojourn_node_runtime::membership::verify;
 use sojourn_node_runtime::service;
 use sojourn_node_runtime::signal_types;
+use sojourn_proto::stored::BackupMark;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{rpc, v1};
 use std::collections::HashMap;
@@ -161,8 +162,9 @@ impl BackupsService {
             let here = || async {
                 signal_types::sync::pull_from_peers(&api.membership, DISCARDED_TYPES_TIMEOUT).await;
                 let discarded = api.shards.signal_types.discarded_types();
+                let anchor = self.anchor_for(&request);
                 let (mark, pages) =
-                    export::begin_catalog_backup(&api.catalog, &discarded, call.until)
+                    export::begin_catalog_backup(&api.catalog, &discarded, anchor, call.until)
                         .await
                         .map_err(unavailable_error)?;
                 self.exports.store_pages(&request, pages);
@@ -188,6 +190,15 @@ impl BackupsService {
             .await
     }
 
+    /// The mark from which the shipped log continues a backup. Its time names a folder of that log,
+    /// and one in the future would never be deleted.
+    fn anchor_for(&self, request: &v1::MarkBackupRequest) -> Option<BackupMark> {
+        let backup_at = request.backup_at;
+        let is_usable = backup_at > 0 && !sojourn_engine::clock::is_future(backup_at);
+        (is_usable && self.api.catalog.level().has(Feature::ContinuousBackup))
+            .then_some(BackupMark { backup_at, at: 0, session: request.session })
+    }
+
     async fn mark_local_shard(
         &self,
         shard: Arc<Shard>,
@@ -201,6 +212,7 @@ impl BackupsService {
         let (mut mark, pages) = export::begin_shard_backup(
             &shard,
             request.history_after,
+            self.anchor_for(request),
             Instant::now() + limits::DEFAULT_REQUEST_DEADLINE,
         )
         .await

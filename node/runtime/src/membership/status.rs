@@ -163,6 +163,7 @@ pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
         problems: Vec::new(),
         last_backup: cluster.last_backup.clone(),
         restored: cluster.restored.clone(),
+        continuous_backup: None,
     }
 }
 

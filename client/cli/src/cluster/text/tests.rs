@@ -41,6 +41,7 @@ fn healthy_status() -> v1::ClusterStatus {
     v1::ClusterStatus {
         problems: Vec::new(),
         last_backup: None,
+        continuous_backup: None,
         restored: None,
         feature_level: 0,
         upgrade_pending: false,
