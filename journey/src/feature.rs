@@ -315,6 +315,8 @@ pub enum Feature {
     ReportOptions,
     /// The built-in profile `assistant` and its permissions, which level 10 would read as no access.
     AssistantProfile,
+    /// An email's `attach`, `cc`, `bcc`, `calendar` and `track`, and a workspace's attachment hosts.
+    EmailExtras,
     /// `tracking` in the contact policy, and each reader's choice about it.
     TrackingChoice,
     /// A workspace's own meanings, `means` in a stored preset, and purchases in dashboards.
@@ -524,6 +526,7 @@ impl Feature {
             Feature::ReportOptions => {
                 (11, "first times, lifetime value, or this funnel or attribution option")
             }
+            Feature::EmailExtras => (12, "attachments, copies or invitations in emails"),
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
             Feature::Meanings => (12, "meanings of signals"),
             Feature::NewSubscribers => (12, "the trigger `email.subscription.started`"),

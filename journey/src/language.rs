@@ -7,6 +7,7 @@ pub mod compile;
 pub mod compiled;
 pub(crate) mod definition;
 pub mod document;
+pub mod email_extras;
 pub mod endpoint;
 pub mod expr;
 pub mod graph;

@@ -3,7 +3,7 @@
 //! A setting has a field of the same name in two messages: [`Workspace`] stores its value, and
 //! [`WorkspaceSettings`] requests a change.
 
-use crate::v1::{Brand, Company, Origins, Workspace, WorkspaceSettings};
+use crate::v1::{AllowList, Brand, Company, Origins, Workspace, WorkspaceSettings};
 
 /// Where a setting is managed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +25,7 @@ pub enum SettingFieldMut<'a> {
     Company(&'a mut Option<Company>),
     Brand(&'a mut Option<Brand>),
     Origins(&'a mut Option<Origins>),
+    Hosts(&'a mut Option<AllowList>),
 }
 
 /// Declares [`Setting`] from rows of `Variant: field, type, scope;`.
@@ -108,6 +109,7 @@ settings! {
     Company: company, Company, FileWithEditor;
     AllowedOrigins: allowed_origins, Origins, FileWithEditor;
     Brand: brand, Brand, File;
+    AttachmentHosts: attachment_hosts, Hosts, File;
     AuditReads: audit_reads, Flag, Api;
 }
 
@@ -165,6 +167,11 @@ impl WorkspaceSettings {
         self.brand.as_ref().is_some_and(|brand| *brand != Brand::default() && *brand != cleared)
     }
 
+    /// Whether the settings list any attachment hosts.
+    pub fn sets_attachment_hosts(&self) -> bool {
+        self.attachment_hosts.as_ref().is_some_and(|hosts| !hosts.entries.is_empty())
+    }
+
     /// Whether the update gives the brand a privacy link, which needs a later feature level.
     pub fn sets_privacy_url(&self) -> bool {
         self.brand.as_ref().is_some_and(|brand| !brand.privacy_url().trim().is_empty())
@@ -178,5 +185,15 @@ impl StoredAs<Vec<String>> for Origins {
 
     fn to_stored(&self) -> Vec<String> {
         self.origins.clone()
+    }
+}
+
+impl StoredAs<Vec<String>> for AllowList {
+    fn from_stored(stored: &Vec<String>) -> AllowList {
+        AllowList { entries: stored.clone() }
+    }
+
+    fn to_stored(&self) -> Vec<String> {
+        self.entries.clone()
     }
 }

@@ -7,7 +7,7 @@ mod restrict;
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, show};
 use sojourn_sdk::Client;
-use sojourn_sdk::wire::{Origins, SetQuotasRequest, Workspace, WorkspaceSettings};
+use sojourn_sdk::wire::{AllowList, Origins, SetQuotasRequest, Workspace, WorkspaceSettings};
 
 /// `sojourn workspace …`.
 #[derive(Debug, clap::Subcommand)]
@@ -115,6 +115,10 @@ struct SettingsArgs {
     /// repeated
     #[arg(long, value_name = "URL")]
     allow_origin: Vec<String>,
+    /// Fetch email attachments from this host, such as `files.example.org` or `*.example.org`; can
+    /// be repeated
+    #[arg(long, value_name = "HOST")]
+    allow_attachment_host: Vec<String>,
     /// Whether the audit trail records who views customers
     #[arg(long, value_name = "BOOL")]
     audit_reads: Option<bool>,
@@ -142,7 +146,11 @@ impl SettingsArgs {
         }
         let allowed_origins = (!self.allow_origin.is_empty())
             .then(|| Origins { origins: [current.allowed_origins, self.allow_origin].concat() });
+        let attachment_hosts = (!self.allow_attachment_host.is_empty()).then(|| AllowList {
+            entries: [current.attachment_hosts, self.allow_attachment_host].concat(),
+        });
         WorkspaceSettings {
+            attachment_hosts,
             title: self.title,
             time_zone: self.time_zone,
             locale: self.locale,

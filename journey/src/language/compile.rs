@@ -4,6 +4,7 @@
 mod action;
 mod audience;
 mod date;
+mod email_extras;
 mod entry;
 mod goal;
 mod idle;
@@ -79,6 +80,9 @@ pub struct CompileContext {
     /// The template syntax for the journey's strings. A published version keeps the syntax that it
     /// was published with.
     pub syntax: Syntax,
+    /// Whether an email's `attach`, `cc`, `bcc`, `calendar` and `track` have no effect, as in a
+    /// version that was published before the cluster supported them.
+    pub ignores_email_extras: bool,
     /// The workspace's time zone, for dates in messages; may be empty.
     pub time_zone: String,
     /// The workspace's locale; may be empty.

@@ -40,6 +40,7 @@ pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
                 SettingFieldMut::Company(value) => *value = fields.optional(key, read_company)?,
                 SettingFieldMut::Brand(value) => *value = fields.optional(key, read_brand)?,
                 SettingFieldMut::Origins(value) => *value = fields.optional(key, read_origins)?,
+                SettingFieldMut::Hosts(value) => *value = fields.optional(key, read_hosts)?,
             }
         }
         Ok(settings)
@@ -98,6 +99,10 @@ fn read_brand(node: Node) -> Parsed<v1::Brand> {
 
 fn read_origins(node: Node) -> Parsed<v1::Origins> {
     Ok(v1::Origins { origins: parse_text_list(node)? })
+}
+
+fn read_hosts(node: Node) -> Parsed<v1::AllowList> {
+    Ok(v1::AllowList { entries: parse_text_list(node)? })
 }
 
 /// Fills in what a file leaves out from the current settings.
@@ -176,6 +181,11 @@ pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
             }
             SettingFieldMut::Origins(value) => {
                 file.with_some(key, value.as_ref().map(|list| &list.origins))
+            }
+            // An empty list is left out, so that earlier releases can read the file.
+            SettingFieldMut::Hosts(value) => {
+                let hosts = value.as_ref().map(|list| &list.entries);
+                file.with_some(key, hosts.filter(|hosts| !hosts.is_empty()))
             }
         };
     }

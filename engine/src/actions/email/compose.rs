@@ -255,6 +255,7 @@ pub(super) fn finish_email(
         text: text.transpose()?,
         html: html.transpose()?,
         unsubscribe_url: header.unsubscribe.unwrap_or_default(),
+        ..v1::Email::default()
     })
 }
 

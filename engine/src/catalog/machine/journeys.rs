@@ -56,6 +56,7 @@ impl CatalogState {
                 note: p.note,
                 tests: p.tests,
                 liquid: p.liquid,
+                email_extras: p.email_extras,
                 deleted: false,
             }),
         }

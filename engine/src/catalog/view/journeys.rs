@@ -45,6 +45,8 @@ pub struct VersionView {
     pub deleted: bool,
     /// Whether the version's templates use Liquid.
     pub liquid: bool,
+    /// Whether its emails' attachments, copies, invitations and `track` apply.
+    pub email_extras: bool,
     /// The compiled version, or the reason why this build cannot compile it.
     pub compiled: Result<Arc<CompiledJourney>, String>,
 }
@@ -90,6 +92,7 @@ pub(super) fn compile(
     // when the version was published.
     let known = CompileContext {
         syntax: if version.liquid { Syntax::Liquid } else { Syntax::Placeholders },
+        ignores_email_extras: !version.email_extras,
         time_zone: time_zone.clone(),
         locale: locale.clone(),
         ..CompileContext::default()
@@ -141,6 +144,7 @@ pub(super) fn journey_view(
                 tests: v.tests.clone(),
                 deleted: v.deleted,
                 liquid: v.liquid,
+                email_extras: v.email_extras,
                 compiled,
             })
         });

@@ -100,6 +100,10 @@ pub struct MessageOptions {
     /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that
     /// topic, because a worker may use the key for something else.
     pub call_topic: Option<String>,
+    /// Whether the email has [extras](crate::language::email_extras) that apply.
+    pub has_extras: bool,
+    /// Whether the email has `track: false`, `cc` or `bcc`.
+    pub is_untracked: bool,
 }
 
 impl MessageOptions {

@@ -14,6 +14,7 @@ use crate::executions::unaddressed::AddressKind;
 use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body, FactPath};
+use crate::language::email_extras;
 use crate::language::expr::{EvalFailure, EvalSettings, Scope};
 use crate::language::outline::MOVE_KEY;
 use crate::language::template::{Budget, Template, TextWithValueMarkers};
@@ -252,6 +253,12 @@ fn render(
         {
             body.insert(MOVE_KEY.to_owned(), journey.latest_move(execution));
         }
+    }
+
+    if action.options.has_extras
+        && let Value::Map(fields) = &mut body
+    {
+        email_extras::finish_rendering(action, fields, base).map_err(EvalFailure::Error)?;
     }
 
     if body.depth() > MAX_JSON_DEPTH {

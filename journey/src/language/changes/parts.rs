@@ -394,6 +394,8 @@ fn options_field(action: &Action) -> Field {
         lapses_if_overtaken,
         topic: _,
         call_topic: _,
+        has_extras: _,
+        is_untracked: _,
     } = action.options;
     let only_in_stage = only_in_stage.or(lapses_if_overtaken.then_some(true));
     let flags = [

@@ -47,6 +47,7 @@ impl JourneyCompiler<'_> {
                 }
                 self.address_to_owner(&mut compiled, &action.place);
                 self.check_operation(&compiled, &action.place);
+                self.check_email_extras(&mut compiled, action);
                 Some(compiled)
             })
             .collect();
@@ -366,7 +367,7 @@ impl JourneyCompiler<'_> {
 
 /// The message and advice for an unknown endpoint or template; `None` if it exists, or the check is
 /// offline.
-fn unknown_name_problem(
+pub(super) fn unknown_name_problem(
     name: &str,
     known: &Option<BTreeSet<String>>,
     what: &str,
@@ -382,6 +383,6 @@ fn unknown_name_problem(
     Some((format!("there is no {what} `{name}`"), help))
 }
 
-fn child_location(place: &Location, key: &str, node: &Node) -> Location {
+pub(super) fn child_location(place: &Location, key: &str, node: &Node) -> Location {
     Location::from_node(node, &format!("{}.{}", place.path, crate::problem::shorten(key)))
 }

@@ -397,6 +397,21 @@ impl<T: JsonSchema> JsonSchema for Pairs<T> {
     }
 }
 
+/// These keys have no type in the schema, because an invalid value is only a warning.
+const EMAIL_EXTRAS: [(&str, &str); 5] = [
+    (
+        "attach",
+        "A list of files, each with `name` and either `url`, or `endpoint`, `operation` and `with`.",
+    ),
+    ("cc", "Addresses that get a visible copy. The email must be `required`, or go to staff."),
+    ("bcc", "Addresses that get a hidden copy. The email must be `required`, or go to staff."),
+    (
+        "calendar",
+        "A calendar invitation, with `title`, `starts`, and `ends` or `lasts`. Optional: `location`, `description`, `cancelled` and `id`.",
+    ),
+    ("track", "With `false`, opens and clicks are not tracked, and links are not rewritten."),
+];
+
 impl JsonSchema for Action {
     fn schema_name() -> Cow<'static, str> {
         "Action".into()
@@ -435,6 +450,11 @@ impl JsonSchema for Action {
                     schema["properties"]["topic"] = serde_json::json!({
                         "description": "Skip it for customers who have left this topic. Default: the journey's topic."
                     });
+                }
+                if kind.has_destination(Destination::Relay) {
+                    for (key, description) in EMAIL_EXTRAS {
+                        schema["properties"][key] = serde_json::json!({ "description": description });
+                    }
                 }
                 if kind.has_body_key() {
                     schema["properties"]["operation"] = serde_json::json!({

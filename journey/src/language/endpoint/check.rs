@@ -1,9 +1,11 @@
 //! Checks a journey's action against an endpoint's operations before the journey runs.
 
 use super::call::is_blank;
-use super::{Definition, Input, InputKind, OPERATION};
+use super::{Definition, Input, InputKind, OPERATION, Operation};
 use crate::data::value::Value;
+use crate::language::action_kind::ActionKind;
 use crate::language::compiled::{Action, Body};
+use std::collections::BTreeMap;
 
 impl Definition {
     /// The reasons why `action` could never be sent to this endpoint.
@@ -25,23 +27,40 @@ impl Definition {
             Err(problem) => return vec![problem],
         };
 
-        let is_omitted = |body: &Body| matches!(body, Body::Plain(value) if is_blank(value));
-        let mut problems = Vec::new();
-        for (name, body) in given.iter().filter(|(name, _)| *name != OPERATION) {
-            match operation.input(name) {
-                Ok(_) if is_omitted(body) => {}
-                Ok(input) => problems.extend(type_problem(input, body)),
-                Err(problem) => problems.push(problem),
-            }
-        }
-
-        for input in operation.inputs.iter().filter(|input| !input.optional) {
-            if given.get(&input.name).is_none_or(is_omitted) {
-                problems.push(operation.missing_input_error(input));
-            }
-        }
-        problems
+        input_problems(operation, given)
     }
+
+    /// The reasons why an attachment with these keys could never be fetched from this endpoint.
+    pub(crate) fn check_attachment(&self, keys: &BTreeMap<String, Body>) -> Vec<String> {
+        let Some(Body::Plain(Value::String(name))) = keys.get(OPERATION) else {
+            return Vec::new();
+        };
+        match (self.select_operation(ActionKind::Webhook, Some(name)), keys.get("with")) {
+            (Err(problem), _) => vec![problem],
+            (Ok(operation), Some(Body::Map(given))) => input_problems(operation, given),
+            (Ok(operation), None) => input_problems(operation, &BTreeMap::new()),
+            (Ok(_), Some(_)) => Vec::new(),
+        }
+    }
+}
+
+fn input_problems(operation: &Operation, given: &BTreeMap<String, Body>) -> Vec<String> {
+    let is_omitted = |body: &Body| matches!(body, Body::Plain(value) if is_blank(value));
+    let mut problems = Vec::new();
+    for (name, body) in given.iter().filter(|(name, _)| *name != OPERATION) {
+        match operation.input(name) {
+            Ok(_) if is_omitted(body) => {}
+            Ok(input) => problems.extend(type_problem(input, body)),
+            Err(problem) => problems.push(problem),
+        }
+    }
+
+    for input in operation.inputs.iter().filter(|input| !input.optional) {
+        if given.get(&input.name).is_none_or(is_omitted) {
+            problems.push(operation.missing_input_error(input));
+        }
+    }
+    problems
 }
 
 fn type_problem(input: &Input, body: &Body) -> Option<String> {

@@ -6,6 +6,7 @@ use super::actions;
 use crate::language::action_kind::ActionKind;
 use crate::language::compiled::{Action, Body, CompiledJourney};
 use crate::language::definition::{self, Problems};
+use crate::language::email_extras::key_for_synonym;
 use crate::problem::{Code, closest_name, shorten};
 
 pub(super) fn lint(
@@ -24,7 +25,8 @@ pub(super) fn lint(
         // The compiler already rejects a webhook's unknown keys, and the map here is its body.
         let unknown = given.keys().filter(|key| !keys.contains(&key.as_str()));
         for key in unknown.filter(|_| !kind.has_body_key()) {
-            let help = match closest_name(key, keys.iter().copied()) {
+            let synonym = || key_for_synonym(key).filter(|near| keys.contains(near));
+            let help = match closest_name(key, keys.iter().copied()).or_else(synonym) {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!("its keys are {}", keys.join(", ")),
             };

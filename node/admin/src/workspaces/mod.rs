@@ -143,6 +143,9 @@ impl WorkspacesService {
         if settings.is_some_and(v1::WorkspaceSettings::sets_privacy_url) {
             self.api.require_feature(Feature::FormChoices)?;
         }
+        if settings.is_some_and(v1::WorkspaceSettings::sets_attachment_hosts) {
+            self.api.require_feature(Feature::EmailExtras)?;
+        }
         Ok(())
     }
 

@@ -3,12 +3,14 @@
 use crate::limits;
 use jiff::tz::TimeZone;
 use sojourn_email::template::brand;
-use sojourn_engine::actions::restrictions::AllowedSenders;
+use sojourn_engine::actions::restrictions::{AllowedSenders, Destination};
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use sojourn_proto::workspace_settings::Setting;
 use tonic::Status;
 use url::Url;
+
+const MAX_ATTACHMENT_HOSTS: usize = 100;
 
 /// Applies the settings that are present.
 pub(super) fn apply(
@@ -48,6 +50,10 @@ fn normalise(
         Setting::AllowedOrigins => {
             let list = new.allowed_origins.get_or_insert_default();
             list.origins = validate_origins(&list.origins)?;
+        }
+        Setting::AttachmentHosts => {
+            let list = new.attachment_hosts.get_or_insert_default();
+            list.entries = validate_attachment_hosts(&list.entries)?;
         }
         Setting::Sandbox | Setting::RecordEverything | Setting::AuditReads => {}
     }
@@ -206,4 +212,25 @@ fn parse_origin(text: &str) -> Option<String> {
     let url = parse_web_url(text).filter(|_| !text.contains('*'))?;
     let origin = url.origin().ascii_serialization();
     (url.as_str() == format!("{origin}/")).then_some(origin)
+}
+
+/// Normalises attachment hosts and removes duplicates. A pasted origin stands for its host.
+fn validate_attachment_hosts(given: &[String]) -> Result<Vec<String>, Status> {
+    const FIELD: &str = "settings.attachment_hosts";
+    if given.len() > MAX_ATTACHMENT_HOSTS {
+        return Err(invalid_field(FIELD, format!("expected at most {MAX_ATTACHMENT_HOSTS} hosts")));
+    }
+
+    let mut hosts = Vec::new();
+    for text in given {
+        let text = validate_line(FIELD, text)?;
+        let without_scheme = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
+        let host = Destination::parse(without_scheme.unwrap_or(&text).trim_end_matches('/'))
+            .map_err(|why| invalid_field(FIELD, format!("{text:?} is not a valid host: {why}")))?
+            .to_string();
+        if !hosts.contains(&host) {
+            hosts.push(host);
+        }
+    }
+    Ok(hosts)
 }

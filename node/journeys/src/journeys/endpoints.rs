@@ -13,6 +13,7 @@ use sojourn_engine::secrets::SecretReader;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Action;
+use sojourn_journey::language::email_extras::endpoint_attachments;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
@@ -46,7 +47,8 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) fn journeys_using(workspace: &WorkspaceView, endpoint: &str) -> Vec<String> {
     let there = |action: &Action| {
         let to = action.to.as_ref().map(|to| to.source.as_str());
-        action.kind.has_endpoint() && to == Some(endpoint)
+        (action.kind.has_endpoint() && to == Some(endpoint))
+            || endpoint_attachments(action).any(|(source, _)| source == endpoint)
     };
     let users = workspace.journeys.values().filter(|journey| {
         let open = journey.open_versions().filter(|_| !journey.deleted);

@@ -97,9 +97,9 @@ impl JourneysService {
         }
     }
 
-    /// A file keeps the syntax of its newest published version, so that publishing it again does
+    /// A file keeps the rules of its newest published version, so that publishing it again does
     /// not change its meaning.
-    fn syntax_for_text(&self, space: &str, text: &str) -> Syntax {
+    fn compile_context_for_text(&self, space: &str, text: &str) -> CompileContext {
         let view = self.api.catalog.newest_view();
         let same = view
             .workspace(space)
@@ -107,10 +107,18 @@ impl JourneysService {
             .flat_map(|w| w.journeys.values())
             .flat_map(|j| j.versions.values())
             .filter(|v| v.text == text);
-        match same.max_by_key(|v| v.version) {
+        let published = same.max_by_key(|v| v.version);
+        let syntax = match published {
             Some(version) if !version.liquid => Syntax::Placeholders,
             _ => Syntax::Liquid,
-        }
+        };
+        let ignores_email_extras = match published {
+            Some(version) => !version.email_extras,
+            None => {
+                self.api.require_feature(sojourn_journey::feature::Feature::EmailExtras).is_err()
+            }
+        };
+        CompileContext { syntax, ignores_email_extras, ..self.compile_context(space) }
     }
 
     /// Compiles a journey, and checks that it provides the values that its templates read.
@@ -135,8 +143,7 @@ impl JourneysService {
         let mut known = CompileContext {
             seen: Some(self.api.shards.signal_types.seen_names(space)),
             now: Some(sojourn_engine::clock::wall()),
-            syntax: self.syntax_for_text(space, &text),
-            ..self.compile_context(space)
+            ..self.compile_context_for_text(space, &text)
         };
 
         let templates = self.api.actions.templates(space);
@@ -461,10 +468,7 @@ impl JourneysService {
         request: v1::TryRequest,
     ) -> Result<v1::TryResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
-        let known = CompileContext {
-            syntax: self.syntax_for_text(&space, &request.text),
-            ..self.compile_context(&space)
-        };
+        let known = self.compile_context_for_text(&space, &request.text);
         trial::run_test_file(&self.api, &call, &space, known, request).await
     }
 

@@ -147,6 +147,7 @@ impl JourneysService {
                     note: request.note.clone(),
                     tests: request.tests.clone(),
                     liquid: self.api.require_feature(Feature::Liquid).is_ok(),
+                    email_extras: self.api.require_feature(Feature::EmailExtras).is_ok(),
                     rollout,
                 })))
             })
