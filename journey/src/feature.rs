@@ -339,6 +339,8 @@ pub enum Feature {
     Replies,
     /// Re-evaluating an execution's conditions after a signal whose type alone changes consent.
     ConsentWake,
+    /// `<mj-style inline="inline">` in MJML, which level 11 refuses to compile.
+    InlineStyles,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
     /// The shipped log, and the marks with which it continues a backup.
@@ -538,6 +540,7 @@ impl Feature {
             Feature::ReasonCodes => (12, "reason codes"),
             Feature::ContinuousBackup => (12, "continuous backup"),
             Feature::HookProfiles => (12, "`profile` or `unescape` in a hook document"),
+            Feature::InlineStyles => (12, "inline styles in MJML"),
             Feature::Replies => (12, "replies to emails"),
             Feature::ConsentWake => (12, "waking executions after a change of consent"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
