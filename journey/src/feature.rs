@@ -345,6 +345,10 @@ pub enum Feature {
     UnaddressedMessages,
     /// The shipped log, and the marks with which it continues a backup.
     ContinuousBackup,
+    /// The key `history` of entry rules.
+    LiveEntries,
+    /// The key `order` of path definitions.
+    StepOrder,
     /// A signal's `backfill`, with which a shop's past orders are imported.
     Backfill,
     /// `require_consent`, the record of what consent rests on, and the limits that it sets on
@@ -544,6 +548,8 @@ impl Feature {
             Feature::Replies => (12, "replies to emails"),
             Feature::ConsentWake => (12, "waking executions after a change of consent"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
+            Feature::LiveEntries => (12, "`history` in an entry rule"),
+            Feature::StepOrder => (12, "`order` in a path definition"),
             Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),
         }

@@ -356,6 +356,8 @@ pub struct CompiledEntry {
     pub per_day: Option<EntryCap>,
     /// The rule's schedule, if it has `date`. `on` then has the schedule's signal type.
     pub date: Option<Arc<DateRule>>,
+    /// Whether the rule matches signals that are imported as history.
+    pub admits_history: bool,
 }
 
 impl CompiledEntry {
@@ -377,15 +379,16 @@ impl CompiledEntry {
         }
     }
 
-    /// Describes `from`, `until`, `at_most` and `per_day`, each with an empty string if the rule
-    /// does not have it.
-    pub(crate) fn describe_limits(&self) -> [String; 4] {
+    /// Describes `from`, `until`, `at_most`, `per_day` and `history`, each with an empty string if
+    /// the rule does not have it.
+    pub(crate) fn describe_limits(&self) -> [String; 5] {
         let per_day = self.per_day.as_ref();
         [
             self.from.as_ref().map(|d| format!("from {}", d.source)),
             self.until.as_ref().map(|d| format!("until {}", d.source)),
             self.cap.as_ref().map(|c| format!("at most {}", c.at_most)),
             per_day.map(|c| format!("at most {} a day", c.at_most)),
+            (!self.admits_history).then(|| "not for imported history".to_owned()),
         ]
         .map(Option::unwrap_or_default)
     }

@@ -191,6 +191,8 @@ document! {
         /// The most entries through this rule each day; up to 100,000. Required with `joins`,
         /// `leaves` and `date`.
         "per_day" per_day: Option<Count>,
+        /// Whether imported history can start an execution through this rule. Default: true.
+        "history" history: Option<bool>,
     }
 }
 

@@ -93,7 +93,11 @@ pub(super) async fn nudge(
         let template = args.template.clone().unwrap_or_default();
         let request = v1::PathDraftRequest {
             journey: args.journey.clone(),
-            nudge: Some(v1::NudgeOptions { step: args.step.clone(), template }),
+            nudge: Some(v1::NudgeOptions {
+                step: args.step.clone(),
+                template,
+                ..Default::default()
+            }),
             ..Default::default()
         };
         let response = generate_on_server(&args.log, request, global, output).await?;

@@ -108,6 +108,9 @@ fn matches(
     rule: &CompiledEntry,
     scope: &Scope<'_>,
 ) -> Result<bool, String> {
+    if !rule.admits_history && scope.signal.is_some_and(|signal| signal.history) {
+        return Ok(false);
+    }
     for condition in [&rule.where_, &rule.when].into_iter().flatten() {
         match condition.holds(&compiled.base, scope) {
             Ok(true) => {}

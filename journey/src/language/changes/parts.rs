@@ -308,7 +308,7 @@ fn deadline_parts(journey: &CompiledJourney, deadlines: &[Deadline]) -> Vec<Part
 
 fn entry_part(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) -> Part {
     let stage = journey.stages.get(rule.stage).filter(|_| rule.stage > 0);
-    let [from, until, at_most, per_day] = rule.describe_limits();
+    let [from, until, at_most, per_day, history] = rule.describe_limits();
     let fields = vec![
         labelled_field("on ", rule.describe_trigger()),
         condition_field("where", rule.where_.as_ref()),
@@ -318,6 +318,7 @@ fn entry_part(journey: &CompiledJourney, number: usize, rule: &CompiledEntry) ->
         plain_field(until),
         plain_field(at_most),
         plain_field(per_day),
+        plain_field(history),
     ];
     Part::new(&rule.place, format!("entry rule {}", number + 1), fields)
 }

@@ -82,6 +82,9 @@ impl JourneyCompiler<'_> {
         if per_day.is_some() {
             self.features.insert(Feature::Audiences);
         }
+        if rule.history.is_some() {
+            self.features.insert(Feature::LiveEntries);
+        }
         if rule.stage.is_some() || from.is_some() || until.is_some() || cap.is_some() {
             self.features.insert(Feature::EntryOptions);
         }
@@ -97,6 +100,7 @@ impl JourneyCompiler<'_> {
             cap,
             per_day,
             date,
+            admits_history: rule.history.unwrap_or(true),
         })
     }
 

@@ -57,6 +57,7 @@ fn check_entry_order(
             compiled.entry[..number].iter().any(|earlier| {
                 earlier.on.contains(kind)
                     && !earlier.can_close()
+                    && (earlier.admits_history || !rule.admits_history)
                     && RuleConditions(earlier.where_.as_ref(), earlier.when.as_ref())
                         .are_implied_by(tests)
             })

@@ -208,6 +208,7 @@ fn generate_nudge(
             continued_in_time: nudge.continued_in_time,
             holdout_percent: Nudge::HOLDOUT_PERCENT,
             later_steps: nudge.later_steps,
+            ..Default::default()
         }),
         ..Default::default()
     })
