@@ -20,6 +20,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A marker file that causes the store to be set aside at the next start.
 const CORRUPTION_MARKER_FILE: &str = "damaged";
+/// The file in which sled keeps its pages.
+const DATABASE_FILE: &str = "db";
 
 /// A folder of checkpoints that could not be used and was renamed; nothing in it is read again.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -235,6 +237,13 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> Result<OpenSled, StoreFault> {
     })
 }
 
+/// Flushes sled, and then syncs its file. On Linux, sled's own flush only calls `sync_file_range`
+/// (0.34.7, `IoBufs::write_to_log`), which commits neither the file's metadata nor the disk's cache.
+fn flush_durably(db: &sled::Db, dir: &Path) -> sled::Result<()> {
+    db.flush()?;
+    Ok(std::fs::File::open(dir.join(DATABASE_FILE))?.sync_all()?)
+}
+
 fn set_aside(dir: &Path, why: String) -> Result<SetAside, OpenError> {
     let name = dir.file_name().and_then(|n| n.to_str()).unwrap_or("checkpoints");
     let free = (1..)
@@ -293,7 +302,7 @@ impl CheckpointStore for SledStore {
     fn flush(&self, group: GroupId) -> Result<(), StoreFault> {
         let opening = self.with_sled("flushing the checkpoints", |open| {
             let covered = self.unflushed.lock().writes();
-            open.db.flush()?;
+            flush_durably(&open.db, &self.dir)?;
             self.unflushed.lock().record_flush(open.number, covered);
             Ok(open.number)
         })?;

@@ -5,7 +5,8 @@
 //! the old files are deleted. [`recover`] finishes or discards a rewrite that a crash interrupted.
 
 use super::{
-    CORRUPTION_MARKER_FILE, OpenSled, RESERVE_BYTES, SledStore, catch_sled_failure, open_sled,
+    CORRUPTION_MARKER_FILE, OpenSled, RESERVE_BYTES, SledStore, catch_sled_failure, flush_durably,
+    open_sled,
 };
 use crate::checkpoint::StoreFault;
 use std::io;
@@ -40,14 +41,14 @@ pub(super) fn recover(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn copy(from: &OpenSled, to: &OpenSled) -> sled::Result<()> {
+fn copy(from: &OpenSled, to: &OpenSled, to_dir: &Path) -> sled::Result<()> {
     for (from, to) in [(&from.chunks, &to.chunks), (&from.manifests, &to.manifests)] {
         for row in from.iter() {
             let (key, value) = row?;
             to.insert(key, value)?;
         }
     }
-    to.db.flush().map(drop)
+    flush_durably(&to.db, to_dir)
 }
 
 impl SledStore {
@@ -75,7 +76,10 @@ impl SledStore {
 
         recover(dir).map_err(io)?;
         let target = open_sled(&new, self.cache_bytes)?;
-        let copied = catch_sled_failure("copying the checkpoints", move || copy(current, &target));
+        let target_dir = new.as_path();
+        let copied = catch_sled_failure("copying the checkpoints", move || {
+            copy(current, &target, target_dir)
+        });
         if let Err(fault) = copied {
             recover(dir).map_err(io)?;
             return Err(fault);
