@@ -23,8 +23,8 @@ use fjall::config::PartitioningPolicy;
 use fjall::{Database, KeyspaceCreateOptions};
 use parking_lot::Mutex;
 use prost::Message;
+use sojourn_cluster::Failure;
 use sojourn_cluster::blocking::DiskMutex;
-use sojourn_cluster::{Failure, background};
 use sojourn_proto::stored;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
@@ -107,16 +107,16 @@ impl Store {
         let listed = read_keyspace_list(dir)?;
         // We sync the journal ourselves, once per checkpoint.
         let db = faults.run_read("opening it", || {
-            let builder = Database::builder(dir)
+            // The thread that flushes and compacts inherits this thread's priority, which must not
+            // be low, because writers wait for it.
+            Database::builder(dir)
                 .cache_size(CACHE_BYTES)
                 // A second worker would spin while the first compacts, and the scrub relies on
                 // there being only one.
                 .worker_threads(1)
                 .manual_journal_persist(true)
-                .max_journaling_size(JOURNAL_BYTES);
-            // The thread that flushes and compacts inherits its priority from the one that opens
-            // the database.
-            background::run(|| builder.open()).map_err(fjall::Error::Io)?
+                .max_journaling_size(JOURNAL_BYTES)
+                .open()
         })?;
         Store::from_db(Db::Fjall(db), faults, listed)
     }
