@@ -5,10 +5,18 @@
 //! complete.
 
 use super::BackupError;
-use object_store::ClientConfigKey;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
+use object_store::{ClientConfigKey, RetryConfig};
 use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_node_runtime::config::BucketCredentials as Source;
+use std::time::Duration;
+
+/// Long enough for one object on a slow connection.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(240);
+/// How long after its first attempt a request may still be repeated. This must exceed
+/// [`REQUEST_TIMEOUT`], or a request that timed out would never be. The library repeats a request
+/// with its original credentials, and therefore asks for less than five minutes.
+const RETRY_PERIOD: Duration = REQUEST_TIMEOUT.saturating_add(Duration::from_secs(50));
 
 /// The source of credentials that a setting selects, if any.
 fn credential_source_for(key: &Key) -> Option<Source> {
@@ -73,7 +81,10 @@ pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> 
         // Not every S3-compatible store has bulk deletion, and objects are deleted one at a time
         // anyway.
         .with_disable_bulk_delete(true)
-        // Long enough for one object on a slow connection.
-        .with_config(Key::Client(ClientConfigKey::Timeout), "240s");
+        .with_config(
+            Key::Client(ClientConfigKey::Timeout),
+            format!("{}s", REQUEST_TIMEOUT.as_secs()),
+        )
+        .with_retry(RetryConfig { retry_timeout: RETRY_PERIOD, ..RetryConfig::default() });
     builder.build().map_err(|e| BackupError::Usage(describe_error_chain(&e)))
 }
