@@ -82,7 +82,8 @@ pub struct ServeArgs {
     /// Peer addresses of other nodes; a new node joins their cluster or waits for `cluster init`
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     join: Vec<String>,
-    /// If the cluster has removed this node, set its data aside and join under a new ID
+    /// If this node is removed, or is damaged and its peers are healthy, set its data aside and
+    /// join under a new ID
     #[arg(long)]
     rejoin: bool,
     /// Host name or IP address at which clients and other nodes reach this node

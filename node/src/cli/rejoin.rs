@@ -9,9 +9,6 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// Replaces the process if `error` is a removal and `cluster.rejoin` is set, and otherwise returns.
-///
-/// A new program image guarantees that nothing of the old node still writes to the directory. The
-/// process ID stays the same, so a service manager sees no failure.
 pub(super) fn restart_if_removed(config: &Config, error: &NodeError) {
     if !config.cluster.rejoin || !error.is_removal() {
         return;
@@ -23,6 +20,14 @@ pub(super) fn restart_if_removed(config: &Config, error: &NodeError) {
         return print_error(&format!("cannot set the removed node's data aside: {error}"));
     }
     tracing::warn!("the cluster has removed this node; restarting to rejoin under a new ID");
+    restart();
+}
+
+/// Replaces the process with a new start of the same command. Returns only if that fails.
+///
+/// A new program image guarantees that nothing of the old node still writes to the directory. The
+/// process ID stays the same, so a service manager sees no failure.
+pub(super) fn restart() {
     let mut args = std::env::args_os();
     let called_as = PathBuf::from(args.next().unwrap_or_default());
     // An upgrade may have replaced the file that this process was started from.

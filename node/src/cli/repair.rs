@@ -5,6 +5,7 @@
 //! only cut its log short. It gets the entries back when its peers return, whereas a single node
 //! loses them, and cannot tell which customers they concerned.
 
+pub(super) mod automatic;
 mod findings;
 mod peers;
 mod stores;
@@ -12,6 +13,7 @@ mod text;
 
 use super::run::{print_line, program_name};
 use super::{RepairArgs, ServerExit, load_config};
+use automatic::SelfRepair;
 use findings::Findings;
 use sojourn_cluster::{OpenError, repair};
 use sojourn_node_runtime::config::{Config, Flags};
@@ -20,7 +22,9 @@ use sojourn_node_runtime::folder::{Folder, removed, truncation};
 use sojourn_node_runtime::identity::peers_file;
 use sojourn_node_runtime::logging::{print_status, print_warning};
 use sojourn_node_runtime::node_error::NodeError;
+use sojourn_proto::cluster::PeersFile;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Runs `repair`.
@@ -59,19 +63,13 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     let peers_file = peers_file::read(dir);
     let note = DamageNote::read(dir);
 
-    let mut addresses = peers_file::addresses(&peers_file);
-    addresses.extend(note.iter().filter_map(|note| note.witness.clone()));
-    addresses.extend(args.join.iter().cloned());
-    // A single node may list only itself in `cluster.join`, so that counts only if the file is
-    // lost.
-    if !addresses.is_empty() || peers_file.starts.is_empty() {
-        addresses.extend(config.cluster.join.iter().cloned());
-    }
+    let addresses = peer_addresses(config, &peers_file, note.as_ref(), &args.join);
     let has_peers = !addresses.is_empty() && !args.truncate;
 
-    let (folder, mut findings) = findings::inspect(dir, &peers_file, note, has_peers)?;
+    let identity = findings::identify(dir, &peers_file, has_peers)?;
+    let mut findings = findings::inspect(dir, &identity, note, has_peers)?;
     if has_peers && findings.has_damage_outside_checkpoints() {
-        let copies = peers::fetch_peer_replica_health(config, &addresses, &findings).await?;
+        let copies = peers::fetch_peer_replica_health(config, &addresses, &identity).await?;
         findings.mendable = copies.healthy || findings.is_repairable_by_truncation();
         findings.peers = Some(copies);
     }
@@ -89,13 +87,31 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
 
     let done = match &findings.peers {
         Some(copies) if copies.healthy => {
-            vec![set_data_aside_for_rejoin(dir, folder, &copies.answered)?]
+            vec![set_data_aside_for_rejoin(dir, identity.folder, &copies.answered)?]
         }
         Some(_) => truncate_until_peers_return(dir, &findings)?,
         None => repair_locally(dir, &findings)?,
     };
     findings.applied.extend(done);
     Ok(findings)
+}
+
+/// Where a stopped node's peers may be, including the addresses in `more`.
+fn peer_addresses(
+    config: &Config,
+    peers_file: &PeersFile,
+    note: Option<&DamageNote>,
+    more: &[String],
+) -> BTreeSet<String> {
+    let mut addresses = peers_file::addresses(peers_file);
+    addresses.extend(note.and_then(|note| note.witness.clone()));
+    addresses.extend(more.iter().cloned());
+    // A single node may list only itself in `cluster.join`, so that counts only if the file is
+    // lost.
+    if !addresses.is_empty() || peers_file.starts.is_empty() {
+        addresses.extend(config.cluster.join.iter().cloned());
+    }
+    addresses
 }
 
 fn exit_code_for(findings: &Findings) -> ServerExit {
@@ -182,23 +198,25 @@ fn unused_set_aside_path(path: &Path) -> PathBuf {
     (1..).map(named).find(|to| !to.exists()).unwrap_or_else(|| named(0))
 }
 
-/// If damage has stopped a node with peers, leaves a note for `repair` and prints the command.
-pub(super) fn advise_if_damaged(config: &Config, error: &NodeError) {
-    if !error.is_damage() {
-        return;
-    }
-    let dir = &config.data.dir;
+/// The note for `repair`, if `error` is damage and the node has peers that could rebuild it.
+fn note_about(config: &Config, error: &NodeError) -> Option<DamageNote> {
     let witness = match error {
         NodeError::OlderCopy { witness, .. } => Some(witness.clone()),
         _ => None,
     };
-    if witness.is_none() && peers_file::read(dir).known.is_empty() {
-        return;
-    }
+    let has_peers = || witness.is_some() || !peers_file::read(&config.data.dir).known.is_empty();
+    (error.is_damage() && has_peers()).then(|| DamageNote { what: error.to_string(), witness })
+}
 
-    let note = DamageNote { what: error.to_string(), witness };
-    if let Err(error) = note.write(dir) {
-        print_warning(&format!("cannot leave a note for `sojourn repair`: {error}"));
+/// If damage has stopped a node with peers, leaves a note for `repair`. Then restarts the node so
+/// that it repairs itself, if it may, and otherwise prints the command.
+pub(super) fn respond_to_damage(config: &Config, error: &NodeError, self_repair: &SelfRepair) {
+    let Some(note) = note_about(config, error) else {
+        return;
+    };
+    match note.write(&config.data.dir) {
+        Ok(()) => self_repair.restart_if_allowed(),
+        Err(error) => print_warning(&format!("cannot leave a note for `sojourn repair`: {error}")),
     }
     print_status(&format!(
         "help: to rebuild this node from its peers and let it rejoin, run: {}",

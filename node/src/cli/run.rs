@@ -1,5 +1,6 @@
 //! `dev` and `serve`: run a node until it is told to stop.
 
+use super::repair::automatic::SelfRepair;
 use super::several::ChildNodes;
 use super::several::{GRPC_LABEL, HTTP_LABEL, PEER_LABEL, STOPPING_MESSAGE};
 use super::stop_signal::StopSignal;
@@ -71,7 +72,11 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         };
     }
 
-    let node = match start(&config, &stop).await {
+    let self_repair = tokio::select! {
+        self_repair = SelfRepair::run_if_needed(&config) => self_repair,
+        () = stop.received() => return ServerExit::Done,
+    };
+    let node = match start(&config, &stop, &self_repair).await {
         Ok(node) => node,
         Err(exit) => return exit,
     };
@@ -91,7 +96,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
 
     service_manager::notify_ready(&format!("Node {} of cluster {}", node.id, node.cluster));
     exit_if_disk_stalls(&node, &config);
-    serve_until_stopped(node, &stop, end_with_stdin, Some(&config)).await
+    serve_until_stopped(node, &stop, end_with_stdin, Some(&config), &self_repair).await
 }
 
 /// Ends the process after `limits.disk_stall_seconds`, even during shutdown. Dropping the node
@@ -232,7 +237,8 @@ impl LocalCluster {
         stop: &StopSignal,
     ) -> Result<LocalCluster, ServerExit> {
         if nodes == 1 {
-            return start(config, stop).await.map(|node| LocalCluster::One(Box::new(node)));
+            let node = start(config, stop, &SelfRepair::default()).await?;
+            return Ok(LocalCluster::One(Box::new(node)));
         }
         let started = tokio::select! {
             started = ChildNodes::start(config, nodes) => started,
@@ -275,7 +281,9 @@ impl LocalCluster {
     /// Serves until Ctrl-C, SIGTERM, or a failure that it cannot survive.
     pub(super) async fn serve_until_stopped(self, stop: &StopSignal) -> ServerExit {
         match self {
-            LocalCluster::One(node) => serve_until_stopped(*node, stop, false, None).await,
+            LocalCluster::One(node) => {
+                serve_until_stopped(*node, stop, false, None, &SelfRepair::default()).await
+            }
             LocalCluster::Several(mut several) => {
                 several.report_exits_until(stop.received()).await;
                 eprintln!("{STOPPING_MESSAGE}");
@@ -334,7 +342,11 @@ pub(super) async fn client(server: &str) -> Result<Client, String> {
 }
 
 /// Starts a node, or says why not.
-async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
+async fn start(
+    config: &Config,
+    stop: &StopSignal,
+    self_repair: &SelfRepair,
+) -> Result<Node, ServerExit> {
     let started = tokio::select! {
         started = Node::start(config) => started,
         // Stopping here is safe: nothing has been acknowledged, and the next start redoes any
@@ -347,7 +359,7 @@ async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
     started.map_err(|error| {
         super::rejoin::restart_if_removed(config, &error);
         print_error(&describe_error_chain(&error));
-        super::repair::advise_if_damaged(config, &error);
+        super::repair::respond_to_damage(config, &error, self_repair);
         exit_code_for(&error, Some(config))
     })
 }
@@ -371,6 +383,7 @@ async fn serve_until_stopped(
     stop: &StopSignal,
     end_with_stdin: bool,
     config: Option<&Config>,
+    self_repair: &SelfRepair,
 ) -> ServerExit {
     tokio::select! {
         error = node.wait_for_failure() => {
@@ -379,10 +392,15 @@ async fn serve_until_stopped(
             }
             print_error(&describe_error_chain(&error));
             if let Some(config) = config {
-                super::repair::advise_if_damaged(config, &error);
+                super::repair::respond_to_damage(config, &error, self_repair);
             }
             // nothing more may be written or acknowledged
             return exit_code_for(&error, config);
+        }
+        () = self_repair.wait_for_history_damage(&node) => {
+            node.stop().await;
+            self_repair.restart_if_allowed();
+            return ServerExit::Data;
         }
         () = stop.received() => {}
         () = wait_for_stdin_eof(), if end_with_stdin => {}

@@ -103,15 +103,23 @@ impl Findings {
     }
 }
 
-/// Inspects the data directory. The returned folder holds its lock, unless the files that identify
-/// the directory are damaged.
-pub(super) fn inspect(
+/// The node that a data directory belongs to.
+pub(super) struct Identity {
+    pub node: u64,
+    pub cluster: String,
+    /// Holds the directory's lock, unless the files that identify the directory are damaged.
+    pub folder: Option<Folder>,
+    /// What is wrong with those files.
+    damage: Option<String>,
+}
+
+/// Opens the data directory, without reading its stores.
+pub(super) fn identify(
     dir: &Path,
     peers: &PeersFile,
-    note: Option<DamageNote>,
     has_peers: bool,
-) -> Result<(Option<Folder>, Findings), NodeError> {
-    let (folder, identity_damage) = match open_data_directory(dir, peers) {
+) -> Result<Identity, NodeError> {
+    let (folder, damage) = match open_data_directory(dir, peers) {
         Ok(folder) => (Some(folder), None),
         // The peers file has its own copy of the identity.
         Err(error) if error.is_damage() && has_peers && peers.node != 0 => {
@@ -123,19 +131,28 @@ pub(super) fn inspect(
         Some(folder) => (folder.node, folder.cluster.clone()),
         None => (peers.node, peers.cluster.clone()),
     };
+    Ok(Identity { node, cluster, folder, damage })
+}
 
+/// Inspects the data directory.
+pub(super) fn inspect(
+    dir: &Path,
+    identity: &Identity,
+    note: Option<DamageNote>,
+    has_peers: bool,
+) -> Result<Findings, NodeError> {
     let (checkpoints, history) = inspect_checkpoints_and_history(dir);
-    let had_log = folder.as_ref().is_some_and(Folder::had_log);
+    let had_log = identity.folder.as_ref().is_some_and(Folder::had_log);
     let log = inspect_log(dir, had_log, &checkpoints.covered)?;
 
     let can_cut_log = log.damage.as_ref().is_none_or(|damage| damage.can_be_cut);
     let mut findings = Findings {
         folder: dir.to_owned(),
-        node,
-        cluster,
+        node: identity.node,
+        cluster: identity.cluster.clone(),
         whole: false,
         mendable: can_cut_log && history.damage.is_none(),
-        identity_damage,
+        identity_damage: identity.damage.clone(),
         stopped_by: note.filter(|_| has_peers).map(|note| note.what),
         log,
         checkpoints,
@@ -145,7 +162,7 @@ pub(super) fn inspect(
     };
     findings.whole =
         !findings.has_damage_outside_checkpoints() && findings.checkpoints.damage.is_none();
-    Ok((folder, findings))
+    Ok(findings)
 }
 
 fn open_data_directory(dir: &Path, peers: &PeersFile) -> Result<Folder, NodeError> {

@@ -1,6 +1,6 @@
 //! Asks a damaged node's peers whether they can replace its data.
 
-use super::findings::Findings;
+use super::findings::Identity;
 use futures::future::join_all;
 use serde::Serialize;
 use sojourn_cluster::transport::dial::{Dialer, describe_error_chain};
@@ -37,7 +37,7 @@ pub(super) struct PeerCopies {
 pub(super) async fn fetch_peer_replica_health(
     config: &Config,
     addresses: &BTreeSet<String>,
-    findings: &Findings,
+    damaged: &Identity,
 ) -> Result<PeerCopies, NodeError> {
     // TLS needs a provider, which otherwise only a starting node installs.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
@@ -46,16 +46,16 @@ pub(super) async fn fetch_peer_replica_health(
 
     // One address is enough to find the nodes that the directory has forgotten, or that have moved.
     let known =
-        addresses.iter().map(|address| fetch_known_peer_addresses(&dialer, address, findings));
+        addresses.iter().map(|address| fetch_known_peer_addresses(&dialer, address, damaged));
     let mut addresses = addresses.clone();
     addresses.extend(join_all(known).await.into_iter().flatten().flatten());
 
     let deadline = Instant::now() + OWNER_ELECTION_WAIT;
     loop {
         let calls = addresses.iter().map(async |address| {
-            (address.clone(), fetch_status(&dialer, address, &findings.cluster).await)
+            (address.clone(), fetch_status(&dialer, address, &damaged.cluster).await)
         });
-        let copies = assess_peer_copies(join_all(calls).await, findings.node);
+        let copies = assess_peer_copies(join_all(calls).await, damaged.node);
         if copies.healthy || copies.answered.is_empty() || Instant::now() >= deadline {
             return Ok(copies);
         }
@@ -67,7 +67,7 @@ pub(super) async fn fetch_peer_replica_health(
 async fn fetch_known_peer_addresses(
     dialer: &Dialer,
     address: &str,
-    findings: &Findings,
+    damaged: &Identity,
 ) -> Option<Vec<String>> {
     let mut client = IdentityClient::new(dialer.channel_to(address).ok()?);
     let peer = tokio::time::timeout(RESPONSE_TIMEOUT, client.introduce(Introduction::default()))
@@ -75,11 +75,11 @@ async fn fetch_known_peer_addresses(
         .ok()?
         .ok()?
         .into_inner();
-    if peer.cluster != findings.cluster {
+    if peer.cluster != damaged.cluster {
         return None;
     }
 
-    let others = peer.known.into_iter().filter(|known| known.node != findings.node);
+    let others = peer.known.into_iter().filter(|known| known.node != damaged.node);
     Some(others.filter_map(|known| Some(known.start?.peer)).collect())
 }
 
