@@ -1,5 +1,6 @@
 //! The features of the server.
 
+use sojourn_node_admin::backups::predecessor;
 use sojourn_node_messaging::suppressions::ClusterAuthority;
 use sojourn_node_runtime::node::Features;
 use sojourn_node_runtime::registry::Registry;
@@ -13,6 +14,7 @@ pub(crate) fn all(extend: Option<ExtendRegistry>) -> Features {
     let authority = Arc::new(ClusterAuthority::default());
     Features {
         authority: authority.clone(),
+        check_new_cluster: |config| Box::pin(predecessor::check_may_create_cluster(config)),
         register: Box::new(move |registry| {
             authority.connect(&registry.api);
             sojourn_node_journeys::register(registry);

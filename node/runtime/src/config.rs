@@ -122,6 +122,8 @@ pub struct Backup {
     pub credentials: BucketCredentials,
     /// An age identity file, whose first key encrypts backups. Default: none.
     pub key_file: Option<PathBuf>,
+    /// Refuses to create a cluster while `to` holds backups of another one. Default: false.
+    pub refuse_new_cluster: bool,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -152,8 +154,8 @@ pub struct Cluster {
     /// Seconds after which an unreachable node is replaced automatically; 0 means never.
     /// Default: 300. Since 0.1.
     pub replace_after_seconds: u64,
-    /// If the cluster has removed this node, set its data aside and join under a new ID. Default:
-    /// false.
+    /// If the cluster has removed this node, or it is damaged and its peers hold a healthy copy, set
+    /// its data aside and join under a new ID. Default: false.
     pub rejoin: bool,
     /// The exit code of a node that the cluster has removed: 1, or 5 for a service manager that
     /// restarts it after 1. Default: 1.
@@ -299,6 +301,7 @@ impl Default for Config {
             secrets: Secrets::default(),
             backup: Backup {
                 key_file: None,
+                refuse_new_cluster: false,
                 to: None,
                 every_seconds: 86_400,
                 keep_days: 35,

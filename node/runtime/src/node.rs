@@ -14,6 +14,7 @@ use crate::membership::shards::Shards;
 use crate::membership::{ClusterContext, handover, leader_balancer};
 use crate::node_error::NodeError;
 use crate::registry::{Registry, ShutdownFlush};
+use futures::future::LocalBoxFuture;
 use ractor::ActorCell;
 use sojourn_cluster::{Env, Failure, Host, HostConfig, NodeId, OpenError, OpenReport};
 use sojourn_engine::actions::gate::AuthoritativeState;
@@ -78,11 +79,16 @@ const FINAL_CHECKPOINT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Creates a simulated environment, in which tests can inject faults.
 pub type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
 
+/// Fails if a node with this configuration must not create a cluster.
+pub type CheckNewCluster = fn(&Config) -> LocalBoxFuture<'_, Result<(), NodeError>>;
+
 /// What the features contribute to the start of a node.
 pub struct Features {
     /// Runs the cluster-wide checks that precede sending, such as suppression lookups. Replicas
     /// need it when they open.
     pub authority: Arc<dyn AuthoritativeState>,
+    /// Can stop a node with a new data directory from creating a cluster.
+    pub check_new_cluster: CheckNewCluster,
     /// Adds the features, once the shared services exist.
     pub register: Box<dyn FnOnce(&mut Registry<'_>)>,
 }
@@ -97,7 +103,7 @@ impl Node {
         config: &Config,
         env: Option<MakeEnv>,
         features: Features,
-    ) -> futures::future::LocalBoxFuture<'_, Result<Node, NodeError>> {
+    ) -> LocalBoxFuture<'_, Result<Node, NodeError>> {
         // Boxed, so that the server is compiled here and not again in each crate that starts one.
         Box::pin(start::start(config, env, features))
     }

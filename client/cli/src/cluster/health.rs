@@ -27,11 +27,15 @@ pub(super) fn health_keyword(status: &v1::ClusterStatus) -> &'static str {
     }
 }
 
-/// The verdict in words. An exposed cluster works, but must not be called "all well".
+/// The verdict in words. A cluster whose data is exposed or unsafe works, but must not be called
+/// "all well".
 pub(super) fn health_description(status: &v1::ClusterStatus) -> &'static str {
-    let is_exposed = status.problems.iter().any(|one| one.kind == "no_login");
+    let has = |kind: &str| status.problems.iter().any(|one| one.kind == kind);
+    let is_backup_unsafe = ["no_backup", "backup_old", "backup_on_data_disk"].into_iter().any(has);
     match health_keyword(status) {
-        "well" if is_exposed => "working, but exposed without a login",
+        "well" if has("earlier_backups") => "working, but without the data of an earlier cluster",
+        "well" if has("no_login") => "working, but exposed without a login",
+        "well" if is_backup_unsafe => "working, but not safely backed up",
         "well" => "all well",
         verdict => verdict,
     }

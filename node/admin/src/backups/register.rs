@@ -2,6 +2,8 @@
 
 use super::consent::recorder::Recorder;
 use super::leftovers::LeftoverBackups;
+use super::predecessor::PredecessorWatch;
+use super::safety::BackupSafety;
 use super::service::{self, BackupsService};
 use super::{metrics, schedule};
 use sojourn_node_runtime::jobs::Job;
@@ -40,6 +42,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<LeftoverBackups> {
     registry.add_shutdown_flush("the consent log", move || Box::pin(flushed.clone().flush()));
     registry.add_metrics(move |scrape| metrics::collect(&recorder, scrape));
 
+    // The nodes of `dev` and `demo`, which are the ones with an inbox, hold no data worth keeping.
+    if !registry.config.email.inbox {
+        register_safety_notices(registry);
+    }
+
     let leftovers = Arc::<LeftoverBackups>::default();
     let context =
         (leftovers.clone(), registry.api.membership.clone(), registry.config.backup.clone());
@@ -48,4 +55,18 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<LeftoverBackups> {
     let reported = leftovers.clone();
     registry.add_notices(Box::new(move |_| reported.notices()));
     leftovers
+}
+
+fn register_safety_notices(registry: &mut Registry<'_>) {
+    let safety = BackupSafety::new(registry.config);
+    let context = (safety.clone(), registry.api.membership.clone());
+    let watch = |(safety, node)| BackupSafety::watch_disks(safety, node);
+    registry.add_job(Job::restartable("backup_disk", &context, watch));
+    registry.add_notices(Box::new(move |state| safety.notices(state.cluster.last_backup.as_ref())));
+
+    let predecessor = PredecessorWatch::new(registry.config);
+    let context = (predecessor.clone(), registry.api.membership.clone());
+    let watch = |(predecessor, node)| PredecessorWatch::run(predecessor, node);
+    registry.add_job(Job::restartable("earlier_backups", &context, watch));
+    registry.add_notices(Box::new(move |_| Vec::from_iter(predecessor.notice())));
 }

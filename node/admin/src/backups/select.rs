@@ -60,7 +60,7 @@ impl Backups {
     }
 
     /// The newest backup of each cluster, newest first.
-    fn newest_per_cluster(&self) -> Vec<&Manifest> {
+    pub(super) fn newest_per_cluster(&self) -> Vec<&Manifest> {
         let mut newest: Vec<&Manifest> = Vec::new();
         for manifest in self.intact_manifests().rev() {
             if newest.iter().all(|seen| seen.cluster != manifest.cluster) {

@@ -44,6 +44,10 @@ pub enum Kind {
     OwnerUnreachable,
     SendingPaused,
     NoLogin,
+    NoBackup,
+    BackupOld,
+    BackupOnDataDisk,
+    EarlierBackups,
 }
 
 impl Kind {

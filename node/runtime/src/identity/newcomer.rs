@@ -10,6 +10,7 @@ use crate::errors::with_reason;
 use crate::folder::{Folder, NewFolder, removed};
 use crate::listeners::{GrpcPorts, rules};
 use crate::membership::join;
+use crate::node::CheckNewCluster;
 use crate::node_error::NodeError;
 use crate::serve;
 use sojourn_cluster::transport::peers::PeerTransport;
@@ -55,6 +56,7 @@ pub(crate) async fn join_or_create_cluster(
     seeds: &SeedChannels,
     grpc: GrpcPorts,
     peer: &TcpListener,
+    check_new_cluster: CheckNewCluster,
 ) -> Result<(Folder, Option<wire::JoinResponse>), NodeError> {
     let dir = new.dir().display().to_string();
     let was_member = removed::was_member(new.dir());
@@ -70,8 +72,12 @@ pub(crate) async fn join_or_create_cluster(
         )));
     }
 
+    let bootstrap = async |new: NewFolder| {
+        check_new_cluster(config).await?;
+        Ok::<_, NodeError>((new.initialise(None, 1, NEWEST_LEVEL)?, None))
+    };
     if seeds.is_empty() && !config.may_be_known_to_cluster() {
-        return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None));
+        return bootstrap(new).await;
     }
 
     let (inits, mut asked) = mpsc::channel(1);
@@ -93,7 +99,7 @@ pub(crate) async fn join_or_create_cluster(
     loop {
         if config.cluster.bootstrap && !was_member {
             match this.founder.check_may_create_cluster(seeds).await {
-                Ok(()) => return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None)),
+                Ok(()) => return bootstrap(new).await,
                 Err(FoundingError::ClusterExists(why)) if seeds.is_empty() => {
                     return Err(NodeError::Refused(format!(
                         "the data directory {dir} is new, and --bootstrap would create a second cluster: {why}"
@@ -103,7 +109,7 @@ pub(crate) async fn join_or_create_cluster(
                 // later.
                 Err(FoundingError::ClusterMayExist(why)) => {
                     tracing::warn!(why, "creating a cluster anyway, because of --bootstrap");
-                    return Ok((new.initialise(None, 1, NEWEST_LEVEL)?, None));
+                    return bootstrap(new).await;
                 }
                 Err(FoundingError::ClusterExists(_)) => {}
             }
@@ -154,6 +160,12 @@ pub(crate) async fn join_or_create_cluster(
             && let Err(why) = rules::require_no_security_problems(&rules::security_problems(config))
         {
             drop(answer.send(Err(with_reason(Code::FailedPrecondition, "refused", why))));
+            continue;
+        }
+
+        if let Err(error) = check_new_cluster(config).await {
+            let refusal = with_reason(Code::FailedPrecondition, "refused", error.to_string());
+            drop(answer.send(Err(refusal)));
             continue;
         }
 

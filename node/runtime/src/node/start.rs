@@ -152,7 +152,8 @@ async fn run_phases(
         OpenedFolder::Node(folder) => (folder, None),
         OpenedFolder::New(new) => {
             let grpc = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
-            newcomer::join_or_create_cluster(config, new, &me, &seeds, grpc, &peer).await?
+            let check = features.check_new_cluster;
+            newcomer::join_or_create_cluster(config, new, &me, &seeds, grpc, &peer, check).await?
         }
     };
     pages.set_waiting(false);
