@@ -1,6 +1,7 @@
 //! Restarts, damaged files, backups and restores.
 
 mod after_restore;
+mod backup_notices;
 mod backups;
 mod bucket;
 mod bucket_credentials;

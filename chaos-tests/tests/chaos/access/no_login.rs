@@ -8,6 +8,8 @@ use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
+/// The verdict on these servers, which have no backups, while they are not exposed.
+const NOT_EXPOSED: &str = "working, but not safely backed up";
 const STATUS: &[&str] = &["cluster", "status"];
 const SAVE_URL: &[&str] = &[
     "relay",
@@ -29,20 +31,20 @@ async fn a_saved_public_url_raises_a_notice_until_access_control_is_enabled() ->
     const WARNING: &str = "anyone who can reach https://journeys.example.org has full access";
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
-    ensure_contains(&cli.expect_exit(0, STATUS).await?, "all well")?;
+    ensure_contains(&cli.expect_exit(0, STATUS).await?, NOT_EXPOSED)?;
 
     ensure_contains(&cli.expect_exit(0, SAVE_URL).await?, WARNING)?;
     let status = cli.expect_exit(0, STATUS).await?;
     ensure_contains(&status, &format!("notice: {WARNING}"))?;
     ensure_contains(&status, "sojourn access enable")?;
-    ensure!(!status.contains("all well"), "{status}");
+    ensure_contains(&status, "working, but exposed without a login")?;
     ensure!(server.gauge("sojourn_notices{kind=\"no_login\"}").await? == 1);
     ensure!(server.gauge("sojourn_problems{kind=\"no_login\"}").await? == 0);
 
     let socket = format!("unix:{}/admin.sock", server.data().display());
     let administrator = Cli::new(socket);
     administrator.expect_exit(0, &["access", "enable", "--yes"]).await?;
-    ensure_contains(&administrator.expect_exit(0, STATUS).await?, "all well")
+    ensure_contains(&administrator.expect_exit(0, STATUS).await?, NOT_EXPOSED)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -68,5 +70,5 @@ async fn the_access_open_setting_silences_the_no_login_notice() -> Result<()> {
     send_forwarded_request(&server).await?;
 
     ensure!(!saved.contains("warning"), "{saved}");
-    ensure_contains(&cli.expect_exit(0, STATUS).await?, "all well")
+    ensure_contains(&cli.expect_exit(0, STATUS).await?, NOT_EXPOSED)
 }

@@ -31,7 +31,7 @@ pub async fn wait_for_reported_health(node: &Server, level: u8, kinds: &[&str]) 
         let is_ready = (code == 200) == (level < 2) && ready.contains("degraded") == (level == 1);
         Ok((is_ready
             && status.status.code() == Some(i32::from(level > 0))
-            && text.contains("all well") == (level == 0))
+            && (text.contains("all well") || text.contains("working, but")) == (level == 0))
             .then_some(()))
     });
     agree.await.with_context(|| format!("expected {kinds:?}: {text}"))?;

@@ -28,7 +28,7 @@ async fn wait_until_settled(first: &Server, nodes: usize) -> Result<()> {
         let is_settled = last.as_ref().is_some_and(|status| {
             status.nodes.len() == nodes
                 && status.nodes.iter().all(|n| n.replicas > 0)
-                && status.problems.is_empty()
+                && status.problems.iter().all(|problem| problem.kind == "no_backup")
                 && status.change.as_ref().is_some_and(|c| c.ended_at != 0)
         });
         Ok(is_settled.then_some(()))

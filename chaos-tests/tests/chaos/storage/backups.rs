@@ -325,14 +325,16 @@ async fn scheduled_backups_run_and_their_failures_are_reported() -> Result<()> {
     .await?;
     let client = server.client()?;
     let problem = until("it fails", HEALTHY_TIMEOUT, async || {
-        Ok(client.cluster_status().await?.problems.pop())
+        let mut problems = client.cluster_status().await?.problems.into_iter();
+        Ok(problems.find(|problem| problem.kind == "node_warning"))
     })
     .await?;
     ensure_contains(&problem.text, "scheduled backup failed")?;
     std::fs::remove_file(&place)?;
     let made = until("one is made", HEALTHY_TIMEOUT, async || {
         let status = client.cluster_status().await?;
-        Ok(status.last_backup.filter(|_| status.problems.is_empty()))
+        let is_well = status.problems.iter().all(|problem| problem.kind == "backup_on_data_disk");
+        Ok(status.last_backup.filter(|_| is_well))
     });
     server
         .commands()

@@ -2,6 +2,7 @@
 //! command that works, no acknowledged signal is lost, and the replicas end up equal.
 
 mod files;
+pub(super) mod self_repair;
 
 use crate::operations::json_logs::{wait_for_lines, with_json_logs};
 use crate::privacy::erasure::erase;

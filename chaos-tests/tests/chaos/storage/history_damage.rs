@@ -1,6 +1,7 @@
 //! Damage inside a history table does not stop a node from starting, so the node must find and
 //! report it afterwards.
 
+use super::damaged_disks::self_repair::wait_for_self_repair;
 use crate::cluster::health::wait_for_reported_health;
 use crate::privacy::erasure::erase;
 use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
@@ -70,6 +71,20 @@ async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced(
     cluster.wait_until_healthy(3).await?;
     wait_for_reported_health(cluster.node(other), 0, &[]).await?;
     check_all_applied_once(&cluster.client()?, "after", &books).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn with_rejoin_a_node_with_damaged_history_replaces_itself() -> Result<()> {
+    let mut cluster = with_tables(3).await?;
+    let place = cluster.busiest().await?;
+    damage(&mut cluster, place).await?;
+
+    wait_for_self_repair(&mut cluster, place).await?;
+
+    let receipt = send(&cluster.client()?, signal("l.tick", &customer("ann"), "first")).await?;
+    ensure!(receipt.duplicate);
+    cluster.verify().await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
