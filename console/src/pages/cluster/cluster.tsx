@@ -36,6 +36,7 @@ import {
   useRead,
   describeHealthyCluster,
 } from "../../api";
+import { BackupsPanel } from "./backups";
 import style from "./cluster.module.css";
 import { type NodeOperation, availableOperations, operationLabel, PlanChangeDialog } from "./plan";
 import { ShardDetails, ShardsPanel } from "./shards";
@@ -319,6 +320,7 @@ export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, 
             <UpgradePanel status={seen} />
             {seen.change && seen.change.id !== "" && <ChangeInProgress status={seen} now={seen.change} />}
             <NodesPanel status={seen} plan={(deed, node) => setPlan({ deed, node })} />
+            <BackupsPanel status={seen} />
             <ShardsPanel status={seen} chosen={place.shard} choose={choose} />
             {shard && <ShardDetails status={seen} shard={shard} close={() => choose(undefined)} />}
             <CliEquivalent>sojourn cluster status</CliEquivalent>

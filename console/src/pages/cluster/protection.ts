@@ -1,0 +1,36 @@
+// Describes how much of the cluster's data its backups protect.
+import { type ClusterStatus, ContinuousBackupState } from "../../api";
+import { formatExactTime } from "../../format/times";
+
+export interface Protection {
+  headline: string;
+  details: string[];
+  /** Whether a restore would lose only seconds. */
+  isCurrent: boolean;
+}
+
+const explanations: Partial<Record<ContinuousBackupState, string>> = {
+  [ContinuousBackupState.CURRENT]: "Changes are backed up every few seconds.",
+  [ContinuousBackupState.STARTING]: "Continuous backup is starting.",
+  [ContinuousBackupState.BEHIND]: "Continuous backup is behind, so a restore would lose later changes.",
+};
+
+export function describeProtection({ lastBackup, continuousBackup, problems }: ClusterStatus): Protection {
+  if (!lastBackup) {
+    return { headline: "No backup", details: ["If the disks are lost, so is the data."], isCurrent: false };
+  }
+
+  const state = continuousBackup?.state ?? ContinuousBackupState.UNSPECIFIED;
+  const shippedUpTo = continuousBackup?.protectedUpTo ?? 0n;
+  const protectedUpTo = shippedUpTo > lastBackup.at ? shippedUpTo : lastBackup.at;
+  const sharesDisk = problems.some(({ kind }) => kind === "backup_on_data_disk");
+
+  return {
+    headline: `Protected up to ${formatExactTime(protectedUpTo)}${sharesDisk ? ", unless the disk fails" : ""}`,
+    details: [
+      explanations[state] ?? "Continuous backup is off, so a restore would lose later changes.",
+      `The last backup was made at ${formatExactTime(lastBackup.at)}, in ${lastBackup.place}.`,
+    ],
+    isCurrent: state === ContinuousBackupState.CURRENT && !sharesDisk,
+  };
+}
