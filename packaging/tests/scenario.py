@@ -1,6 +1,7 @@
 """The steps that every kind of installation must support, given a way to run `sojourn` against it."""
 
 import json
+from datetime import UTC, datetime
 from typing import Protocol
 
 from support import JOURNEY, wait_until
@@ -12,6 +13,17 @@ class Sojourn(Protocol):
 
 def wait_until_healthy(sojourn: Sojourn) -> None:
     wait_until("the cluster is healthy", lambda: sojourn("cluster", "status"))
+
+
+def wait_until_protected(sojourn: Sojourn) -> None:
+    """Waits until a restore would bring back everything that has happened so far."""
+    now = datetime.now(UTC)
+
+    def is_protected() -> bool:
+        up_to = json.loads(sojourn("cluster", "status", "--json"))["continuous_backup"]["protected_up_to"]
+        return up_to is not None and datetime.fromisoformat(up_to) > now
+
+    wait_until("the log has been shipped", is_protected)
 
 
 def create_administrator(sojourn: Sojourn, code_file: str) -> None:

@@ -1,6 +1,7 @@
 """Runs programs and waits for conditions in the packaging tests."""
 
 import os
+import re
 import shlex
 import subprocess
 import time
@@ -33,6 +34,13 @@ def run(*args: str | Path, stdin: str = "", env: Mapping[str, str] | None = None
         command = shlex.join(map(str, args))
         raise CommandFailed(f"{command} exited with code {result.returncode}\n{result.stdout}{result.stderr}")
     return result.stdout
+
+
+def manual_commands(page: str, heading: str) -> list[str]:
+    """Returns the shell commands in one section of a page of the manual."""
+    text = (REPOSITORY / "docs" / page).read_text().replace("\\\n", "")
+    section = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"^ *\$ (.*)$", section, re.MULTILINE)
 
 
 def wait_until(what: str, check: Callable[[], T | None], seconds: float = 180) -> T:

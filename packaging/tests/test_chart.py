@@ -19,12 +19,21 @@ from typing import Any
 import support
 from control_plane import ControlPlane, start_control_plane
 from kubelet import Kubelet, Pod
-from support import BINARY, JOURNEY, REPOSITORY, CommandFailed, run
+from scenario import wait_until_protected
+from support import BINARY, JOURNEY, REPOSITORY, CommandFailed, manual_commands, run
 
 CHART = REPOSITORY / "packaging/helm/sojourn"
 ALL_OPTIONS = REPOSITORY / "packaging/helm/all-options.yaml"
 MANIFESTS = REPOSITORY / "packaging/kubernetes"
 QUICK_VALUES = "--set=minReadySeconds=1,config.cluster.shards=8,config.listen.linger_seconds=1"
+SINGLE_POD_VALUES = """\
+replicas: 1
+minReadySeconds: 1
+config: { cluster: { shards: 4 }, listen: { linger_seconds: 1 } }
+backup: { to: /backups, keySecret: backup-key }
+extraVolumes: [{ name: backups, persistentVolumeClaim: { claimName: backups } }]
+extraVolumeMounts: [{ name: backups, mountPath: /backups }]
+"""
 WAIT = ("--wait", "--timeout=10m")
 
 # Five nodes and the control plane share the machine.
@@ -77,7 +86,8 @@ class KubernetesTest(unittest.TestCase):
         return int(self.kubectl("get", "statefulset", self.name, "--output=jsonpath={.spec.replicas}"))
 
     def claims(self) -> list[str]:
-        return self.kubectl("get", "persistentvolumeclaims", "--output=jsonpath={.items[*].metadata.name}").split()
+        names = self.kubectl("get", "persistentvolumeclaims", "--output=jsonpath={.items[*].metadata.name}").split()
+        return [name for name in names if name.startswith("data-")]
 
     def generated_secrets(self) -> list[dict[str, str]]:
         return [self.kubelet.read_secret(f"{self.name}-{suffix}") for suffix in ("tls", "peer-tls", "keys")]
@@ -258,6 +268,48 @@ class KubernetesTest(unittest.TestCase):
         self.wait_for_healthy_cluster(3)
         self.assertEqual(json.loads(self.sojourn("execution", "list", "--json"))["customer"]["value"], "ada")
 
+    def follow_manual(self, page: str, heading: str, values: Path) -> None:
+        """Runs a section's commands in the test's namespace. The stand-in for the kubelet serves neither `logs` nor `exec`."""
+        for command in manual_commands(page, heading):
+            if " exec " in command:
+                self.sojourn(*command.split(" -- sojourn ")[1].split())
+            elif " logs " not in command:
+                adapted = command.replace("-n sojourn", f"-n {self.namespace}").replace("values.yaml", str(values))
+                adapted = adapted.replace("s3://BUCKET/PREFIX", "/backups").replace("--timeout 1h", "--timeout 10m")
+                run("bash", "-o", "pipefail", "-c", adapted, cwd=REPOSITORY, env=self.api.env)
+
+    def test_one_pod_is_restored_by_the_manual_after_losing_its_volume_and_then_grows_to_three(self) -> None:
+        self.use_namespace("single")
+        spec = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
+        self.kubelet.request("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": spec})
+        key = self.directory / "single.key"
+        run(BINARY, "backup", "keygen", key)
+        self.kubectl("create", "secret", "generic", "backup-key", f"--from-file=backup.key={key}")
+        values = self.directory / "single.yaml"
+        values.write_text(SINGLE_POD_VALUES)
+
+        self.helm("install", CHART, f"--values={values}", *WAIT, "--wait-for-jobs")
+        self.sojourn("journey", "publish", "-", stdin=JOURNEY)
+        self.sojourn("signal", "send", "web.signup", "--customer=id=ada")
+        wait_until_protected(self.sojourn)
+
+        # A new release knows nothing of the first cluster, apart from its backups.
+        self.helm("uninstall", *WAIT)
+        self.kubectl("delete", "persistentvolumeclaim", "data-sojourn-0")
+        self.helm("install", CHART, f"--values={values}")
+        self.wait_for_log("sojourn restore /backups")
+        self.assertEqual(self.kubelet.ready_endpoints("sojourn"), [])
+
+        self.follow_manual("production/restore-containers.md", "Kubernetes", values)
+        self.assertEqual(json.loads(self.sojourn("execution", "list", "--json"))["customer"]["value"], "ada")
+
+        self.upgrade("replicas=3")
+        self.wait_for_healthy_cluster(3)
+        self.assertRaisesRegex(CommandFailed, "pre-upgrade hooks failed", self.upgrade, "replicas=1")
+        self.wait_for_log("cannot be scaled down to one node")
+        self.assertEqual(self.replicas(), 3)
+        self.assertEqual(json.loads(self.sojourn("execution", "list", "--json"))["customer"]["value"], "ada")
+
     def test_the_storage_size_changes_without_a_restart_after_orphaning_the_pods(self) -> None:
         self.use_namespace("growing")
         self.install()
@@ -326,6 +378,6 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual(backends.split(), ["sojourn.example.org=http", "hooks.example.org=public"])
 
     def test_the_schema_refuses_unsafe_and_misspelt_values(self) -> None:
-        for value in ["replicas=2", "replicas=null", "replica=5", "config.cluster.bootstrap=true", "storage.size=20"]:
+        for value in ["replicas=0", "replicas=2", "replicas=null", "replica=5", "config.cluster.bootstrap=true", "storage.size=20"]:
             with self.subTest(value), self.assertRaisesRegex(CommandFailed, "schema"):
                 run("helm", "template", CHART, "--set", value, env=self.api.env)

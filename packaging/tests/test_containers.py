@@ -4,14 +4,23 @@ import json
 import os
 import re
 import shutil
+import textwrap
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from urllib.request import urlopen
 
 from container_engine import private_podman
-from scenario import Sojourn, create_administrator, execution_stages, publish_journey, send_signal, wait_until_healthy
-from support import BINARY, REPOSITORY, CommandFailed, run, wait_until
+from scenario import (
+    Sojourn,
+    create_administrator,
+    execution_stages,
+    publish_journey,
+    send_signal,
+    wait_until_healthy,
+    wait_until_protected,
+)
+from support import BINARY, REPOSITORY, CommandFailed, manual_commands, run, wait_until
 
 CONTAINERFILE = REPOSITORY / "packaging/image/Containerfile"
 RELEASE_IMAGE = "localhost/sojourn:release"
@@ -41,6 +50,12 @@ def create_base_images(directory: Path) -> None:
     (directory / "cargo").write_text("#!/bin/sh\ntest -f Cargo.lock && install -D /usr/bin/sojourn target/release/sojourn\n")
     (directory / "Containerfile").write_text(f"FROM {bases['root']}\nCOPY --chmod=755 cargo sojourn /usr/bin/\n")
     run("podman", "build", "--pull=never", "--tag", bases["build"], directory)
+
+
+def manual_yaml(page: str) -> str:
+    """Returns the only YAML example on a page of the manual."""
+    [example] = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs" / page).read_text(), re.DOTALL)
+    return textwrap.dedent(example)
 
 
 def host_client(port: int, token: str = "") -> Sojourn:
@@ -161,13 +176,47 @@ class Compose(unittest.TestCase):
         project.compose("up", "--detach")
         self.assertEqual(project.wait_for_setup_link(), link)
 
-    def test_the_override_file_in_the_manual_sets_the_address_and_turns_on_backups(self) -> None:
+    def project_with_backups(self) -> Project:
+        """Creates a project with the override file in the manual."""
         project = Project(self, self.release_files())
-        sojourn = project.client("sojourn")
-        page = (REPOSITORY / "docs/production/install.md").read_text()
-        [override] = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
-        (project.directory / "compose.override.yaml").write_text(override.replace("/mnt/backups", "./backups"))
+        override = manual_yaml("production/install.md").replace("/mnt/backups", "./backups")
+        (project.directory / "compose.override.yaml").write_text(override)
         run("install", "-d", "-o", "10001", project.directory / "backups")
+        return project
+
+    def test_a_node_that_has_lost_its_volume_refuses_to_start_empty_and_the_manual_restores_it(self) -> None:
+        project = self.project_with_backups()
+        sojourn = project.client("sojourn")
+        project.compose("up", "--detach")
+        wait_until_healthy(sojourn)
+        publish_journey(sojourn)
+        send_signal(sojourn, "web.signup", "ada")
+        sojourn("secret", "create-key")
+        sojourn("secret", "put", "slack", stdin="a value that needs the key")
+        project.compose("cp", "sojourn:/var/lib/sojourn/secrets.key", ".")
+        wait_until_protected(sojourn)
+
+        project.compose("down", "--volumes", "--timeout=0")
+        project.compose("up", "--detach")
+        wait_until("the log has the restore command", lambda: "sojourn restore /backups" in project.compose("logs"))
+
+        run("chown", "10001", project.directory / "secrets.key")
+        (project.directory / "key.yaml").write_text(manual_yaml("production/restore-containers.md"))
+        files = {"COMPOSE_FILE": "compose.yaml:compose.override.yaml:key.yaml"}
+        for command in manual_commands("production/restore-containers.md", "Docker Compose"):
+            # Podman runs no health checks here, so `--wait` would never return.
+            adapted = command.replace("docker compose", "docker-compose").removesuffix(" --wait")
+            run("sh", "-c", adapted, cwd=project.directory, env=files)
+            if command.endswith(" --wait"):
+                wait_until("the node is healthy", lambda: sojourn("cluster", "nodes"))
+
+        wait_until_healthy(sojourn)
+        self.assertEqual(execution_stages(sojourn), ["new"])
+        sojourn("secret", "rekey")
+
+    def test_the_override_file_in_the_manual_sets_the_address_and_turns_on_backups(self) -> None:
+        project = self.project_with_backups()
+        sojourn = project.client("sojourn")
 
         project.compose("up", "--detach")
         link = "https://sojourn.example.org/login/invitation#"

@@ -42,7 +42,7 @@ enum JobCommand {
     /// Change the number of pods, draining nodes before their pods stop
     Scale {
         /// Number of pods
-        #[arg(value_parser = clap::value_parser!(u32).range(3..=64))]
+        #[arg(value_parser = clap::value_parser!(u32).range(1..=64))]
         pods: u32,
     },
 }
@@ -134,6 +134,13 @@ impl HelmJob {
         let Some(set) = kubernetes.stateful_set().await? else {
             return Ok(StepOutcome::Done("there is no StatefulSet to scale yet".to_owned()));
         };
+        // A pod that has been stopped may still hold replicas, so its claim counts too.
+        if target == 1 && (set.replicas > 1 || kubernetes.has_volume_claim(1).await?) {
+            return Ok(StepOutcome::Failed(
+                "a cluster cannot be scaled down to one node; restore a backup into a new release instead"
+                    .to_owned(),
+            ));
+        }
         if set.replicas < target {
             kubernetes.set_replicas(&set, target).await?;
             return Ok(StepOutcome::Continuing(format!("scaling up to {target} pods")));

@@ -1,6 +1,7 @@
 # docs/production/kubernetes.md explains how to install, scale and upgrade this chart.
 
-# The number of nodes, from 3 to 64. Lowering it drains the last pods, stops them and deletes their volume claims.
+# The number of nodes: 1, or from 3 to 64. Lowering it drains the last pods, stops them and deletes their volume claims, and
+# cannot go below 3.
 replicas: 3
 
 image:
@@ -137,6 +138,10 @@ extraVolumeMounts: []
 
 # The name of the resources. The default is the release's name, followed by -sojourn unless it contains that word.
 fullnameOverride: ""
+
+# Only for `helm template`: renders a job that runs this command on the first volume, such as [restore, "s3://BUCKET/PREFIX"].
+# See docs/production/restore-containers.md.
+volumeCommand: []
 
 # Only for generating packaging/kubernetes, where Kustomize sets the namespace, the image and the ConfigMap's name
 forKustomize: false

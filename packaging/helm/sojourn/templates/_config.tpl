@@ -1,4 +1,4 @@
-{{/* files/sojourn.toml with the values applied. It must not depend on the replicas, or scaling would restart every pod. */}}
+{{/* files/sojourn.toml with the values applied. From three replicas up, it must not depend on them, or scaling would restart every pod. */}}
 {{- define "sojourn.config" -}}
 {{- $config := tpl (.Files.Get "files/sojourn.toml") . | fromToml }}
 {{- $_ := set $config.secrets "key_file" "/keys/secrets.key" }}

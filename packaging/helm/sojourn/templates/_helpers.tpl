@@ -100,6 +100,28 @@ imagePullPolicy: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* The variables with the credentials for the backups, and the user's own. */}}
+{{- define "sojourn.envSources" -}}
+{{- with .Values.backup.existingSecret }}
+- secretRef: { name: {{ . }} }
+{{- else }}
+- secretRef: { name: {{ include "sojourn.name" . }}-backup, optional: true }
+{{- end }}
+{{- with .Values.extraEnvFrom }}
+{{- toYaml . | nindent 0 }}
+{{- end }}
+{{- end }}
+
+{{- define "sojourn.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests:
+    storage: {{ .Values.storage.size }}
+{{- end }}
+
 {{/* Volumes outlive their StatefulSet, and a new one without all of them could leave shards without a majority. */}}
 {{- define "sojourn.requirePodForEachVolume" -}}
 {{- $name := include "sojourn.name" . }}

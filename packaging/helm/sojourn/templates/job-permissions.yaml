@@ -15,6 +15,11 @@ rules:
     resources: [statefulsets]
     verbs: [get, patch]
     resourceNames: [{{ $name }}]
+  # This claim shows that a cluster has more than one node.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+    resourceNames: [data-{{ $name }}-1]
   # The claims of the first three pods are never deleted.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]

@@ -68,14 +68,7 @@ spec:
             - --zone=$(ZONE)
           # The backup location and its credentials; see docs/production/kubernetes.md.
           envFrom:
-            {{- with .Values.backup.existingSecret }}
-            - secretRef: { name: {{ . }} }
-            {{- else }}
-            - secretRef: { name: {{ $name }}-backup, optional: true }
-            {{- end }}
-            {{- with .Values.extraEnvFrom }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "sojourn.envSources" . | trim | nindent 12 }}
           env:
             # Kubernetes 1.35 and later copy this label from the machine. Without it, the zone is empty.
             - name: ZONE
@@ -90,6 +83,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # Keeps an empty cluster from taking the place of one that has lost its volumes.
+            - { name: SOJOURN_BACKUP__REFUSE_NEW_CLUSTER, value: "true" }
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -152,10 +147,4 @@ spec:
     - metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.storage.size }}
+        {{- include "sojourn.claimSpec" . | nindent 8 }}
