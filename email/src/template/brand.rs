@@ -23,6 +23,8 @@ use std::sync::Arc;
 use texts::TRANSLATIONS;
 
 pub const BRAND_LAYOUT: &str = "@brand";
+/// Replaces [`BRAND_LAYOUT`] in emails that unsubscribing does not stop. It has no unsubscribe link.
+pub(super) const TRANSACTIONAL_LAYOUT: &str = "@transactional";
 /// Prints the variables `heading`, `text` and `button`, which have defaults in the language of each
 /// variant, such as `@confirmation.de`.
 pub const CONFIRMATION_TEMPLATE: &str = "@confirmation";
@@ -130,7 +132,17 @@ impl BuiltInBrandTemplates {
             (name, markup::confirmation(&settings, logo_width, texts))
         });
 
-        let texts = defaults.into_iter().chain(layouts).chain(confirmations).map(|(name, text)| {
+        let transactional = TRANSLATIONS.iter().map(|texts| {
+            let name = if texts.language == english.language {
+                TRANSACTIONAL_LAYOUT.to_owned()
+            } else {
+                format!("{TRANSACTIONAL_LAYOUT}.{}", texts.language)
+            };
+            (name, markup::transactional_layout(&settings, logo_width, texts))
+        });
+
+        let all = defaults.into_iter().chain(layouts).chain(transactional).chain(confirmations);
+        let texts = all.map(|(name, text)| {
             let built_in = SavedText {
                 workspace: workspace.to_owned(),
                 name: name.clone(),

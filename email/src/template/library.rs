@@ -320,11 +320,13 @@ impl Library {
                 .or(Some(own.as_str())),
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
         };
-        let layout = template.layout.as_ref().map(|layout| {
+        let layout = template.layout.as_deref().map(|layout| {
+            let is_transactional = layout == BRAND_LAYOUT && !to.can_unsubscribe();
+            let layout = if is_transactional { super::brand::TRANSACTIONAL_LAYOUT } else { layout };
             // Consider layouts for other regions only if the template is a language variant. A
             // default template is assumed to be in the same language as the default layout.
             let closest = split_name(name).1.and_then(|_| self.closest_variant(layout, wanted, to));
-            self.layout(closest.map_or(layout, |saved| &saved.name), wanted)
+            self.layout(closest.map_or(layout, |saved| saved.name.as_str()), wanted)
         });
         let mut content = template.fill(layout.transpose()?.as_deref(), &language, to, budget)?;
         if template.layout.as_deref() == Some(BRAND_LAYOUT) {

@@ -15,6 +15,7 @@ pub struct Recipient<'a> {
     /// The reader's language.
     pub(super) language: Option<String>,
     pub(super) is_staff: bool,
+    is_required: bool,
     now: Time,
 }
 
@@ -32,6 +33,7 @@ impl<'a> Recipient<'a> {
             base,
             language: base.language_for(customer),
             is_staff: false,
+            is_required: false,
             now,
         }
     }
@@ -45,6 +47,18 @@ impl<'a> Recipient<'a> {
             self.is_staff = true;
         }
         self
+    }
+
+    /// Marks the email as one that ignores opt-outs.
+    #[must_use]
+    pub fn with_required_email(mut self, is_required: bool) -> Self {
+        self.is_required = is_required;
+        self
+    }
+
+    /// Whether unsubscribing would stop emails like this one.
+    pub(super) fn can_unsubscribe(&self) -> bool {
+        !self.is_required && !self.is_staff
     }
 
     /// The language of the journey or workspace.

@@ -226,6 +226,8 @@ pub struct ActionContext {
     pub turns: Arc<Semaphore>,
     /// The messages in flight, for frequency caps.
     pub contacts: ContactLimiter,
+    /// The attachments in flight.
+    pub attachment_budget: email::AttachmentBudget,
     /// The templates and layouts that have been parsed.
     pub parsed_templates: TemplateCache,
     /// Incremented whenever there are new calls for workers.

@@ -6,11 +6,12 @@
 //! together.
 
 use super::attempt::Attempt;
-use super::email::Relay;
+use super::email::{Relay, has_attachments};
 use super::endpoint_limiter::BacklogGuard;
 use super::priority::Priority;
 use crate::request::CustomerKey;
 use sojourn_journey::executions::event::Action;
+use sojourn_journey::language::action_kind::Destination;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
@@ -34,7 +35,9 @@ pub fn queue_of(
     // of a relay's recipients share one queue.
     let to =
         if action.kind.has_endpoint() { action.to.as_str() } else { relay.map_or("", Relay::name) };
-    let endpoint = format!("{} {to}", action.kind);
+    // Emails that wait for their files must not take the places of those that have none.
+    let has_files = action.kind.has_destination(Destination::Relay) && has_attachments(action);
+    let endpoint = format!("{}{} {to}", action.kind, if has_files { "+files" } else { "" });
     (priority, who.workspace.clone(), endpoint)
 }
 

@@ -4,7 +4,10 @@
 //! [`sojourn_email`], with what is known about the customer, so correcting a template fixes every
 //! message that has not been sent yet.
 
+mod attachments;
+mod calendar;
 mod compose;
+mod extras;
 mod headers;
 mod inbox;
 pub mod links;
@@ -15,6 +18,8 @@ pub(super) mod relay_class;
 mod smtp;
 pub mod utm;
 
+pub use attachments::AttachmentBudget;
+pub(super) use attachments::has_attachments;
 pub use compose::message_id;
 pub use inbox::Inbox;
 pub use relay::{
@@ -73,6 +78,8 @@ struct ComposedEmail {
     mime: Message,
     /// Warnings about links that had to be left out.
     omitted: Vec<String>,
+    /// What was attached, and which copies were left out.
+    notes: Vec<String>,
     delivery: Delivery,
 }
 
@@ -80,10 +87,9 @@ impl ComposedEmail {
     /// Returns the timeline text for a message that the relay has accepted with `reply`, and the
     /// details for the message record.
     fn into_delivery(self, reply: String) -> (String, Delivery) {
-        match self.omitted.first() {
-            Some(warning) => (format!("{reply}; {warning}"), self.delivery),
-            None => (reply, self.delivery),
-        }
+        let mut parts = vec![reply];
+        parts.extend(self.omitted.into_iter().take(1).chain(self.notes));
+        (parts.join("; "), self.delivery)
     }
 }
 
@@ -142,12 +148,24 @@ pub(super) async fn run(
 
     // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is
     // a mistake in the journey and only fails the action.
-    let action = match EmailAction::read(&attempt.action) {
+    let mut action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,
         Err(error) if email_recipient(&attempt.action).is_some() => {
             return AttemptResult::Failed { error };
         }
         Err(error) => return report_bounce(context, attempt, error, true).await,
+    };
+
+    let _reservation = if action.extras.attachments.is_empty() {
+        None
+    } else {
+        let fetching = attachments::fetch_all(context, attempt, &action.extras.attachments);
+        let (files, reservation) = match Box::pin(fetching).await {
+            Ok(fetched) => fetched,
+            Err(not_sent) => return not_sent,
+        };
+        action.files = files;
+        Some(reservation)
     };
 
     let key = attempt.idempotency_key();
@@ -300,6 +318,11 @@ fn compose(
             .with_staff_reader(audience == RecipientKind::Staff)
     });
 
+    let extras = std::mem::take(&mut action.extras);
+    let files = std::mem::take(&mut action.files);
+    let is_required = audience == RecipientKind::Required;
+    action.is_required = is_required;
+
     let hooks = context.endpoints.hooks();
     let reader = attempt.email_reader();
     let may_track = known.as_ref().is_some_and(|known| {
@@ -307,7 +330,8 @@ fn compose(
         tracks_reader(context, &attempt.customer.workspace, relay, choice)
     });
     let links = match (relay.public_url(), hooks.key()) {
-        _ if audience == RecipientKind::Staff => None,
+        // Whoever gets a copy must not be able to act as the customer.
+        _ if audience == RecipientKind::Staff || extras.has_copies() => None,
         (None, _) => None,
         // A new cluster creates the key just after it starts. Mail sent sooner would have no
         // unsubscribe link.
@@ -320,7 +344,7 @@ fn compose(
         (Some(url), Some(cluster_key)) => Some(LinkBuilder {
             url,
             cluster_key,
-            tracking: may_track && reader != EmailReader::Other,
+            tracking: may_track && !extras.is_untracked && reader != EmailReader::Other,
             link: links::link_for_attempt(attempt, reader, signal_data(attempt))
                 .with_sign_up(sign_up),
         }),
@@ -341,7 +365,12 @@ fn compose(
     action.utm_campaign = utm_campaign(attempt);
     action
         .build_message(relay, &templates, to, links.as_ref())
-        .and_then(|(email, omitted, rendered)| {
+        .and_then(|(mut email, omitted, rendered)| {
+            if is_required && extras.is_untracked {
+                email.unsubscribe_url.clear();
+            }
+            let (parts, notes) =
+                extras::add_to_email(context, attempt, (&extras, files), &mut email)?;
             let senders = context.senders(&attempt.customer.workspace);
             senders.check(&email.from)?;
             let id = compose::message_id(&attempt.idempotency_key());
@@ -353,10 +382,11 @@ fn compose(
                     untracked: records_tracking && !(is_tracking && email.html.is_some()),
                     ..rendered
                 },
-                mime: compose::encode_mime(email.clone(), &id, &relay.from().email)?,
+                mime: compose::encode_mime_with(email.clone(), parts, &id, &relay.from().email)?,
                 email,
                 id,
                 omitted,
+                notes,
             })
         })
         .map_err(|error| {

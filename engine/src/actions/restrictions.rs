@@ -10,7 +10,9 @@ mod senders;
 #[cfg(test)]
 mod tests;
 
-pub use destinations::{Destination, Destinations, destination_covers};
+pub use destinations::{
+    Destination, Destinations, check_attachment_host, destination_covers, parse_attachment_host,
+};
 pub use senders::{AllowedSenders, parse_sender_entry, sender_covers};
 
 /// The name of the privacy setting that exists while a workspace restricts downloads.

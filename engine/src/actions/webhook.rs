@@ -5,11 +5,14 @@ mod assertion;
 mod auth;
 mod escapes;
 mod exchange;
+mod file;
 mod notice;
 mod outcome;
 mod redact;
 mod trial;
 
+pub(super) use exchange::USER_AGENT_VALUE;
+pub(super) use file::request_file;
 pub use notice::{Notice, NoticeError};
 pub use trial::EndpointTestCall;
 

@@ -16,6 +16,17 @@ pub(super) fn layout(
     format!("{header}\n{}", branded_mjml_document(settings, logo_width, "{{ content }}", &links))
 }
 
+pub(super) fn transactional_layout(
+    settings: &BrandSettings,
+    logo_width: Option<usize>,
+    texts: &BrandTexts,
+) -> String {
+    let header = colour_and_sender_headers(settings);
+    let links =
+        privacy_link(settings, texts).map(|link| format!("<p>{link}</p>")).unwrap_or_default();
+    format!("{header}\n{}", branded_mjml_document(settings, logo_width, "{{ content }}", &links))
+}
+
 /// Its reader has not subscribed, so it has no unsubscribe link.
 pub(super) fn confirmation(
     settings: &BrandSettings,

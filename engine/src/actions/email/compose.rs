@@ -3,7 +3,9 @@
 #[cfg(test)]
 mod layout_tests;
 
-use super::headers::{address_header, header, subject_header};
+use super::attachments::FetchedFile;
+use super::extras::ExtraParts;
+use super::headers::{address_header, cc_header, header, subject_header};
 use super::links::{self, LinkBuilder};
 use super::relay::{Relay, is_local_host};
 use crate::shard::decision::delivery::Delivery;
@@ -20,6 +22,7 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
 use sojourn_journey::language::compiled::Body;
+use sojourn_journey::language::email_extras::EmailExtras;
 use sojourn_journey::language::outline::MOVE_KEY;
 use sojourn_journey::language::template::Budget;
 use sojourn_proto::saved_text::SavedText;
@@ -42,6 +45,11 @@ pub(super) struct EmailAction {
     moved: Option<Value>,
     /// The broadcast whose UTM tags the links get.
     pub utm_campaign: Option<String>,
+    /// Whether the email ignores opt-outs.
+    pub is_required: bool,
+    pub extras: EmailExtras,
+    /// The attachments, once they have been fetched.
+    pub files: Vec<FetchedFile>,
 }
 
 /// The addresses of a message. A preview may lack any of them.
@@ -62,6 +70,7 @@ impl EmailAction {
     pub fn read(action: &Action) -> Result<EmailAction, String> {
         let to = parse_mailbox("to", &action.to)?;
         let mut body = action.fields();
+        let extras = EmailExtras::read(&body)?;
         let mut text = |key: &str| match body.remove(key) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::Map(_) | Value::List(_)) => {
@@ -80,6 +89,9 @@ impl EmailAction {
             round: body.get(ROUND_VARIABLE).and_then(|round| round.to_text().parse().ok()),
             moved: body.remove(MOVE_KEY),
             utm_campaign: None,
+            is_required: body.get("required") == Some(&Value::Bool(true)),
+            extras,
+            files: Vec::new(),
             with: match body.remove("with") {
                 None | Some(Value::Null) => BTreeMap::new(),
                 Some(Value::Map(with)) => with,
@@ -160,6 +172,7 @@ impl EmailAction {
         to.execution =
             to.execution.with_round_number(self.round).as_of_recorded_move(self.moved.as_ref());
         to.execution.vars.extend(self.with.clone());
+        let to = to.with_required_email(self.is_required);
         let Source::Template(template) = templates.parsed_source(saved)? else {
             return Err("this is a layout, which cannot be sent by itself".to_owned());
         };
@@ -281,10 +294,26 @@ pub(super) fn encode_mime(
     id: &str,
     return_path: &Address,
 ) -> Result<Message, String> {
+    encode_mime_with(email, ExtraParts::default(), id, return_path)
+}
+
+/// Like [`encode_mime`], with an invitation and attachments.
+pub(super) fn encode_mime_with(
+    email: v1::Email,
+    parts: ExtraParts,
+    id: &str,
+    return_path: &Address,
+) -> Result<Message, String> {
     let from = parse_mailbox("from", &email.from)?;
     let to = parse_mailbox("to", &email.to)?;
-    // An explicit envelope has one recipient, whatever the display name holds.
-    let envelope = Envelope::new(Some(return_path.clone()), vec![to.email.clone()]);
+    let parse_all = |key: &str, addresses: &[String]| {
+        addresses.iter().map(|one| parse_mailbox(key, one)).collect::<Result<Vec<_>, _>>()
+    };
+    let cc = parse_all("cc", &email.cc)?;
+    let bcc = parse_all("bcc", &email.bcc)?;
+    // An explicit envelope has only these recipients, whatever the display names hold.
+    let recipients = std::iter::once(&to).chain(&cc).chain(&bcc).map(|one| one.email.clone());
+    let envelope = Envelope::new(Some(return_path.clone()), recipients.collect());
 
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
@@ -297,6 +326,9 @@ pub(super) fn encode_mime(
         .date_now()
         // RFC 3834: no automatic replies.
         .raw_header(header("Auto-Submitted", "auto-generated"));
+    if !cc.is_empty() {
+        message = message.raw_header(cc_header(cc));
+    }
     if !email.reply_to.is_empty() {
         let reply_to = parse_mailbox("reply_to", &email.reply_to)?;
         message = message.raw_header(address_header::<header::ReplyTo>(reply_to));
@@ -309,16 +341,34 @@ pub(super) fn encode_mime(
         message = message.raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
 
-    let built = match (email.text, email.html) {
-        (Some(text), Some(html)) => {
-            message.multipart(MultiPart::alternative_plain_html(text, html))
+    let mut alternatives = Vec::new();
+    if email.text.is_some() || email.html.is_none() {
+        alternatives.push(SinglePart::plain(email.text.unwrap_or_default()));
+    }
+    alternatives.extend(email.html.map(SinglePart::html));
+    alternatives.extend(parts.calendar);
+
+    let built = match <[SinglePart; 1]>::try_from(alternatives) {
+        Ok([only]) if parts.files.is_empty() => message.singlepart(only),
+        Ok([only]) => {
+            message.multipart(with_parts(MultiPart::mixed().singlepart(only), parts.files))
         }
-        (None, Some(html)) => message.singlepart(SinglePart::html(html)),
-        (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
+        Err(several) => {
+            let body = with_parts(MultiPart::alternative().build(), several);
+            if parts.files.is_empty() {
+                message.multipart(body)
+            } else {
+                message.multipart(with_parts(MultiPart::mixed().multipart(body), parts.files))
+            }
+        }
     };
     let mut mime = built.map_err(|error| error.to_string())?;
     mime.headers_mut().insert_raw(address_header::<header::From>(from));
     Ok(mime)
+}
+
+fn with_parts(container: MultiPart, parts: Vec<SinglePart>) -> MultiPart {
+    parts.into_iter().fold(container, MultiPart::singlepart)
 }
 
 #[cfg(test)]

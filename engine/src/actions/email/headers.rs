@@ -24,6 +24,14 @@ pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailb
     H::from(Mailboxes::from(mailbox)).display()
 }
 
+/// The `Cc` header. Names with punctuation are left out, for the reason given at
+/// [`address_header`].
+pub(super) fn cc_header(mailboxes: Vec<Mailbox>) -> HeaderValue {
+    let is_plain = |name: &String| !name.contains([',', ';', ':', '@', '<', '>', '"']);
+    let safe = mailboxes.into_iter().map(|one| Mailbox::new(one.name.filter(is_plain), one.email));
+    header::Header::display(&header::Cc::from(safe.collect::<Mailboxes>()))
+}
+
 pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }

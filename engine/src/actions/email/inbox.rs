@@ -65,6 +65,7 @@ impl Inbox {
                     let email = message.email.as_mut()?;
                     email.text = None;
                     email.html = None;
+                    email.calendar.clear();
                     email.to.to_lowercase()
                 };
                 recipient.contains(&to).then_some(message)

@@ -433,25 +433,29 @@ impl Relay {
         attempt: u32,
         proceed: impl Future<Output = Result<(), E>>,
     ) -> Result<Result<String, E>, SendError> {
-        let [to] = message.envelope().to() else {
+        let [to, copies @ ..] = message.envelope().to() else {
             return Err(SendError {
                 fault: SmtpFault::Message,
                 code: None,
-                text: "a message must have exactly one recipient".to_owned(),
+                text: "a message must have a recipient".to_owned(),
             });
         };
 
-        let bytes = [self.extra_headers.as_bytes(), message.formatted().as_slice()].concat();
+        let mut bytes = message.formatted();
+        bytes.reserve_exact(self.extra_headers.len());
+        bytes.splice(..0, self.extra_headers.bytes());
         let within = COMMAND_TIMEOUT.saturating_mul(attempt).min(MAX_COMMAND_TIMEOUT);
         let (mut connection, started) =
             Box::pin(self.start_message(connection, to, &bytes, within)).await?;
 
         let dialogue = async {
             connection.smtp.send_rcpt_to(to, within).await?;
-            match proceed.await {
-                Ok(()) => connection.smtp.send_data(to, &bytes, within).await.map(Ok),
-                Err(objection) => Ok(Err(objection)),
+            let refusals = Box::pin(connection.smtp.add_copies(copies, within)).await?;
+            if let Err(objection) = proceed.await {
+                return Ok(Err(objection));
             }
+            let reply = connection.smtp.send_data(to, &bytes, within).await;
+            reply.map(|reply| Ok([reply, refusals].concat()))
         };
         let result: Result<Result<String, E>, SendError> = dialogue.await;
 

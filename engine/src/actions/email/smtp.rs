@@ -24,6 +24,8 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 const QUICK_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most characters of a reply that are kept for timelines.
 const MAX_REPLY_CHARS: usize = 400;
+/// A message is written in pieces of this size, because lettre copies each piece.
+const TRANSFER_CHUNK_BYTES: usize = 256 << 10;
 
 /// A message that was not accepted.
 #[derive(Debug)]
@@ -185,6 +187,27 @@ impl Connection {
         Ok(())
     }
 
+    /// Sends `RCPT TO` for each copy. A refusal does not stop the message, because a retry would
+    /// hold up or repeat the other recipients' copies. Returns the refusals, to append to the reply.
+    pub async fn add_copies(
+        &mut self,
+        copies: &[Address],
+        within: Duration,
+    ) -> Result<String, SendError> {
+        let mut refusals = Vec::new();
+        for copy in copies {
+            match self.send_rcpt_to(copy, within).await {
+                Ok(()) => {}
+                Err(error) if error.ends_connection() => return Err(error),
+                Err(error) => {
+                    let code = error.code.unwrap_or_default();
+                    refusals.push(format!("; the relay refused the copy to {copy} with {code}"));
+                }
+            }
+        }
+        Ok(refusals.concat())
+    }
+
     /// Transfers the message and returns the relay's reply. `within` applies only to the `DATA`
     /// command.
     pub async fn send_data(
@@ -197,7 +220,7 @@ impl Connection {
         expect_reply(SmtpStep::Data, DATA, &[354], to, within, self.smtp.command(Data)).await?;
         // Use the full timeout: the relay may still deliver a message that timed out, and the retry
         // would duplicate it.
-        let transfer = self.smtp.message(message);
+        let transfer = self.smtp.message_iter(message.chunks(TRANSFER_CHUNK_BYTES));
         let reply =
             expect_reply(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         self.was_throttled = false;

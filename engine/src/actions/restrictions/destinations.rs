@@ -156,6 +156,48 @@ impl fmt::Display for Destination {
     }
 }
 
+/// Parses an entry of a workspace's attachment hosts.
+///
+/// # Errors
+/// The text is not a host, a wildcard, an address or a network, with an optional port.
+pub fn parse_attachment_host(text: &str) -> Result<Destination, String> {
+    match Destination::parse(text) {
+        Ok(entry) if entry.hosts != HostPattern::Public => Ok(entry),
+        _ => Err("expected a host such as files.example.org, or its subdomains as *.example.org, with an optional port but no path".to_owned()),
+    }
+}
+
+/// Checks that an attachment's URL is on one of the listed `hosts`. Signals supply such URLs, so an
+/// entry without a port allows only the scheme's default port.
+///
+/// # Errors
+/// The host is not listed.
+pub fn check_attachment_host(hosts: &[String], url: &Url) -> Result<(), String> {
+    if !matches!(url.scheme(), "http" | "https") {
+        return Err("the URL does not start with https:// or http://".to_owned());
+    }
+
+    let allows = |entry: Destination| {
+        let has_host = match url.host() {
+            Some(Host::Ipv4(address)) => entry.hosts.has_network_of(address.into()),
+            Some(Host::Ipv6(address)) => entry.hosts.has_network_of(address.into()),
+            Some(Host::Domain(name)) => entry.hosts.has_name(name),
+            None => false,
+        };
+        has_host && (entry.port == url.port() || entry.port == url.port_or_known_default())
+    };
+    if hosts.iter().filter_map(|text| parse_attachment_host(text).ok()).any(allows) {
+        return Ok(());
+    }
+
+    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    let target = format!("{}{port}", url.host_str().unwrap_or_default());
+    Err(format!(
+        "{target} is not one of the workspace's attachment hosts; add it in the workspace's settings, or with \
+         `sojourn workspace update --allow-attachment-host {target}`"
+    ))
+}
+
 /// The hosts that a workspace may reach on one port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Destinations(Vec<HostPattern>);

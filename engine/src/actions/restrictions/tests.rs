@@ -92,3 +92,22 @@ fn a_sender_is_allowed_only_if_its_address_matches_an_entry() {
         assert!(parse_sender_entry(text).is_err(), "{text}");
     }
 }
+
+#[test]
+fn an_attachment_needs_a_listed_host_and_port() {
+    let hosts = ["files.example", "*.cdn.example", "127.0.0.1:8080", "public"].map(String::from);
+    for (url, is_allowed) in [
+        ("https://FILES.example/a.pdf", true),
+        ("https://eu.cdn.example/a.pdf", true),
+        ("http://127.0.0.1:8080/a.pdf", true),
+        ("http://127.0.0.1/a.pdf", false),
+        ("https://files.example:8443/a.pdf", false),
+        ("https://files.example.other.example/a.pdf", false),
+        ("https://files.example@other.example/a.pdf", false),
+        ("https://mycdn.example/a.pdf", false),
+        ("ftp://files.example/a.pdf", false),
+    ] {
+        let checked = super::check_attachment_host(&hosts, &url.parse().expect(url));
+        assert_eq!(checked.is_ok(), is_allowed, "{url}");
+    }
+}

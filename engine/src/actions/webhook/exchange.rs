@@ -12,7 +12,8 @@ use std::time::Duration;
 use url::Url;
 
 pub(super) const FORM_CONTENT_TYPE: &str = "application/x-www-form-urlencoded";
-pub(super) const USER_AGENT_VALUE: &str = concat!("sojourn/", env!("CARGO_PKG_VERSION"));
+pub(in crate::actions) const USER_AGENT_VALUE: &str =
+    concat!("sojourn/", env!("CARGO_PKG_VERSION"));
 
 /// The requests of one attempt, with the secrets that they have used.
 pub(super) struct Exchange<'a> {

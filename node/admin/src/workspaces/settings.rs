@@ -3,7 +3,7 @@
 use crate::limits;
 use jiff::tz::TimeZone;
 use sojourn_email::template::brand;
-use sojourn_engine::actions::restrictions::{AllowedSenders, Destination};
+use sojourn_engine::actions::restrictions::{AllowedSenders, parse_attachment_host};
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use sojourn_proto::workspace_settings::Setting;
@@ -225,7 +225,7 @@ fn validate_attachment_hosts(given: &[String]) -> Result<Vec<String>, Status> {
     for text in given {
         let text = validate_line(FIELD, text)?;
         let without_scheme = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
-        let host = Destination::parse(without_scheme.unwrap_or(&text).trim_end_matches('/'))
+        let host = parse_attachment_host(without_scheme.unwrap_or(&text).trim_end_matches('/'))
             .map_err(|why| invalid_field(FIELD, format!("{text:?} is not a valid host: {why}")))?
             .to_string();
         if !hosts.contains(&host) {

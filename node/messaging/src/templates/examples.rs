@@ -109,6 +109,11 @@ impl Sender {
         action_at(&self.journey, self.place.as_deref()?)
     }
 
+    /// Whether the journey sends the template as a `required` email.
+    pub(super) fn is_required(&self) -> bool {
+        self.action().is_some_and(|action| action.options.required)
+    }
+
     /// Warnings about the fields that a text reads, but that the journey's signals never had.
     pub(super) fn field_warnings(&self, source: &Source, seen: &SeenNames) -> Vec<String> {
         let fields = seen.unreceived_fields(&self.journey, self.action(), source.parts());

@@ -267,7 +267,9 @@ impl Preview {
             customer.attributes.insert(name.clone(), attribute);
         }
         let blank = blank_execution(&customer, now);
-        let to = Recipient::new(&customer, execution.unwrap_or(&blank), base, now);
+        let is_required = !senders.is_empty() && senders.iter().all(Sender::is_required);
+        let to = Recipient::new(&customer, execution.unwrap_or(&blank), base, now)
+            .with_required_email(is_required);
 
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();

@@ -430,6 +430,7 @@ impl<'a> Startup<'a> {
             relays: relays.map_err(NodeError::Other)?,
             signals: Arc::new(signals),
             contacts: Default::default(),
+            attachment_budget: Default::default(),
             parsed_templates: Default::default(),
             turns: sojourn_engine::actions::scheduler::turns::node_semaphore(),
             offered: watch::channel(0).0,
