@@ -1,5 +1,5 @@
 //! Converts shards and the catalog to backup pages ([`export`]) and back ([`import`]). [`shipped`]
-//! does the same for the log entries that follow a backup.
+//! does the same for the log entries that follow a backup, and [`replay`] applies them.
 //!
 //! [`consent`] and [`stops`] apply later opt-outs, pauses and revocations to a restore; see
 //! `docs/decisions/0022-consent-log.md`.
@@ -8,6 +8,7 @@ pub mod consent;
 pub mod export;
 pub mod import;
 pub mod repeats;
+pub mod replay;
 pub mod shipped;
 pub mod stops;
 

@@ -139,14 +139,26 @@ pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
     std::fs::metadata(path).is_ok_and(|found| !found.is_file())
 }
 
+/// Everything in the catalog that is encrypted: stored secrets and the keys of one-time codes.
+fn sealed_values<'a>(
+    stored: &'a StoredSecrets,
+    access: &'a AccessState,
+) -> impl Iterator<Item = &'a [u8]> {
+    stored.all().map(|secret| &*secret.sealed).chain(access.sealed_values())
+}
+
+/// The IDs of the keys that a node needs to decrypt everything that the catalog holds.
+pub fn needed_key_ids(stored: &StoredSecrets, access: &AccessState) -> BTreeSet<String> {
+    sealed_values(stored, access).map(key_id_of).collect()
+}
+
 /// Explains why this node cannot decrypt everything that the catalog holds, if that is so.
 pub fn key_problem(
     source: &KeySource,
     stored: &StoredSecrets,
     access: &AccessState,
 ) -> Option<String> {
-    let mut sealed =
-        stored.all().map(|secret| &*secret.sealed).chain(access.sealed_values()).peekable();
+    let mut sealed = sealed_values(stored, access).peekable();
     if sealed.peek().is_none() && !source.is_configured() {
         return None;
     }

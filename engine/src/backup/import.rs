@@ -5,6 +5,7 @@ use crate::catalog::CatalogDecoder;
 use crate::history::{RetentionLimits, Store};
 use crate::panics::panic_text;
 use crate::shard::env::ShardEnv;
+use crate::shard::replica::checkpoint;
 use crate::shard::replica::machine::ShardMachine;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Machine, Position};
@@ -45,6 +46,21 @@ pub fn apply_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Positi
         }
     })?;
     Ok(last)
+}
+
+/// The number of customers in the last checkpoint that ends within a shard's state pages.
+///
+/// # Errors
+/// As [`apply_pages`].
+pub fn read_customer_count(pages: &[u8]) -> Result<Option<u64>, String> {
+    let mut count = None;
+    for_each_part(pages, |part| {
+        if let Part::Chunk(chunk) = part {
+            count = checkpoint::customer_count(&chunk).map_err(|e| e.to_string())?.or(count);
+        }
+        Ok(())
+    })?;
+    Ok(count)
 }
 
 /// Decodes the part of the catalog that the next pages hold.

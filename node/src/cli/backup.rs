@@ -12,10 +12,14 @@ use sojourn_node_admin::backups::leftovers::{self, DeletionPlan};
 use sojourn_node_admin::backups::make::Retention;
 use sojourn_node_admin::backups::manifest::Manifest;
 use sojourn_node_admin::backups::new_cluster::{AccessOnRestore, RestoreOutcome};
+use sojourn_node_admin::backups::replay::ShippedLog;
+use sojourn_node_admin::backups::restore::RestoreUpTo;
 use sojourn_node_admin::backups::select::{Backups, SelectedBackup};
 use sojourn_node_admin::backups::{self, BackupError, salvage};
 use sojourn_node_runtime::config::{Config, Flags};
+use sojourn_node_runtime::health::format_numbered_list;
 use sojourn_sdk::Client;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Create, list, check and delete backups
@@ -54,10 +58,14 @@ enum BackupCommand {
     },
     /// List backups, oldest first
     List,
-    /// Read an entire backup and verify its checksums; exits with code 5 if it is damaged
+    /// Read an entire backup and its log, and verify their checksums; exits with code 5 if either
+    /// is damaged
     Check {
-        /// Backup ID [default: the newest]
+        /// Check only this backup, without its log [default: the newest, with its log]
         id: Option<String>,
+        /// With an ID, also check the log after that backup
+        #[arg(long)]
+        replay_log: bool,
         /// Check a backup of this cluster, if several write to the same place
         #[arg(long, value_name = "ID")]
         cluster: Option<String>,
@@ -85,7 +93,7 @@ enum BackupCommand {
     },
 }
 
-/// Create a new cluster's data directory from a backup or from stopped nodes
+/// Create a new cluster's data directory from a backup and its log, or from stopped nodes
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
     /// Backup location (a directory or s3://BUCKET/PREFIX), or the data directories of all stopped
@@ -95,9 +103,12 @@ pub struct RestoreArgs {
     /// Data directory to create
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Backup ID [default: the newest]
+    /// Restore exactly this backup [default: the newest, and the log after it]
     #[arg(long, value_name = "ID")]
     at: Option<String>,
+    /// With --at, continue from that backup to the end of the log
+    #[arg(long)]
+    replay_log: bool,
     /// Restore a backup of this cluster. Required if several write to the same place, unless --at
     /// is given
     #[arg(long, value_name = "ID")]
@@ -141,9 +152,11 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
                 back_up_now(&open(true)?, global, full, retention).await
             }
             BackupCommand::List => list(&open(false)?).await,
-            BackupCommand::Check { id, cluster, restore } => {
+            BackupCommand::Check { id, replay_log, cluster, restore } => {
                 let archive = open(false)?;
-                Box::pin(check_backup(&archive, id.as_deref(), cluster.as_deref(), restore)).await
+                let id = id.as_deref();
+                let up_to = restore_up_to(id, replay_log);
+                Box::pin(check_backup(&archive, id, cluster.as_deref(), up_to, restore)).await
             }
             BackupCommand::Delete { cluster, all, yes } => {
                 let archive = open(false)?;
@@ -176,6 +189,11 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
         (describe_restore(&restored, &args.data), value)
     });
     print_result(output, json)
+}
+
+/// A script may name a backup to undo what followed it, so the log then needs its own flag.
+fn restore_up_to(id: Option<&str>, replay_log: bool) -> RestoreUpTo {
+    if id.is_none() || replay_log { RestoreUpTo::EndOfLog } else { RestoreUpTo::Backup }
 }
 
 /// The path that a place names, which may be written as a `file://` URL.
@@ -212,18 +230,22 @@ async fn restore_backup(
 
     let at = args.at.as_deref();
     let cluster = args.cluster.as_deref();
-    if let (None, Some(question)) = (at.or(cluster), backups.ambiguous_cluster_message()) {
+    if at.or(cluster).is_none()
+        && let Some(question) = backups.ambiguous_cluster_message(&archive).await
+    {
         return Err(BackupError::Usage(question));
     }
     let SelectedBackup { id, previous } = backups.select(at, cluster)?;
+    let up_to = restore_up_to(at, args.replay_log);
 
     let restored = async {
         let manifest = archive.read_manifest(&id).await?;
-        let restored = backups::restore::restore(&archive, &manifest, &args.data, access);
+        let restored = backups::restore::restore(&archive, &manifest, &args.data, access, up_to);
         Box::pin(restored).await
     };
-    let advice =
-        previous.map_or_else(String::new, |id| format!("; try the previous backup: --at {id}"));
+    let flag = if up_to == RestoreUpTo::EndOfLog { " --replay-log" } else { "" };
+    let advice = previous
+        .map_or_else(String::new, |id| format!("; try the previous backup: --at {id}{flag}"));
     Box::pin(restored).await.map_err(|error| match error {
         BackupError::Damaged(why) => {
             BackupError::Damaged(format!("{why}; nothing was restored{advice}"))
@@ -381,10 +403,13 @@ async fn check_backup(
     archive: &Archive,
     id: Option<&str>,
     cluster: Option<&str>,
+    up_to: RestoreUpTo,
     restore: bool,
 ) -> CommandOutput {
     let backups = Backups::read(archive).await?;
-    if let (None, Some(question)) = (id.or(cluster), backups.ambiguous_cluster_message()) {
+    if id.or(cluster).is_none()
+        && let Some(question) = backups.ambiguous_cluster_message(archive).await
+    {
         eprintln!("warning: checking the newest backup, but {question}");
     }
 
@@ -400,8 +425,8 @@ async fn check_backup(
     if restore {
         let scratch = tempfile::tempdir()
             .map_err(|e| BackupError::Store(format!("cannot create a temporary directory: {e}")))?;
-        let restored =
-            backups::restore::restore(archive, &manifest, scratch.path(), AccessOnRestore::Keep);
+        let access = AccessOnRestore::Keep;
+        let restored = backups::restore::restore(archive, &manifest, scratch.path(), access, up_to);
         Box::pin(restored).await?;
         text += &format!(
             "; restored it and verified the hashes of all {} shards",
@@ -414,9 +439,27 @@ async fn check_backup(
     }
 
     let log = backups::consent::read::read_for_backup(archive, &manifest).await?;
+    let mut value = manifest_json(&manifest);
+    if up_to == RestoreUpTo::EndOfLog
+        && let Some(shipped) = ShippedLog::find(archive, &manifest).await?
+    {
+        let mut end = Box::pin(shipped.verify()).await?;
+        if !end.gaps.is_empty() {
+            return Err(BackupError::Damaged(format!(
+                "backup {id} is intact, but its log is not; make a new backup, because a restore \
+                 would lack:\n  {}",
+                end.gaps.join("\n  ")
+            )));
+        }
+
+        // The log of a running cluster is always a few seconds behind.
+        drop(end.compare_with_consent_log(&log.logs.own));
+        let until = jiff::Timestamp::from_microsecond(end.complete_at()).unwrap_or_default();
+        text += &format!("\nits log is intact up to {until:.0} (objects: {})", end.objects);
+        value["log"] = json!({ "until": until, "objects": end.objects });
+    }
     text.extend(report_opt_out_coverage(log.until, &log.gaps).map(|line| format!("\n{line}")));
 
-    let mut value = manifest_json(&manifest);
     value["consent_until"] = json!(jiff::Timestamp::from_microsecond(log.until).ok());
     value["consent_gaps"] = json!(log.gaps);
     Ok((text, value))
@@ -469,14 +512,29 @@ fn describe_restore(restored: &RestoreOutcome, dir: &Path) -> String {
     };
     let needs_review = restored.changed.iter().any(|definition| definition.waiting);
     let review = if needs_review { " --review-changes" } else { "" };
+    let log = if restored.log.is_some() { " and its log" } else { "" };
+    let keys = describe_secrets_keys(&restored.secrets_keys, dir);
 
     format!(
-        "restored {source} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}next:\n  \
+        "restored {source}{log} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}{keys}next:\n  \
          1. run `sojourn serve --data {}`, join the other nodes and run `sojourn cluster begin-restored --hold{review}`\n  \
          2. have senders resend everything since {at:.0}\n  \
          3. run `sojourn cluster release`{upgrade}",
         restored.cluster,
         shards.len(),
+        dir.display()
+    )
+}
+
+/// A line that names the secrets keys which the nodes need, if they need any.
+fn describe_secrets_keys(ids: &BTreeSet<String>, dir: &Path) -> String {
+    if ids.is_empty() {
+        return String::new();
+    }
+    format!(
+        "its stored secrets or one-time codes need the secrets {}, which no backup contains: set \
+         `secrets.key_file` as before, or put your copy of secrets.key in {}\n",
+        format_numbered_list("key", &Vec::from_iter(ids)),
         dir.display()
     )
 }

@@ -245,9 +245,11 @@ pub(super) async fn release_hold(
     let stopped_at = match before.restored {
         None => return Err(CliError::failure("this cluster was not restored")),
         Some(restore) if restore.suspended => {
-            return Err(CliError::failure(
-                "the cluster is suspended; run `sojourn cluster begin-restored --hold --review-changes` first",
-            ));
+            let needs_review = restore.changed.iter().any(|definition| definition.waiting);
+            let review = if needs_review { " --review-changes" } else { "" };
+            return Err(CliError::failure(format!(
+                "the cluster is suspended; run `sojourn cluster begin-restored --hold{review}` first"
+            )));
         }
         Some(restore) => restore.consent_until.max(restore.at),
     };

@@ -186,6 +186,27 @@ struct LazyChunk {
     hashes: Vec<u64>,
 }
 
+impl LazyChunk {
+    fn read(chunk: &[u8]) -> Result<LazyChunk, Unreadable> {
+        let Some((&FORMAT, rest)) = chunk.split_first() else {
+            let format = chunk.first();
+            return Err(unreadable_chunk_error(format!(
+                "format {format:?}, this version reads {FORMAT}"
+            )));
+        };
+        // Decoding from `Bytes` saves an allocation per customer.
+        LazyChunk::decode(Bytes::copy_from_slice(rest))
+            .map_err(|e| unreadable_chunk_error(e.to_string()))
+    }
+}
+
+/// The shard's number of customers, if this chunk carries the shard's counters.
+pub(crate) fn customer_count(chunk: &[u8]) -> Result<Option<u64>, Unreadable> {
+    let meta = LazyChunk::read(chunk)?.meta.map(stored::ShardMeta::decode).transpose();
+    let meta = meta.map_err(|e| unreadable_chunk_error(e.to_string()))?;
+    Ok(meta.map(|meta| meta.customers))
+}
+
 /// A shard's state while it is read from a checkpoint.
 #[derive(Default)]
 pub struct CheckpointLoader {
@@ -197,15 +218,7 @@ pub struct CheckpointLoader {
 
 impl CheckpointLoader {
     pub fn read_chunk(&mut self, chunk: &[u8]) -> Result<(), Unreadable> {
-        let Some((&FORMAT, rest)) = chunk.split_first() else {
-            let format = chunk.first();
-            return Err(unreadable_chunk_error(format!(
-                "format {format:?}, this version reads {FORMAT}"
-            )));
-        };
-        // Decoding from `Bytes` saves an allocation per customer.
-        let chunk = LazyChunk::decode(Bytes::copy_from_slice(rest))
-            .map_err(|e| unreadable_chunk_error(e.to_string()))?;
+        let chunk = LazyChunk::read(chunk)?;
         if chunk.hashes.len() != chunk.customers.len() {
             return Err(unreadable_chunk_error("keys and values differ in number".into()));
         }

@@ -14,11 +14,11 @@ mod writer;
 pub(super) use files::prune;
 
 /// A shard, or `None` for the catalog.
-type GroupKey = Option<u32>;
+pub(super) type GroupKey = Option<u32>;
 /// A log index for each group.
-type GroupLogIndexes = std::collections::BTreeMap<GroupKey, u64>;
+pub(super) type GroupLogIndexes = std::collections::BTreeMap<GroupKey, u64>;
 
-fn log_indexes_of_backup(backup: &super::manifest::Manifest) -> GroupLogIndexes {
+pub(super) fn log_indexes_of_backup(backup: &super::manifest::Manifest) -> GroupLogIndexes {
     (0..)
         .map(Some)
         .zip(&backup.shards)

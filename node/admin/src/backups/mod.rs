@@ -1,6 +1,6 @@
 //! Backups. They are made through the public service ([`make`], `schedule`) and stored in a
 //! directory or bucket ([`archive`], [`manifest`]), optionally encrypted ([`keys`], [`age`]). A new
-//! cluster can be created from a backup ([`restore`]) or from surviving nodes' data directories
+//! cluster can be created from a backup and its log ([`restore`], [`replay`]) or from surviving nodes' data directories
 //! ([`salvage`]). See docs/decisions/0008-backups.md.
 
 pub mod age;
@@ -16,6 +16,7 @@ mod metrics;
 pub mod new_cluster;
 pub mod predecessor;
 mod register;
+pub mod replay;
 pub mod restore;
 mod safety;
 pub mod salvage;

@@ -13,6 +13,7 @@ use sojourn_engine::erasure::mentions::ErasedRecords;
 use sojourn_engine::erasure::offline;
 use sojourn_engine::history::Store;
 use sojourn_engine::record_id::RecordId;
+use sojourn_engine::secrets::needed_key_ids;
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL};
@@ -54,6 +55,19 @@ pub struct RestoreOutcome {
     pub feature_level: u32,
     /// The damaged data that was skipped, and where missing shards may still be found.
     pub warnings: Vec<String>,
+    /// Set if the shipped log continued the backup.
+    pub log: Option<ReplayedLog>,
+    /// The IDs of the keys that the nodes need for stored secrets and one-time codes.
+    pub secrets_keys: BTreeSet<String>,
+}
+
+/// The part of the shipped log that a restore has replayed.
+#[derive(Serialize)]
+pub struct ReplayedLog {
+    /// The time of the backup that it continued.
+    pub backup_at: jiff::Timestamp,
+    /// How many objects had entries.
+    pub objects: usize,
 }
 
 #[derive(Serialize)]
@@ -324,6 +338,7 @@ impl NewCluster {
                 .map_err(BackupError::Store)?;
         }
 
+        let state = machine.state();
         self.host.close().await;
         self.signal_types.finish().map_err(BackupError::store)?;
         Ok(RestoreOutcome {
@@ -339,6 +354,8 @@ impl NewCluster {
             changed: info.changed,
             feature_level,
             warnings: Vec::new(),
+            log: None,
+            secrets_keys: needed_key_ids(&state.secrets, &state.access),
         })
     }
 }

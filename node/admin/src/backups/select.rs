@@ -3,6 +3,8 @@
 use super::BackupError;
 use super::archive::Archive;
 use super::manifest::{self, Manifest};
+use super::shipped::{files, format};
+use sojourn_engine::backup::import;
 use sojourn_engine::clock;
 use std::fmt::Write as _;
 
@@ -30,6 +32,45 @@ fn is_misdated<'a>(backup: &Manifest, mut all: impl Iterator<Item = &'a Manifest
                 && other.id < backup.id
                 && entries(other) > entries(backup)
         })
+}
+
+/// A cluster's line in a list, given its newest backup.
+fn describe_cluster(newest: &Manifest, customers: Option<u64>, log_until: Option<i64>) -> String {
+    let mut text = format!("\n  cluster {}: newest backup {}", newest.cluster, newest.id);
+    if let Some(count) = customers {
+        let _ = write!(text, " with {count} customer{}", if count == 1 { "" } else { "s" });
+    }
+    if let Some(until) = log_until {
+        let _ = write!(text, ", and later changes up to {:.0}", super::timestamp(until));
+    }
+    if let Some(source) = &newest.restored_from {
+        let _ = write!(text, "; this cluster was restored from {source}");
+    }
+    text
+}
+
+/// The customers in the shards' checkpoints, which a backup makes just before its marks.
+async fn count_customers(archive: &Archive, backup: &Manifest) -> Result<u64, BackupError> {
+    let mut total = 0;
+    for shard in &backup.shards {
+        for object in shard.state.iter().rev() {
+            let pages = archive.get(object).await?;
+            if let Some(count) =
+                import::read_customer_count(&pages).map_err(BackupError::Damaged)?
+            {
+                total += count;
+                break;
+            }
+        }
+    }
+    Ok(total)
+}
+
+/// The time of the last object that was shipped after a backup.
+async fn last_shipped_at(archive: &Archive, backup: &Manifest) -> Option<i64> {
+    let last = files::list_after(archive, &backup.cluster, &backup.id).await.ok()?.pop()?;
+    let header = format::read_header(archive, &last.name).await.ok()?;
+    header.ranges.iter().map(|range| range.complete_at).max().filter(|at| *at > 0)
 }
 
 impl Backups {
@@ -70,28 +111,23 @@ impl Backups {
         newest
     }
 
-    fn describe_clusters(&self) -> String {
-        let mut text = String::new();
-        for newest in self.newest_per_cluster() {
-            let cluster = &newest.cluster;
-            let id = &newest.id;
-            let _ = write!(text, "\n  cluster {cluster}: newest backup {id}");
-            if let Some(source) = &newest.restored_from {
-                let _ = write!(text, "; this cluster was restored from {source}");
-            }
-        }
-        text
-    }
-
     /// Lists the clusters and asks for a choice, if there are several.
-    pub fn ambiguous_cluster_message(&self) -> Option<String> {
-        (self.newest_per_cluster().len() > 1).then(|| {
-            format!(
-                "{} holds backups of several clusters; choose one with --cluster ID:{}",
-                self.place,
-                self.describe_clusters()
-            )
-        })
+    pub async fn ambiguous_cluster_message(&self, archive: &Archive) -> Option<String> {
+        let clusters = self.newest_per_cluster();
+        if clusters.len() < 2 {
+            return None;
+        }
+
+        let place = &self.place;
+        let mut text =
+            format!("{place} holds backups of several clusters; choose one with --cluster ID:");
+        for newest in clusters {
+            // The question is still worth asking if these cannot be read, as without the key.
+            let customers = count_customers(archive, newest).await.ok();
+            let log_until = last_shipped_at(archive, newest).await;
+            text += &describe_cluster(newest, customers, log_until);
+        }
+        Some(text)
     }
 
     /// The backup `id`, or else the newest. `cluster`, which may be the start of an ID, restricts
@@ -140,7 +176,10 @@ impl Backups {
             _ => Err(BackupError::Usage(format!(
                 "--cluster {start} does not identify one of the clusters with backups in {}:{}",
                 self.place,
-                self.describe_clusters()
+                self.newest_per_cluster()
+                    .into_iter()
+                    .map(|newest| describe_cluster(newest, None, None))
+                    .collect::<String>()
             ))),
         }
     }

@@ -127,13 +127,14 @@ fn check_cluster(status: &ClusterStatus, problems: &mut Problems) {
             format_date(restored.at)
         );
         text.extend(restored.lacks.iter().map(|lack| format!("; it lacks {lack}")));
-        problems.add(
-            Kind::Suspended,
-            Unavailable,
-            text,
-            "stop the old cluster, then run `sojourn cluster begin-restored`, with --hold if signals \
-             will be resent, and --review-changes to keep outdated hooks and endpoints out of use",
-        );
+
+        let mut advice = "stop the old cluster, then run `sojourn cluster begin-restored`, with \
+                          --hold if signals will be resent"
+            .to_owned();
+        if restored.changed.iter().any(|definition| definition.waiting) {
+            advice += ", and --review-changes to keep outdated hooks and endpoints out of use";
+        }
+        problems.add(Kind::Suspended, Unavailable, text, advice);
     }
 
     if status.catalog_owner == 0 {

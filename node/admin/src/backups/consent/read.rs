@@ -1,6 +1,6 @@
 //! Reads the consent log for a backup, and works out up to when it is complete.
 
-use super::{files, log_indexes_of_backup};
+use super::{GroupLogIndexes, files, log_indexes_of_backup};
 use crate::backups::archive::Archive;
 use crate::backups::manifest::Manifest;
 use crate::backups::{BackupError, MAX_CONCURRENT_FILE_REQUESTS};
@@ -28,13 +28,16 @@ pub async fn read_for_backup(
         .await?
         .into_iter()
         .find(|file| file.cluster == backup.cluster);
-    read(archive, backup, &own.map(|file| file.origin).unwrap_or_default()).await
+    let origin = own.map(|file| file.origin).unwrap_or_default();
+    read(archive, backup, &log_indexes_of_backup(backup), &origin).await
 }
 
-/// Reads the logs of the backup's cluster and of the others with the same origin.
-pub async fn read(
+/// Reads the logs of the backup's cluster and of the others with the same origin. The
+/// backup, and any replay of its log, has reached the `restored` indexes.
+pub(crate) async fn read(
     archive: &Archive,
     backup: &Manifest,
+    restored: &GroupLogIndexes,
     origin: &str,
 ) -> Result<RecoveredConsent, BackupError> {
     let mut wanted = files::list(archive, files::CONSENT_FOLDER).await?;
@@ -55,9 +58,18 @@ pub async fn read(
     let mut own = by_cluster.remove(backup.cluster.as_str()).unwrap_or_default();
     own.sort_by_key(|span| (span.shard, span.after));
     let backup_at = backup.at.as_microsecond();
+
+    // The replay has these additions, and any removal that the consent log may have lost since.
+    let replayed = backup.catalog.position + 1..=restored.get(&None).copied().unwrap_or_default();
+    for change in own.iter_mut().flat_map(|span| &mut span.list) {
+        if replayed.contains(&change.index) && change.at >= backup_at {
+            change.listed.clear();
+        }
+    }
+
     let mut until = i64::MAX;
     let mut incomplete = Vec::new();
-    for (group, position) in log_indexes_of_backup(backup) {
+    for (&group, &position) in restored {
         let spans = own[own.partition_point(|span| span.shard < group)..].iter();
         let (current_at, is_whole) =
             check_continuity(spans.take_while(|s| s.shard == group), position);

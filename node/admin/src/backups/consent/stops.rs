@@ -64,7 +64,7 @@ impl StopsWriter {
     }
 }
 
-/// Reads the stops that a backup's own cluster recorded after it, and adds any doubts to `lost`.
+/// Reads the latest stops that a backup's own cluster recorded, and adds any doubts to `lost`.
 pub(crate) async fn read(
     archive: &Archive,
     backup: &Manifest,
@@ -93,6 +93,5 @@ pub(crate) async fn read(
         )
     }));
 
-    let newest = found.into_iter().max_by_key(|stops| stops.index);
-    Ok(newest.filter(|stops| stops.index > backup.catalog.position))
+    Ok(found.into_iter().max_by_key(|stops| stops.index))
 }
