@@ -147,6 +147,7 @@ impl Template {
         to: &Recipient<'_>,
         budget: &Budget,
     ) -> Result<RenderedContent, String> {
+        let revealed = to.reveal_private_vars();
         let base = if to.is_staff { to.base.clone().for_staff() } else { to.base.clone() };
         let mut values = PartEvaluator {
             base: match language {
@@ -164,6 +165,8 @@ impl Template {
 
         let subject =
             decode_words_from_source(&values.render_plain(&self.subject)?, &self.subject.source);
+
+        values.scope = revealed.as_ref().unwrap_or(to).scope();
         let preheader = match &self.preheader {
             Some(preheader) => collapse_to_one_line(&values.render_plain(preheader)?),
             None => String::new(),
@@ -174,6 +177,7 @@ impl Template {
             layout::add_preheader(&mut html, &preheader);
         }
 
+        values.scope = to.scope();
         let mut sender = self.addresses.render_sender(&mut values)?;
         let mut reply_to = self.addresses.render_reply_to(&mut values)?;
         if let Some(layout) = layout {

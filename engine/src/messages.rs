@@ -17,6 +17,7 @@ pub(crate) use follow::{
     MessageTracker, decode_if_relevant, enters_journey, may_affect_messages, may_have_events,
     replay,
 };
+pub use smtp_reply::leading_status_codes;
 
 use crate::catalog::WorkspaceView;
 use crate::catalog::broadcasts::email::template_name;
@@ -56,6 +57,8 @@ pub const SENT_SIGNAL: &str = "email.sent";
 /// email reports leave it out. Unlike staff email, it follows the customer's consent and caps, and
 /// raises signals.
 pub const OTHER_RECIPIENT_CLASS: &str = "other";
+/// The cause of a shard's error for a transactional message whose journey it does not have yet.
+pub const UNKNOWN_JOURNEY_CAUSE: &str = "unknown_message_journey";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
 pub(crate) const OWN_SIGNAL_SOURCE: &str = "sojourn";
 

@@ -10,9 +10,11 @@
 
 mod file;
 mod keys;
+mod private_data;
 pub mod stored;
 
 pub use keys::{KeySource, Keyring, generate_key, key_id_of};
+pub use private_data::PrivateData;
 
 use crate::access::{ALL_WORKSPACES, AccessState};
 use file::read_file;

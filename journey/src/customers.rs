@@ -17,11 +17,14 @@ pub mod lists;
 pub mod notice;
 pub mod plan;
 pub mod replaced;
+pub mod transactional;
 pub mod turn;
 pub mod waiting;
 
-/// Whether Sojourn generated a journey, for a broadcast or a form.
+/// Whether Sojourn generated a journey, for a broadcast, a form or transactional messages.
 #[inline]
 pub fn is_generated_journey(journey: &str) -> bool {
-    broadcast::broadcast_of_journey(journey).is_some() || form::form_of_journey(journey).is_some()
+    broadcast::broadcast_of_journey(journey).is_some()
+        || form::form_of_journey(journey).is_some()
+        || transactional::template_of_journey(journey).is_some()
 }

@@ -313,6 +313,8 @@ pub enum Feature {
     /// First times, lifetime value, a property that a funnel's steps share, and credit for every
     /// conversion, in dashboards.
     ReportOptions,
+    /// `Messages.Send`, its journeys and its permission.
+    TransactionalMessages,
     /// The built-in profile `assistant` and its permissions, which level 10 would read as no access.
     AssistantProfile,
     /// An email's `attach`, `cc`, `bcc`, `calendar` and `track`, and a workspace's attachment hosts.
@@ -534,6 +536,7 @@ impl Feature {
             }
             Feature::EmailExtras => (12, "attachments, copies or invitations in emails"),
             Feature::TrackingChoice => (12, "tracking by workspace or by reader"),
+            Feature::TransactionalMessages => (12, "sending single messages"),
             Feature::Meanings => (12, "meanings of signals"),
             Feature::NewSubscribers => (12, "the trigger `email.subscription.started`"),
             Feature::FormChoices => {

@@ -81,6 +81,7 @@ pub mod table;
 mod task;
 mod template;
 mod title;
+mod transactional;
 mod unmatched;
 mod user;
 mod value;
@@ -241,6 +242,11 @@ pub enum Command {
     /// See `sojourn docs messages/templates` for the template format.
     #[command(subcommand)]
     Template(template::TemplateCommand),
+    /// Send single emails, such as password resets, and see their results
+    ///
+    /// See `sojourn docs messages/transactional`.
+    #[command(subcommand)]
+    Message(transactional::MessageCommand),
     /// Read the actions that a sandbox captures, or the mail that `dev` and `demo` collect
     #[command(subcommand)]
     Inbox(inbox::InboxCommand),
@@ -386,6 +392,7 @@ async fn dispatch(
         Command::Sending(command) => sending::run(command, global, output).await,
         Command::Suppression(command) => suppression::run(command, global, output).await,
         Command::Template(command) => template::run(command, global, output).await,
+        Command::Message(command) => transactional::run(command, global, output).await,
         Command::Inbox(command) => inbox::run(command, global, output).await,
         Command::Audit(command) => audit::run(command, global, output).await,
         Command::Workspace(command) => workspace::run(command, global, output).await,

@@ -1,4 +1,4 @@
-//! The option `--data`, which enrolments from a file and from an audience share.
+//! The option `--data`, which enrolments and messages share.
 
 use crate::exit::CliError;
 use crate::{Output, args};

@@ -31,6 +31,7 @@ pub use insight::paths::Paths;
 pub use journeys::Deactivation;
 pub use journeys::secrets::SecretScope;
 pub use messaging::sending::SendingScope;
+pub use messaging::transactional::Message;
 pub use privacy::EraseOptions;
 /// The protobuf messages of the public services, which queries return.
 pub use sojourn_proto::v1 as wire;

@@ -1,7 +1,8 @@
-//! Outgoing messages: templates, email settings, pauses and suppressions.
+//! Outgoing messages: single emails, templates, email settings, pauses and suppressions.
 
 mod email_setup;
 mod pictures;
 pub(crate) mod sending;
 mod suppressions;
 mod templates;
+pub(crate) mod transactional;

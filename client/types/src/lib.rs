@@ -21,6 +21,6 @@ pub use signal::{Identifier, Signal};
 pub mod internal {
     pub use crate::error::{ErrorExt, ExplainedError, root_cause};
     pub use crate::receipt::strongest;
-    pub use crate::signal::kind_of;
+    pub use crate::signal::{kind_of, to_json_object};
     pub use crate::toml_errors::no_break_space;
 }

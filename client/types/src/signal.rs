@@ -215,7 +215,12 @@ impl Signal {
     }
 }
 
-fn to_json_object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
+/// Serialises a value that must be a JSON object. `field` names it in errors.
+///
+/// # Errors
+/// The value is anything else.
+#[doc(hidden)]
+pub fn to_json_object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
     let json = serde_json::to_value(value).map_err(|e| {
         Error::new(Code::Invalid, format!("{field} cannot be written as json: {e}"))
     })?;

@@ -6,8 +6,10 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::expr::{EvalSettings, Scope};
+use std::collections::BTreeMap;
 
 /// The customer, execution and language for which a message is rendered.
+#[derive(Clone)]
 pub struct Recipient<'a> {
     pub customer: &'a Customer,
     pub execution: Execution,
@@ -16,6 +18,8 @@ pub struct Recipient<'a> {
     pub(super) language: Option<String>,
     pub(super) is_staff: bool,
     is_required: bool,
+    /// Further variables, which only the body and the preheader can read.
+    private_vars: BTreeMap<String, Value>,
     now: Time,
 }
 
@@ -34,6 +38,7 @@ impl<'a> Recipient<'a> {
             language: base.language_for(customer),
             is_staff: false,
             is_required: false,
+            private_vars: BTreeMap::new(),
             now,
         }
     }
@@ -59,6 +64,21 @@ impl<'a> Recipient<'a> {
     /// Whether unsubscribing would stop emails like this one.
     pub(super) fn can_unsubscribe(&self) -> bool {
         !self.is_required && !self.is_staff
+    }
+
+    /// Adds variables that must not reach the subject or the addresses, because those are recorded.
+    #[must_use]
+    pub fn with_private_vars(self, private_vars: BTreeMap<String, Value>) -> Self {
+        Recipient { private_vars, ..self }
+    }
+
+    /// This recipient as the body sees them; `None` if there are no private variables.
+    pub(super) fn reveal_private_vars(&self) -> Option<Recipient<'a>> {
+        (!self.private_vars.is_empty()).then(|| {
+            let mut revealed = self.clone();
+            revealed.execution.vars.append(&mut revealed.private_vars);
+            revealed
+        })
     }
 
     /// The language of the journey or workspace.

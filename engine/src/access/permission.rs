@@ -43,6 +43,7 @@ permissions! {
     SignalsSend = "signals.send", "Send signals and look up their receipts";
     SignalsRead = "signals.read", "View signal types, recent and unmatched signals, and the list of hooks";
     SignalsDefine = "signals.define", "Manage hooks and signal titles, and view hook URLs";
+    MessagesSend = "messages.send", "Send a template to any address; included in journeys.publish";
     ExecutionsRead = "executions.read", "View customers, executions, timelines and tasks";
     ExecutionsAct = "executions.act", "Enrol and link customers, hold, resume and stop executions, complete tasks, and manage opt-outs";
     ExecutionsOverride = "executions.override", "Move executions to another stage, merge or unlink customers, and discard waiting messages";
@@ -126,7 +127,8 @@ impl Permissions {
     ///
     /// `workspace.write` includes `customers.download`, because it can lift the restriction on
     /// downloads. A list that had every permission before `customers.download` existed therefore
-    /// still has them all. Likewise, `journeys.draft` includes `journeys.propose`.
+    /// still has them all. Likewise, `journeys.draft` includes `journeys.propose`, and
+    /// `journeys.publish` includes `messages.send`.
     pub fn from_names(names: &[String]) -> Permissions {
         let with_included = |permission| match permission {
             Permission::WorkspaceWrite => {
@@ -135,6 +137,7 @@ impl Permissions {
             Permission::JourneysDraft => {
                 Permissions::of(&[permission, Permission::JourneysPropose])
             }
+            Permission::JourneysPublish => Permissions::of(&[permission, Permission::MessagesSend]),
             _ => Permissions::of(&[permission]),
         };
         let named = names.iter().filter_map(|name| Permission::from_name(name));
@@ -170,10 +173,14 @@ impl Permissions {
     }
 
     /// The members' names. `journeys.propose` is omitted beside `journeys.draft`, which includes it,
-    /// so that removing `journeys.draft` from the list removes both.
+    /// so that removing `journeys.draft` from the list removes both. The same goes for
+    /// `messages.send` beside `journeys.publish`.
     pub fn names(self) -> Vec<String> {
-        let may_draft = self.contains(Permission::JourneysDraft);
-        let listed = self.iter().filter(|one| !may_draft || *one != Permission::JourneysPropose);
+        let listed = self.iter().filter(|one| match one {
+            Permission::JourneysPropose => !self.contains(Permission::JourneysDraft),
+            Permission::MessagesSend => !self.contains(Permission::JourneysPublish),
+            _ => true,
+        });
         listed.map(|one| one.name().to_owned()).collect()
     }
 }

@@ -13,6 +13,7 @@ mod inbox;
 pub mod links;
 pub mod notice;
 pub mod preview;
+mod private;
 mod relay;
 pub(super) mod relay_class;
 mod smtp;
@@ -52,6 +53,7 @@ use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::customers::transactional::template_of_journey;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::data::value::Value;
@@ -198,6 +200,7 @@ pub(super) async fn run(
         }
         Ok(Err(not_sent)) => not_sent,
         Err(refusal) => {
+            let refusal = private::redact_refusal(attempt, refusal);
             let error = relay.record_failure(turn, &refusal, attempt.counted_attempt);
             match refusal.fault {
                 SmtpFault::HardBounce => {
@@ -254,7 +257,7 @@ async fn deliver(
             let reply = relay
                 .transfer_message(connection, &message.mime, attempt.counted_attempt, proceed)
                 .await?;
-            Ok(reply.map(|reply| message.into_delivery(reply)))
+            Ok(reply.map(|reply| message.into_delivery(private::redact_acceptance(attempt, reply))))
         }
         Err(not_sent) => {
             relay.return_to_pool(connection);
@@ -363,8 +366,11 @@ fn compose(
     let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
     let records_tracking = attempt.shard.iter().any(|shard| shard.has(Feature::BroadcastEmails));
     action.utm_campaign = utm_campaign(attempt);
-    action
-        .build_message(relay, &templates, to, links.as_ref())
+    let render_with = |private_vars| {
+        let to = to.clone().map(|to| to.with_private_vars(private_vars));
+        action.clone().build_message(relay, &templates, to, links.as_ref())
+    };
+    private::render(private::open(context, attempt)?, relay.inbox().is_some(), render_with)
         .and_then(|(mut email, omitted, rendered)| {
             if is_required && extras.is_untracked {
                 email.unsubscribe_url.clear();
@@ -390,6 +396,11 @@ fn compose(
             })
         })
         .map_err(|error| {
+            // A transactional message's data cannot change, and its sender is waiting to know.
+            let template = template_of_journey(&attempt.key.journey);
+            if template.is_some_and(|name| templates.get(name).is_some()) {
+                return AttemptResult::Failed { error };
+            }
             // Someone has to fix the template or the data, so this fails within minutes rather than
             // days.
             retry_or_give_up(attempt, error, &Backoff::new(8, 1_000, 600_000), Duration::ZERO)

@@ -54,6 +54,10 @@ impl Endpoints {
         self.catalog.state()
     }
 
+    pub(super) fn secret_reader(&self, workspace: &str) -> SecretReader {
+        self.catalog.secret_reader(workspace)
+    }
+
     /// `gone` receives the endpoints that return 410 Gone.
     ///
     /// # Errors

@@ -30,6 +30,7 @@ pub use sojourn_journey::customers::contact::screen::RecipientKind;
 use sojourn_journey::customers::contact::screen::{ScreeningResult, SendScreen};
 use sojourn_journey::customers::contact::topic::skip_reason;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::transactional;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
@@ -132,6 +133,10 @@ pub fn screen_pending_action(
     if let Some(why) = broadcast.and_then(|b| withdrawal_reason(b, customer, execution, screen.now))
     {
         return ScreeningResult::new(RecipientKind::Customer, SendStatus::Withdrawn(why));
+    }
+    if transactional::expires_at(execution, &owed.action).is_some_and(|at| at <= screen.now) {
+        let expired = SendStatus::Withdrawn("expired before it could be sent".into());
+        return ScreeningResult::new(RecipientKind::Required, expired);
     }
     screen.check_action(owed)
 }

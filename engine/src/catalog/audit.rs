@@ -26,7 +26,14 @@ pub(crate) fn rows_for_change(
     change: &Change,
 ) -> Vec<AuditRow> {
     let start = match (operation, automatic_operation_name(change)) {
-        _ if matches!(change, Change::Key(_) | Change::QuotaUsage(_) | Change::ReserveEntry(_)) => {
+        _ if matches!(
+            change,
+            Change::Key(_)
+                | Change::QuotaUsage(_)
+                | Change::ReserveEntry(_)
+                | Change::MessageJourney(_)
+        ) =>
+        {
             return Vec::new();
         }
         (Some(operation), _) => operation.row.clone(),
@@ -338,6 +345,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::Bootstrap(_)
         | Change::Key(_)
         | Change::AuditOnly(_)
+        | Change::MessageJourney(_)
         | Change::QuotaUsage(_)
         | Change::ReserveEntry(_)
         | Change::ReserveEntries(_)

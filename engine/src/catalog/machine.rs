@@ -7,6 +7,7 @@ mod convert;
 mod corrections;
 mod journeys;
 mod replica;
+mod transactional;
 
 use super::alerts::Alerts;
 use super::batches::Batches;

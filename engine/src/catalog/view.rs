@@ -5,6 +5,7 @@ mod audiences;
 mod broadcasts;
 mod forms;
 mod journeys;
+mod transactional;
 mod workspace;
 
 pub use journeys::{JourneyView, VersionView, journey_state_from_proto, journey_state_to_proto};
@@ -151,14 +152,15 @@ impl View {
                 .and_then(|w| w.journeys.get(name));
             let compile = |version: &_| {
                 let compiled = compile(state, workspace, &old.console_url, &to.formats, version)?;
-                forms::rename_if_form_journey(name, compiled)
+                let compiled = forms::rename_if_form_journey(name, compiled)?;
+                transactional::complete_if_message_journey(name, compiled)
             };
             let built = Arc::new(journey_view(name, journey, before, compile));
 
             let mut is_unreadable = false;
-            for open in
-                built.open_versions().filter(|_| !built.deleted || built.is_active_form_journey())
-            {
+            let takes_signals =
+                !built.deleted || built.is_active_form_journey() || built.is_message_journey();
+            for open in built.open_versions().filter(|_| takes_signals) {
                 match &open.compiled {
                     Ok(compiled) => to.add(compiled),
                     Err(_) => is_unreadable = true,

@@ -135,6 +135,21 @@ fn enhanced_status(text: &str) -> Option<(u16, u16)> {
     words.next().and_then(parse).or_else(|| words.filter(|word| word.contains('#')).find_map(parse))
 }
 
+/// The reply code and the enhanced status code that a reply starts with, such as `550 5.7.1`. The
+/// rest of a reply can quote the email.
+pub fn leading_status_codes(reply: &str) -> String {
+    let is_number =
+        |part: &str| (1..=3).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
+    let is_reply_code = |word: &&str| word.len() == 3 && is_number(word);
+    let is_status = |word: &&str| word.split('.').count() == 3 && word.split('.').all(is_number);
+
+    // A bounce's diagnostic code starts with `smtp;`.
+    let words = reply.split([' ', ';', '-']).filter(|word| !word.is_empty());
+    let mut words = words.skip_while(|word| word.eq_ignore_ascii_case("smtp")).peekable();
+    let codes = [words.next_if(is_reply_code), words.next_if(is_status)];
+    Vec::from_iter(codes.into_iter().flatten()).join(" ")
+}
+
 /// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
 /// the relay rejected the recipient or the message.
 fn classify_stored_error(error: &str, recipient: &str) -> Option<SmtpFault> {

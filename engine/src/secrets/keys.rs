@@ -1,6 +1,7 @@
 //! The keys that encrypt stored secrets. They come from each node's configuration, and never enter
 //! the log or a backup.
 
+use crate::hashing::keyed_hash;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -103,6 +104,8 @@ impl KeySource {
 struct Key {
     id: [u8; ID_BYTES],
     cipher: LessSafeKey,
+    /// Derives the nonces of [`Keyring::seal_repeatably`].
+    nonce_key: [u8; 32],
 }
 
 impl Key {
@@ -115,7 +118,7 @@ impl Key {
         let cipher = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?);
         let hash = Sha256::digest([b"sojourn secret key".as_slice(), &bytes].concat());
         let id = *hash.first_chunk()?;
-        Some(Key { id, cipher })
+        Some(Key { id, cipher, nonce_key: keyed_hash(&bytes, &["sojourn nonce key"]) })
     }
 }
 
@@ -169,7 +172,30 @@ impl Keyring {
     /// # Errors
     /// The system has no source of randomness.
     pub fn seal(&self, scope: &str, name: &str, plain: &[u8]) -> Result<Vec<u8>, String> {
-        let nonce: [u8; NONCE_LEN] = random()?;
+        self.seal_with_nonce(scope, name, plain, random()?)
+    }
+
+    /// Like [`Keyring::seal`], but the same arguments always give the same result. The nonce is a
+    /// keyed hash of all of them, so it repeats only with the same text. `salt` hides that two
+    /// values are equal.
+    pub(super) fn seal_repeatably(
+        &self,
+        scope: &str,
+        name: &str,
+        salt: &str,
+        plain: &str,
+    ) -> Result<Vec<u8>, String> {
+        let hash = keyed_hash(&self.current.nonce_key, &[scope, name, salt, plain]);
+        self.seal_with_nonce(scope, name, plain.as_bytes(), std::array::from_fn(|at| hash[at]))
+    }
+
+    fn seal_with_nonce(
+        &self,
+        scope: &str,
+        name: &str,
+        plain: &[u8],
+        nonce: [u8; NONCE_LEN],
+    ) -> Result<Vec<u8>, String> {
         let mut body = plain.to_vec();
         let unique = Nonce::assume_unique_for_key(nonce);
         let cipher = &self.current.cipher;
@@ -258,6 +284,24 @@ mod tests {
             changed[at] ^= 1;
             assert!(keys.open("shop", "crm", &changed).is_err(), "byte {at}");
             assert!(keys.open("shop", "crm", &sealed[..at]).is_err(), "{at} bytes");
+        }
+    }
+
+    #[test]
+    fn a_repeatable_encryption_reuses_its_nonce_only_for_the_same_arguments() {
+        let keys = Keyring::parse(OLD_KEY).unwrap();
+        let seal = |[scope, name, salt, plain]: [&str; 4]| {
+            keys.seal_repeatably(scope, name, salt, plain).unwrap()
+        };
+        let arguments = ["shop", "ann", "1", "481516"];
+        let sealed = seal(arguments);
+        assert_eq!(seal(arguments), sealed);
+        assert_eq!(keys.open("shop", "ann", &sealed).unwrap(), b"481516");
+
+        for at in 0..arguments.len() {
+            let mut changed = arguments;
+            changed[at] = "other";
+            assert_ne!(seal(changed)[ID_BYTES..][..NONCE_LEN], sealed[ID_BYTES..][..NONCE_LEN]);
         }
     }
 

@@ -132,6 +132,11 @@ pub struct Definition {
 }
 
 impl Definition {
+    /// Whether the document has a `delivery` block.
+    pub fn reports_deliveries(&self) -> bool {
+        self.delivery.is_some()
+    }
+
     /// Parses and checks a document.
     ///
     /// # Errors

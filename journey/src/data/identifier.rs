@@ -2,8 +2,8 @@
 
 use crate::data::id_text::IdText;
 use crate::data::signal::{
-    CONFIRMATION_REQUESTED, FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier, Signal,
-    TAGGED, TAGGED_SOURCE,
+    CONFIRMATION_REQUESTED, FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier,
+    MESSAGE_REQUESTED, MESSAGE_SOURCE, Signal, TAGGED, TAGGED_SOURCE,
 };
 use crate::limits;
 use crate::problem::shorten;
@@ -261,6 +261,7 @@ impl Signal {
                 | (CONFIRMATION_REQUESTED, "sojourn")
                 | (FEEDBACK, FEEDBACK_SOURCE)
                 | (TAGGED, TAGGED_SOURCE)
+                | (MESSAGE_REQUESTED, MESSAGE_SOURCE)
         );
         if limits::RESERVED_APPLICATIONS.contains(&application) && !is_own {
             wrong.push((

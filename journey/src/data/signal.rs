@@ -86,6 +86,11 @@ pub const FEEDBACK: &str = "customer.email_feedback";
 pub const FEEDBACK_SOURCE: &str = "email-provider";
 /// The type of the signal that reports a customer's reply to an email.
 pub const REPLIED: &str = "email.replied";
+/// The type of the signal that requests a transactional message. Only the journey that is generated
+/// for its template receives it.
+pub const MESSAGE_REQUESTED: &str = "customer.message_requested";
+/// The only source that may use [`MESSAGE_REQUESTED`].
+pub const MESSAGE_SOURCE: &str = "messages-api";
 
 /// The start of the ID that an import derives from the content of a row that has none.
 pub const DERIVED_ID_PREFIX: &str = "row-";

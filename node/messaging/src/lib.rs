@@ -10,6 +10,7 @@ mod sending;
 pub mod sign_ups;
 pub mod suppressions;
 mod templates;
+mod transactional;
 
 use sojourn_node_runtime::registry::Registry;
 
@@ -21,4 +22,5 @@ pub fn register(registry: &mut Registry<'_>) {
     let sending = sending::register(registry);
     suppressions::register(registry);
     templates::register(registry, sending);
+    transactional::register(registry);
 }

@@ -14,7 +14,7 @@ use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
 };
 use sojourn_journey::customers::contact::consent::opts_out;
-use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, TAGGED};
+use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, MESSAGE_REQUESTED, TAGGED};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
@@ -40,6 +40,10 @@ pub fn validate_and_authorize(
     if signal.consent.is_some() && !access.is_from_node() {
         let why = "only Sojourn can set it; to record consent, send the type `email.subscribed`";
         return Err(errors::invalid_field("signal.consent", why));
+    }
+    if signal.r#type == MESSAGE_REQUESTED && !access.is_forwarded() {
+        let why = "only Sojourn can use this type; to send an email, call Messages.Send";
+        return Err(errors::invalid_field("signal.type", why));
     }
     if signal.r#type == IMPORTED {
         api.require_feature(Feature::CustomerImport)?;

@@ -174,9 +174,13 @@ async fn every_rpc_enforces_its_access_rule() -> Result<()> {
         let others: Vec<_> = Permission::ALL
             .iter()
             .filter(|other| *other != permission)
-            // `journeys.draft` includes `journeys.propose`.
+            // These two include another permission.
             .filter(|other| {
-                (**other, *permission) != (Permission::JourneysDraft, Permission::JourneysPropose)
+                !matches!(
+                    (**other, *permission),
+                    (Permission::JourneysDraft, Permission::JourneysPropose)
+                        | (Permission::JourneysPublish, Permission::MessagesSend)
+                )
             })
             .map(|other| other.name())
             .collect();
@@ -227,6 +231,9 @@ async fn every_rpc_enforces_its_access_rule() -> Result<()> {
         };
         if rpc.permission() == Some(Permission::JourneysPropose) {
             cases.push(("journeys.draft", &grpc, tokens["journeys.draft"].0.as_str(), None));
+        }
+        if rpc.permission() == Some(Permission::MessagesSend) {
+            cases.push(("journeys.publish", &grpc, tokens["journeys.publish"].0.as_str(), None));
         }
         if rpc.rule != "Public" {
             cases.push(("no credentials", &grpc, "", unknown()));

@@ -30,6 +30,7 @@ const MAX_BYTES_PER_EMAIL: usize = 10 << 20;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A file that is ready to be sent.
+#[derive(Clone)]
 pub(super) struct FetchedFile {
     pub summary: AttachedFile,
     pub part: SinglePart,

@@ -31,6 +31,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The parsed fields of an `email` action.
+#[derive(Clone)]
 pub(super) struct EmailAction {
     to: Mailbox,
     reply_to: Option<Mailbox>,

@@ -11,10 +11,11 @@ use crate::convert::event::author_to_proto;
 use crate::convert::reason::add_notes;
 use crate::convert::signal::signal_to_proto;
 use crate::convert::state::execution_to_proto;
-use crate::messages::delivery;
+use crate::messages::{UNKNOWN_JOURNEY_CAUSE, delivery};
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
 use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::customers::transactional::requested_journey;
 use sojourn_journey::customers::turn::{
     self, Changes, ExecutionCursor, FetchedData, MissingData, OverdueReplay, PreparedTurn,
     RecordBeforeTurn, Turn, TurnContext, TurnOutcome,
@@ -67,6 +68,7 @@ impl AwakeCustomer {
     ) -> Result<Response, Reply> {
         let view = self.state.context.view();
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
+        reject_if_message_journey_unknown(workspace, sent)?;
 
         // Prepare the turn, fetching whatever it finds missing.
         let mut fetched = FetchedData::default();
@@ -358,4 +360,18 @@ fn reject_if_journey_unreadable(
     let journey = workspace.unreadable_journey_for(kind, is_matched);
     let why = journey.map(|journey| journey.unreadable_message());
     why.map_or(Ok(()), |why| Err(Reply::unavailable("unreadable_journey", why, 1_000)))
+}
+
+/// Rejects a request for a message whose journey this shard has yet to learn of. Recording it would
+/// use up its ID without sending anything.
+fn reject_if_message_journey_unknown(
+    workspace: &WorkspaceView,
+    input: &CustomerInput,
+) -> Result<(), Reply> {
+    let CustomerInput::Signal { signal, .. } = input else { return Ok(()) };
+    if requested_journey(signal).is_some_and(|name| workspace.journey(&name).is_none()) {
+        let why = "the template is being prepared for its first message; try again".to_owned();
+        return Err(Reply::unavailable(UNKNOWN_JOURNEY_CAUSE, why, 100));
+    }
+    Ok(())
 }

@@ -155,6 +155,7 @@ impl CatalogState {
             | Change::ReserveEntry(_)
             | Change::ReserveEntries(_)
             | Change::Sending(_)
+            | Change::MessageJourney(_)
             | Change::Batch(_)
             | Change::Broadcast(_) => return Vec::new(),
         }]

@@ -132,6 +132,10 @@ impl CatalogState {
                 self.set_journey_state(index, at, c);
                 Advance
             }
+            Change::MessageJourney(c) => {
+                self.add_message_journey(at, c);
+                Advance
+            }
             Change::Workspace(c) => self.change_workspace(c),
             Change::Sending(c) => self.change_sending(index, at, actor, c)?,
             Change::Batch(c) => self.put_batch(c),

@@ -82,12 +82,17 @@ fn validate_names(field: &str, names: &[String]) -> Result<(), Status> {
 }
 
 /// Checks that every node would grant these permissions. Earlier releases know `journeys.propose`
-/// only as a part of `journeys.draft`.
+/// only as a part of `journeys.draft`, and do not know `messages.send`.
 fn require_cluster_support(api: &ApiContext, permissions: Permissions) -> Result<(), Status> {
     if permissions.contains(Permission::JourneysPropose)
         && !permissions.contains(Permission::JourneysDraft)
     {
         api.require_feature(Feature::AssistantProfile)?;
+    }
+    if permissions.contains(Permission::MessagesSend)
+        && !permissions.contains(Permission::JourneysPublish)
+    {
+        api.require_feature(Feature::TransactionalMessages)?;
     }
     Ok(())
 }

@@ -23,6 +23,7 @@ use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 use tonic::Status;
@@ -158,6 +159,9 @@ pub struct HookIntake {
     pub is_verified: bool,
     /// When the request arrived. In a replay, that is when it first did.
     pub arrived_at: i64,
+    /// The recent recipients of private data that a provider's request names. If there are any, the
+    /// request is not kept.
+    pub private_recipients: BTreeSet<String>,
     body: Bytes,
     /// The sender's span, as the parent of its events' spans.
     trace: Option<TraceParent>,
@@ -171,6 +175,7 @@ impl HookIntake {
             settings,
             is_verified: false,
             arrived_at: clock::wall().0,
+            private_recipients: BTreeSet::new(),
             body: Bytes::new(),
             trace: None,
         }
@@ -200,7 +205,9 @@ impl HookIntake {
 
     /// Keeps the start of the body for the list of deliveries.
     pub fn keep_body_excerpt(&mut self, body: &[u8]) {
-        self.body = Bytes::copy_from_slice(&body[..body.len().min(MAX_KEPT_BODY_BYTES)]);
+        if self.private_recipients.is_empty() {
+            self.body = Bytes::copy_from_slice(&body[..body.len().min(MAX_KEPT_BODY_BYTES)]);
+        }
     }
 
     /// An ID that no other request has.

@@ -97,6 +97,11 @@ pub struct ParsedDocuments {
 }
 
 impl ParsedDocuments {
+    /// Whether the hook receives a provider's reports about the messages that it carries.
+    pub fn reports_deliveries(&self) -> bool {
+        self.own.reports_deliveries() || self.newer.iter().any(|newer| newer.reports_deliveries())
+    }
+
     /// Maps the events of a request, as [`Definition::map_request`] does.
     ///
     /// # Errors

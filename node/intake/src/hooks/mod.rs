@@ -9,6 +9,7 @@ mod metrics;
 mod opt_outs;
 mod people;
 mod preview;
+mod private_recipients;
 mod profiles;
 mod quotes;
 pub(crate) mod receive;
@@ -62,6 +63,8 @@ service!(HooksService {
     search_time: std::time::Duration,
     /// Limits the work on bounces and complaints.
     feedback: std::sync::Arc<feedback::FeedbackLimits>,
+    /// Whose emails a provider's reports must not quote.
+    private_recipients: std::sync::Arc<private_recipients::PrivateRecipients>,
 });
 
 /// A hook's settings.

@@ -3,6 +3,7 @@
 use super::HooksService;
 use super::deliver::{self, HookIntake, Refusal, run_with_decode_permit};
 use super::dropped::OriginalRequest;
+use super::private_recipients::withhold_quotes;
 use super::verify::{self, VerifiedContent};
 use crate::cloud_events;
 use crate::hooks::deliveries::{DeliveryOutcome, ParsedDocuments};
@@ -80,7 +81,7 @@ async fn receive(
         body: Vec::new(),
     };
 
-    let (items, original, answer) = match handle(&mut intake, request, body).await {
+    let (mut items, original, answer) = match handle(&mut intake, request, body).await {
         Err(refusal) => return intake.record_refusal(refusal).response(),
         Ok(RequestOutcome::Handshake(reply)) => {
             intake.record_handshake();
@@ -91,7 +92,8 @@ async fn receive(
 
     // The notice of a deletion must leave no personal data behind.
     let is_deletion = |item: &Item| item.opt_outs.iter().any(|o| o.reason == Reason::Deleted);
-    let may_keep = !items.items.iter().any(is_deletion);
+    let may_keep = !items.items.iter().any(is_deletion) && intake.private_recipients.is_empty();
+    withhold_quotes(&mut items, &intake.private_recipients);
     let mut delivered = match intake.deliver(items, original.is_hashed).await {
         Ok(delivered) => delivered,
         Err(refusal) => return intake.record_refusal(refusal).response(),
@@ -226,6 +228,12 @@ async fn handle_document_hook(
     request: Request,
     documents: Arc<ParsedDocuments>,
 ) -> Result<RequestOutcome, Refusal> {
+    if documents.reports_deliveries() {
+        let api = &intake.api;
+        let named = api.private_recipients.named_in(api, &intake.hook.workspace, &request.body);
+        intake.private_recipients = Box::pin(named).await;
+    }
+
     let definition = &documents.own;
     let verify = definition.verify.as_ref();
     let carries_secret = verify.is_some_and(VerificationRule::carries_secret);

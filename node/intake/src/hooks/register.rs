@@ -15,6 +15,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         backlog: Default::default(),
         searched: Default::default(),
         feedback: Default::default(),
+        private_recipients: Default::default(),
         search_time: Duration::from_millis(registry.config.limits.hook_search_ms.into()),
     };
 
@@ -54,9 +55,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
 
     let deliveries = service.deliveries.clone();
     let searched = service.searched.clone();
+    let private_recipients = service.private_recipients.clone();
     registry.caches.add(move |workspace| {
         deliveries.erase(workspace);
         searched.erase(workspace);
+        private_recipients.erase(workspace);
     });
 
     let measured = service.clone();

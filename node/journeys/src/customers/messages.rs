@@ -16,6 +16,7 @@ use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::MERGED_OUTCOME;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
@@ -58,7 +59,8 @@ fn sort_key(message: &MessageRecord) -> (u64, u64) {
     (message.created_at.cast_unsigned(), xxh3_64(message.id.as_bytes()))
 }
 
-fn matches(message: &MessageRecord, only: MessageStatus) -> bool {
+/// Whether a record passes a list's filter.
+pub fn matches(message: &MessageRecord, only: MessageStatus) -> bool {
     match only {
         MessageStatus::Unspecified => true,
         MessageStatus::Waiting | MessageStatus::Skipped | MessageStatus::Bounced => {
@@ -100,6 +102,28 @@ fn record_without_email(execution: v1::Execution) -> MessageRecord {
     }
 }
 
+/// The records of the messages that `request` selects from a customer's history, oldest first.
+///
+/// # Errors
+/// The history cannot be read in time.
+pub async fn read_messages(
+    api: &ApiContext,
+    call: &CallContext,
+    space: &str,
+    key: &Identifier,
+    request: PastRequest,
+) -> Result<Vec<MessageRecord>, Status> {
+    let customer = customer_or_empty(api, call, space, key).await?;
+    let history = read_customer_history(&*api.router, space, &customer, request, call.until)
+        .await
+        .map_err(|error| read_error_status(&error))?;
+    let mut messages = fold_into_records(history.messages);
+    for message in &mut messages {
+        message.customer = Some(identifier_to_proto(&customer.key));
+    }
+    Ok(messages)
+}
+
 impl MessagesService {
     pub(super) async fn list(
         &self,
@@ -119,7 +143,7 @@ impl MessagesService {
         let from = page_token::read::<MessagesPageToken>(&request.page_token)?
             .map(|token| (token.created_at, token.id));
         let mut messages =
-            Box::pin(self.read_messages(&call, space, &key, all_events_request())).await?;
+            Box::pin(read_messages(&self.api, &call, space, &key, all_events_request())).await?;
         if messages.is_empty() {
             // This fails if there is no such customer.
             let lookup = v1::GetCustomerRequest {
@@ -140,25 +164,6 @@ impl MessagesService {
             .map(|(created_at, id)| MessagesPageToken { created_at, id });
         messages.truncate(size);
         Ok(v1::ListMessagesResponse { messages, next_page_token: next.encode() })
-    }
-
-    async fn read_messages(
-        &self,
-        call: &CallContext,
-        space: &str,
-        key: &Identifier,
-        request: PastRequest,
-    ) -> Result<Vec<MessageRecord>, Status> {
-        let customer = customer_or_empty(&self.api, call, space, key).await?;
-        let history =
-            read_customer_history(&*self.api.router, space, &customer, request, call.until)
-                .await
-                .map_err(|error| read_error_status(&error))?;
-        let mut messages = fold_into_records(history.messages);
-        for message in &mut messages {
-            message.customer = Some(identifier_to_proto(&customer.key));
-        }
-        Ok(messages)
     }
 
     async fn list_recipients(
@@ -200,7 +205,7 @@ impl MessagesService {
         let reads = stream::iter(page.executions).map(|execution| async move {
             let key = identifier_from_proto(execution.customer.clone().unwrap_or_default());
             let wanted = broadcast_events_request(vec![execution.journey.clone()]);
-            let all = Box::pin(self.read_messages(call, space, &key, wanted)).await?;
+            let all = Box::pin(read_messages(&self.api, call, space, &key, wanted)).await?;
             let own = all.into_iter().rfind(|one| one.execution == execution.id);
             Ok::<_, Status>(own.unwrap_or_else(|| record_without_email(execution)))
         });
@@ -260,8 +265,8 @@ impl MessagesService {
             let key = identifier_from_proto(listed.customer.clone().unwrap_or_default());
             let since = Some(broadcast.created_at - CLOCK_MARGIN_MICROS);
             let wanted = PastRequest { since, ..all_events_request() };
-            let all =
-                Box::pin(self.read_messages(call, &broadcast.workspace, &key, wanted)).await?;
+            let all = Box::pin(read_messages(&self.api, call, &broadcast.workspace, &key, wanted))
+                .await?;
             let own = all.into_iter().find(|one| one.id == exclusion_message_id(broadcast, &key));
             Ok::<_, Status>(own.unwrap_or(listed))
         });

@@ -5,7 +5,7 @@ mod broadcast_check;
 mod consent;
 mod find;
 pub(crate) mod list;
-mod messages;
+pub mod messages;
 mod register;
 mod rows;
 mod tags;

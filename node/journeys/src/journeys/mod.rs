@@ -280,12 +280,20 @@ pub fn find_published(
     })
 }
 
-/// Fails for the journey of a broadcast or form, which only that controls.
+/// Fails for the journey of a broadcast, a form or transactional messages, which Sojourn controls.
 pub(crate) fn reject_generated_journey(name: &str) -> Result<(), Status> {
     if let Some(form) = sojourn_journey::customers::form::form_of_journey(name) {
         let text = format!(
             "{name} is generated for a form, and cannot be changed or migrated; use `sojourn hook put {form}` or \
              `sojourn hook delete {form}`"
+        );
+        return Err(with_reason(Code::FailedPrecondition, "generated", text));
+    }
+
+    if let Some(template) = sojourn_journey::customers::transactional::template_of_journey(name) {
+        let text = format!(
+            "{name} is generated for transactional messages, and cannot be changed or migrated; edit the template \
+             {template}, or use `sojourn sending pause`"
         );
         return Err(with_reason(Code::FailedPrecondition, "generated", text));
     }

@@ -18,6 +18,7 @@ use tonic::{Code, Status};
 pub struct SourceCheck {
     caller: Caller,
     operation: &'static str,
+    is_forwarded: bool,
     /// `None` if the signals come from a node, which has already checked them.
     changes: Option<watch::Receiver<Arc<AccessState>>>,
     /// The workspace in which the caller was last allowed to send.
@@ -32,6 +33,7 @@ impl SourceCheck {
         SourceCheck {
             caller: call.caller,
             operation,
+            is_forwarded: call.forwarded,
             changes: (!trusted).then(|| api.catalog.watch_access()),
             allowed: None,
             sources: None,
@@ -41,6 +43,12 @@ impl SourceCheck {
     /// Whether the signals come from a node, and not directly from an application.
     pub fn is_from_node(&self) -> bool {
         self.changes.is_none()
+    }
+
+    /// Whether another node has already accepted the signals. Those of a hook come from a node, but
+    /// are not forwarded.
+    pub fn is_forwarded(&self) -> bool {
+        self.is_forwarded
     }
 
     /// Checks that the caller may send a signal with this source to this workspace.

@@ -20,6 +20,8 @@ const JSON_FIELDS: &[&str] = &[
     "EnrolRequest.data",
     "ImportedCustomer.attributes",
     "PreviewTaskRequest.result",
+    "SendMessageRequest.data",
+    "SendMessageRequest.private_data",
     "Signal.attributes",
     "Signal.data",
     "Task.data",
