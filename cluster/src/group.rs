@@ -10,6 +10,7 @@ mod recovery;
 mod release;
 mod role;
 mod serving;
+mod shipping;
 mod transfer;
 mod yielding;
 
@@ -18,6 +19,7 @@ pub use export::{Export, HeldCheckpoint};
 pub use members::{MemberError, Members};
 pub use recovery::LogTrust;
 pub use role::Role;
+pub use shipping::{AppliedEntries, ShippedMark};
 pub use transfer::TransferError;
 
 use crate::bugs::{self, Bug};
@@ -101,6 +103,14 @@ pub(crate) enum CheckpointRequest {
     Due(GroupId),
     /// Make a checkpoint now, and report the result.
     Now(GroupId, oneshot::Sender<Result<Option<Position>, CheckpointError>>),
+}
+
+/// How many bytes of checkpointed entries a group keeps.
+#[derive(Clone, Copy)]
+pub(crate) struct KeptLog {
+    pub for_followers: u64,
+    /// The limit for entries that have not been shipped; 0 if the log is not shipped.
+    pub unshipped: u64,
 }
 
 pub(crate) struct GroupSettings {
@@ -422,9 +432,11 @@ impl Group {
         &self.inner.asked
     }
 
-    /// Writes a checkpoint and purges the entries that it covers, except for `keep` bytes for slow
-    /// followers.
-    pub(crate) async fn checkpoint(&self, keep: u64) -> Result<Option<Position>, CheckpointError> {
+    /// Writes a checkpoint and purges the entries that it covers, except for those to `keep`.
+    pub(crate) async fn checkpoint(
+        &self,
+        keep: KeptLog,
+    ) -> Result<Option<Position>, CheckpointError> {
         let covered = self.inner.replica.checkpoint().await?;
         if let Some(covered) = covered
             && !self.inner.purging.swap(true, Ordering::AcqRel)
@@ -458,12 +470,15 @@ impl GroupInner {
         }
     }
 
-    async fn purge(&self, covered: LogId, keep: u64) {
+    async fn purge(&self, covered: LogId, kept: KeptLog) {
         let metrics = self.raft.metrics();
         let alone = metrics.borrow().membership_config.nodes().count() <= 1;
-        let keep = if alone { self.settings.keep_log_bytes_alone } else { keep };
-        let upto = self.log.last_index_to_purge(covered.index, keep);
-        if self.log.purged().is_some_and(|purged| purged.index >= upto) || (upto == 0 && keep > 0) {
+        let keep = if alone { self.settings.keep_log_bytes_alone } else { kept.for_followers };
+        let shipped = self.log.shipped().map_or(0, |mark| mark.keep_from.saturating_sub(1));
+        let over_limit = self.log.last_index_to_purge(covered.index, kept.unshipped);
+        let upto = self.log.last_index_to_purge(covered.index, keep).min(shipped.max(over_limit));
+        let keeps_all = upto == 0 && keep.max(kept.unshipped) > 0;
+        if self.log.purged().is_some_and(|purged| purged.index >= upto) || keeps_all {
             return;
         }
 

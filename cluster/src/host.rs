@@ -10,6 +10,7 @@ mod resting;
 mod restoring;
 mod scrubbing;
 mod serving;
+mod shipping;
 mod upkeep;
 
 use self::upkeep::PurgeSignal;
@@ -17,7 +18,7 @@ use crate::checkpoint::sled_store::{SetAside, SledStore};
 use crate::env::{Env, Executor};
 use crate::error::{Failure, OpenError, damage_advice};
 use crate::fitness::{Assessment, Fitness};
-use crate::group::{CheckpointRequest, Group};
+use crate::group::{CheckpointRequest, Group, KeptLog};
 use crate::id::{GroupId, NodeId};
 use crate::log::engine::{EngineLog, LogFiles};
 use crate::log::scan::TornTail;
@@ -28,7 +29,7 @@ use parking_lot::Mutex;
 use raft_engine::env::{DefaultFileSystem, FileSystem};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -67,6 +68,8 @@ pub struct HostConfig {
     pub keep_log_bytes: u64,
     /// Replaces `keep_log_bytes` in a group with a single voter.
     pub keep_log_bytes_alone: u64,
+    /// The initial value of [`Host::keep_unshipped_log`].
+    pub keeps_unshipped_log: bool,
     /// The size of each group's cache of recent entries.
     pub log_cache_bytes: usize,
     /// The maximum size of an entry's body.
@@ -93,6 +96,7 @@ impl Default for HostConfig {
             replay_bytes: 256 << 20,
             keep_log_bytes: 64 << 20,
             keep_log_bytes_alone: 0,
+            keeps_unshipped_log: false,
             log_cache_bytes: 1 << 20,
             max_entry_bytes: 16 << 20,
             log_files: LogFiles::default(),
@@ -190,6 +194,10 @@ struct HostShared {
     ever_opened: Mutex<BTreeSet<GroupId>>,
     /// The current value of [`HostConfig::known_nodes`].
     known_nodes: Mutex<BTreeSet<NodeId>>,
+    /// See [`Host::keep_unshipped_log`].
+    keeps_unshipped_log: AtomicBool,
+    /// Until when [`Host::release_applied`] waits for entries to be shipped.
+    awaits_shipping_until: Mutex<Option<tokio::time::Instant>>,
     requests: mpsc::UnboundedSender<CheckpointRequest>,
     purge: Arc<PurgeSignal>,
     /// Serialises purging log files with deleting a group. Rewriting a group's entries during its
@@ -325,6 +333,8 @@ impl Host {
             fitness: watch::Sender::default(),
             known_nodes: Mutex::new(cfg.known_nodes.clone()),
             ever_opened: Mutex::default(),
+            keeps_unshipped_log: AtomicBool::new(cfg.keeps_unshipped_log),
+            awaits_shipping_until: Mutex::default(),
             cfg,
             env,
             writer,
@@ -433,13 +443,17 @@ impl HostShared {
         self.groups.lock().get(&id).cloned()
     }
 
-    /// How much log each group keeps for slow followers. The total is capped at half the purge
-    /// threshold. Otherwise the log could never shrink below it, and old entries would be rewritten
-    /// endlessly.
-    fn keep_log_bytes(&self) -> u64 {
+    /// How much log each group keeps for slow followers and for shipping. The total is capped at
+    /// half the purge threshold. Otherwise the log could never shrink below it, and old entries
+    /// would be rewritten endlessly.
+    fn keep_log_bytes(&self) -> KeptLog {
         let groups = self.groups.lock().len().max(1) as u64;
         let share = self.cfg.log_files.purge_bytes / 2 / groups;
-        self.cfg.keep_log_bytes.min(share)
+        let is_shipped = self.keeps_unshipped_log.load(Ordering::Relaxed);
+        KeptLog {
+            for_followers: self.cfg.keep_log_bytes.min(share),
+            unshipped: if is_shipped { share } else { 0 },
+        }
     }
 
     fn request_checkpoint(&self, group: &Group) {

@@ -46,7 +46,8 @@ pub use error::{
 pub use fitness::Fitness;
 pub use fitness::disk::{DiskWatch, RunningWrite};
 pub use group::{
-    Export, Group, HeldCheckpoint, LogTrust, MemberError, Members, Proposed, Role, TransferError,
+    AppliedEntries, Export, Group, HeldCheckpoint, LogTrust, MemberError, Members, Proposed, Role,
+    ShippedMark, TransferError,
 };
 pub use host::{Host, HostConfig, OpenLog, OpenReport, open_checkpoints, open_log};
 pub use id::{GroupId, NodeId, Position, ShardId};

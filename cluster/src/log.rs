@@ -31,6 +31,8 @@ pub enum MetaKey {
     /// The last vote and log position of a replica that was deleted (its tombstone), or that has
     /// lost entries. It survives [`Op::Clean`], and [`LogStore::groups`] ignores it.
     Left = b'l',
+    /// How far the log has been copied elsewhere; see [`crate::ShippedMark`].
+    Shipped = b's',
 }
 
 /// A change to the log.

@@ -24,7 +24,7 @@ async fn force_full_checkpoint(group: &Group) -> Result<(), String> {
 
 impl Host {
     /// Checkpoints every group and purges its log up to the last applied entry. A follower that
-    /// still needs those entries gets a snapshot instead.
+    /// still needs those entries gets a snapshot instead, and shipping gets only a few seconds.
     ///
     /// # Errors
     /// A stored group is not open, a checkpoint fails, or a snapshot or backup still uses an older
@@ -36,6 +36,8 @@ impl Host {
             let applied = *group.applied().borrow();
             groups.extend(applied.map(|at| (group, at.index)));
         }
+        self.wait_for_shipping(&groups).await;
+
         for (group, applied) in groups {
             let failed = |why: String| format!("{}: {why}", group.id());
             force_full_checkpoint(&group).await.map_err(failed)?;

@@ -11,6 +11,7 @@ use super::writer::{LogWriter, OnDurable};
 use super::{MetaKey, Op};
 use crate::error::{OpenError, damage_advice};
 use crate::format::{self, Tombstone};
+use crate::group::ShippedMark;
 use crate::id::{GroupId, NodeId, Position};
 use crate::types::{Entry, LogId, StorageError, StorageIoError, Vote};
 use openraft::AnyError;
@@ -52,6 +53,7 @@ struct GroupLogState {
     /// converting a size into an index.
     size_samples: VecDeque<(u64, u64)>,
     written_bytes: u64,
+    shipped: Option<ShippedMark>,
 }
 
 impl GroupLogState {
@@ -192,6 +194,7 @@ impl GroupLog {
             end_mark: end.is_some(),
             size_samples: VecDeque::new(),
             written_bytes: 0,
+            shipped: mark(MetaKey::Shipped).and_then(|bytes| ShippedMark::decode(&bytes)),
         };
         let durable = Arc::new(AtomicU64::new(next));
         Ok(GroupLog {
@@ -327,6 +330,20 @@ impl GroupLog {
 
     pub(crate) fn last(&self) -> Option<LogId> {
         self.inner.state.lock().last
+    }
+
+    pub(crate) fn shipped(&self) -> Option<ShippedMark> {
+        self.inner.state.lock().shipped.clone()
+    }
+
+    pub(crate) fn set_shipped(&self, mark: ShippedMark) {
+        let mut state = self.inner.state.lock();
+        if state.shipped.as_ref() != Some(&mark) {
+            let put =
+                Op::Put { group: self.inner.group, key: MetaKey::Shipped, value: mark.encode() };
+            self.inner.writer.write([put], OnDurable::Nobody);
+            state.shipped = Some(mark);
+        }
     }
 
     /// The last index to purge in order to keep about `keep_bytes` of log before `covered`.

@@ -124,6 +124,38 @@ pub struct Backup {
     pub key_file: Option<PathBuf>,
     /// Refuses to create a cluster while `to` holds backups of another one. Default: false.
     pub refuse_new_cluster: bool,
+    /// Whether the log is shipped between backups. Default: on, unless a release before 0.6 created
+    /// the cluster. Since 0.6.
+    pub continuous: Option<bool>,
+    /// Seconds between shipments of the log: 1 to 3,600. Default: 10. Since 0.6.
+    pub ship_every_seconds: u64,
+}
+
+impl Backup {
+    /// Whether this node makes scheduled backups.
+    pub fn is_scheduled(&self) -> bool {
+        self.to.is_some() && self.every_seconds > 0
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if let Some(place) = &self.to {
+            Location::parse(place).map_err(|why| format!("backup.to: {why}"))?;
+        }
+        if self.keep_days == 0 {
+            return Err("backup.keep_days is 0: expected at least 1".into());
+        }
+        if !(1..=3_600).contains(&self.ship_every_seconds) {
+            let seconds = self.ship_every_seconds;
+            return Err(format!("backup.ship_every_seconds is {seconds}: expected 1 to 3600"));
+        }
+        if self.continuous == Some(true) && !self.is_scheduled() {
+            return Err(
+                "backup.continuous needs scheduled backups: set backup.to, and backup.every_seconds above 0"
+                    .into(),
+            );
+        }
+        Ok(())
+    }
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -305,6 +337,8 @@ impl Default for Config {
                 to: None,
                 every_seconds: 86_400,
                 keep_days: 35,
+                continuous: None,
+                ship_every_seconds: 10,
                 credentials: BucketCredentials::Keys,
             },
             access: Access::default(),
@@ -443,9 +477,7 @@ impl Config {
         }
         self.listen.check()?;
 
-        if let Some(place) = &self.backup.to {
-            Location::parse(place).map_err(|why| format!("backup.to: {why}"))?;
-        }
+        self.backup.check()?;
         if self
             .retention
             .ended()?
@@ -455,9 +487,6 @@ impl Config {
                 "retention.ended is shorter than limits.dedup_seconds, {}, but detecting duplicate signals needs the history",
                 self.limits.dedup_seconds
             ));
-        }
-        if self.backup.keep_days == 0 {
-            return Err("backup.keep_days is 0: expected at least 1".into());
         }
 
         let named = |text: &str| text.len() <= 64 && !text.chars().any(char::is_control);

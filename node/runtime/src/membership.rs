@@ -38,6 +38,15 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use topology::Topology;
 
+/// What a node says about the shipping of its log to the backup location.
+#[derive(Default)]
+pub struct ShippingState {
+    /// Its report to the other nodes, unless it ships nothing.
+    pub report: Option<sojourn_proto::stored::NodeShipping>,
+    /// The state of the whole cluster, as far as this node knows.
+    pub status: Option<sojourn_proto::v1::ContinuousBackup>,
+}
+
 /// What the parts of this module share.
 pub struct ClusterContext {
     pub me: NodeId,
@@ -76,6 +85,8 @@ pub struct ClusterContext {
     pub notices: parking_lot::RwLock<Vec<crate::health::NoticeSource>>,
     /// Why the consent log is behind, for each backup location where it is.
     pub consent_log_failures: parking_lot::Mutex<Vec<String>>,
+    /// The latest state of continuous backup.
+    pub shipping: parking_lot::Mutex<ShippingState>,
     /// The state of its background jobs.
     pub jobs: Arc<crate::jobs::JobMonitor>,
     /// The failures of this node's actors.

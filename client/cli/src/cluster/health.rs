@@ -31,7 +31,10 @@ pub(super) fn health_keyword(status: &v1::ClusterStatus) -> &'static str {
 /// "all well".
 pub(super) fn health_description(status: &v1::ClusterStatus) -> &'static str {
     let has = |kind: &str| status.problems.iter().any(|one| one.kind == kind);
-    let is_backup_unsafe = ["no_backup", "backup_old", "backup_on_data_disk"].into_iter().any(has);
+    let is_backup_unsafe =
+        ["no_backup", "backup_old", "backup_on_data_disk", "continuous_backup_behind"]
+            .into_iter()
+            .any(has);
     match health_keyword(status) {
         "well" if has("earlier_backups") => "working, but without the data of an earlier cluster",
         "well" if has("no_login") => "working, but exposed without a login",
@@ -56,6 +59,10 @@ pub(super) fn details_text(status: &v1::ClusterStatus) -> String {
         .last_backup
         .iter()
         .map(|b| format!("\nlast backup: {} in {}", b.id.escape_debug(), b.place.escape_debug()));
+    let protected =
+        status.continuous_backup.iter().filter(|backup| backup.protected_up_to > 0).map(|backup| {
+            format!("\nprotected up to {}", crate::show::time(Some(backup.protected_up_to)))
+        });
     let level = match status.feature_level {
         0 => None,
         level if status.upgrade_pending => Some(format!(
@@ -64,7 +71,7 @@ pub(super) fn details_text(status: &v1::ClusterStatus) -> String {
         )),
         level => Some(format!("\nfeature level {level}")),
     };
-    problems.chain(email_totals_text(status)).chain(backup).chain(level).collect()
+    problems.chain(email_totals_text(status)).chain(backup).chain(protected).chain(level).collect()
 }
 
 /// A line for each relay, with the totals of the reachable nodes since they started.

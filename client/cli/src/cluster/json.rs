@@ -32,6 +32,7 @@ pub(super) fn status_to_json(status: &v1::ClusterStatus) -> Value {
         "health": super::health::health_keyword(status),
         "problems": status.problems.iter().map(problem_to_json).collect::<Vec<_>>(),
         "last_backup": status.last_backup.as_ref().map(|b| json!({ "id": b.id, "at": time_or_null(b.at), "place": b.place })),
+        "continuous_backup": status.continuous_backup.as_ref().map(continuous_backup_to_json),
         "restored": status.restored.as_ref().map(|r| json!({
             "source": r.source, "at": time_or_null(r.at), "suspended": r.suspended, "lacks": r.lacks,
             "consent_until": time_or_null(r.consent_until), "consent_gaps": r.consent_gaps,
@@ -41,6 +42,14 @@ pub(super) fn status_to_json(status: &v1::ClusterStatus) -> Value {
         "nodes": status.nodes.iter().map(node_to_json).collect::<Vec<_>>(),
         "shards": status.shards.iter().map(|s| shard_to_json(status, s)).collect::<Vec<_>>(),
         "change": status.change.as_ref().filter(|c| !c.id.is_empty()).map(layout_change_to_json),
+    })
+}
+
+fn continuous_backup_to_json(backup: &v1::ContinuousBackup) -> Value {
+    let state = backup.state().as_str_name().trim_start_matches("CONTINUOUS_BACKUP_STATE_");
+    json!({
+        "state": state.to_ascii_lowercase(), "protected_up_to": time_or_null(backup.protected_up_to),
+        "why": text_or_null(&backup.why),
     })
 }
 

@@ -266,10 +266,13 @@ pub async fn plan_deletion(
     Ok(DeletionPlan { active_at, cluster, chosen, kept })
 }
 
-/// Deletes backups, but no record of erasures or consent. Each manifest goes after its files, so an
-/// interrupted deletion can be repeated.
+/// Deletes backups and the log that follows them, but no record of erasures or consent. Each
+/// manifest goes after its files, so an interrupted deletion can be repeated.
 pub async fn delete(archive: &Archive, deletion: &DeletionPlan) -> Result<(), BackupError> {
     let DeletionPlan { cluster, chosen, kept, .. } = deletion;
+    let ids = Vec::from_iter(chosen.iter().map(|backup| backup.id.clone()));
+    super::shipped::files::delete_with_backups(archive, cluster, &ids).await?;
+
     let mut unneeded = archive.list().await?.objects();
     for object in kept.iter().flat_map(Manifest::objects) {
         unneeded.remove(&object.name);

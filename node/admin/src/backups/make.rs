@@ -137,6 +137,10 @@ pub async fn make(
         warnings.push(format!("old backups were not deleted: {error}"));
         Vec::new()
     });
+    let log = super::shipped::files::delete_with_backups(archive, &manifest.cluster, &deleted);
+    if let Err(error) = log.await {
+        warnings.push(format!("the shipped log of old backups was not deleted: {error}"));
+    }
     if let Err(error) = super::consent::prune(archive, &manifest.cluster).await {
         warnings.push(format!("the consent log was not pruned: {error}"));
     }

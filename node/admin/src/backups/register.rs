@@ -5,7 +5,11 @@ use super::leftovers::LeftoverBackups;
 use super::predecessor::PredecessorWatch;
 use super::safety::BackupSafety;
 use super::service::{self, BackupsService};
+use super::shipped::progress::Progress;
+use super::shipped::protection;
+use super::shipped::shipper::Shipper;
 use super::{metrics, schedule};
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -32,8 +36,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<LeftoverBackups> {
 
     let plan = registry.config.backup.clone();
     let server = registry.own_address.clone();
-    let context = (registry.api.membership.clone(), plan, server);
-    let run = |(membership, plan, server)| schedule::run(membership, plan, server);
+    let context = (registry.api.membership.clone(), plan, server, register_shipping(registry));
+    let run =
+        |(membership, plan, server, shipping)| schedule::run(membership, plan, server, shipping);
     registry.add_job(Job::restartable("scheduled_backups", &context, run));
 
     let recorder = Recorder::new(registry.api.membership.clone(), &registry.config.backup);
@@ -69,4 +74,28 @@ fn register_safety_notices(registry: &mut Registry<'_>) {
     let watch = |(predecessor, node)| PredecessorWatch::run(predecessor, node);
     registry.add_job(Job::restartable("earlier_backups", &context, watch));
     registry.add_notices(Box::new(move |_| Vec::from_iter(predecessor.notice())));
+}
+
+/// Registers the jobs, metrics and notices of continuous backup.
+fn register_shipping(registry: &mut Registry<'_>) -> Arc<Progress> {
+    let node = registry.api.membership.clone();
+    let progress = Progress::new(node.clone(), &registry.config.backup);
+    registry.add_job(Job::restartable("shipping_progress", &progress, Progress::run));
+
+    let shipper = Shipper::new(progress.clone());
+    registry.add_job(Job::restartable("log_shipping", &shipper, Shipper::run));
+    registry.add_shutdown_flush("the shipped log", move || Box::pin(shipper.clone().flush()));
+
+    let measured = progress.clone();
+    registry.add_metrics(move |scrape| metrics::collect_shipping(&measured, scrape));
+
+    // The node owns its notices, so a strong reference would keep it alive.
+    let node = Arc::downgrade(&node);
+    let is_trial = registry.config.is_trial;
+    registry.add_notices(Box::new(move |state| {
+        let status = node.upgrade().and_then(|node| node.shipping.lock().status.clone());
+        let may_offer = !is_trial && Feature::ContinuousBackup.is_available_at(state.cluster.level);
+        Vec::from_iter(status.and_then(|status| protection::notice(&status, may_offer)))
+    }));
+    progress
 }

@@ -1,6 +1,7 @@
 //! Runs scheduled backups on the node that owns the catalog.
 
 use super::archive::Archive;
+use super::shipped::progress::Progress;
 use super::{BackupError, make, manifest};
 use sojourn_engine::clock;
 use sojourn_node_runtime::config;
@@ -9,27 +10,60 @@ use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_sdk::Client;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// How often a node checks whether it must make a backup.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The longest wait before a failed backup is retried.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
+/// How long a gap in the shipped log must last to trigger a backup. A new owner's gap often closes
+/// when it hears from its predecessor.
+const FIRST_GAP_DELAY: Duration = Duration::from_secs(5);
+/// That delay doubles up to this, for as long as backups do not close the gap.
+const MAX_GAP_DELAY: Duration = Duration::from_secs(600);
+
+/// Decides when a gap in the shipped log calls for an extra backup.
+struct GapTimer {
+    since: Option<Instant>,
+    delay: Duration,
+}
+
+impl GapTimer {
+    fn is_due(&mut self, has_gap: bool) -> bool {
+        if !has_gap {
+            *self = GapTimer { since: None, delay: FIRST_GAP_DELAY };
+            return false;
+        }
+        let is_due = self.since.get_or_insert_with(Instant::now).elapsed() >= self.delay;
+        if is_due {
+            self.delay = MAX_GAP_DELAY.min(self.delay * 2);
+        }
+        is_due
+    }
+}
 
 /// Makes scheduled backups, as a client of this node at the address `server`, until the node stops.
-pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: String) {
-    let Some(place) = plan.to.clone().filter(|_| plan.every_seconds > 0) else {
+pub async fn run(
+    membership: Arc<ClusterContext>,
+    plan: config::Backup,
+    server: String,
+    shipping: Arc<Progress>,
+) {
+    let Some(place) = plan.to.clone().filter(|_| plan.is_scheduled()) else {
         return;
     };
 
     let mut owner = OwnerLoop::every(&membership, CHECK_INTERVAL);
     let mut due = i64::MIN;
+    let mut gap = GapTimer { since: None, delay: FIRST_GAP_DELAY };
     loop {
         let reset = || {
             *membership.backup_failure.lock() = None;
             due = i64::MIN;
         };
         owner.next_turn_or_else(reset).await;
-        if clock::wall().0 >= due || due > latest_valid_due_time(&plan) {
+        let closes_gap = gap.is_due(shipping.needs_backup());
+        if closes_gap || clock::wall().0 >= due || due > latest_valid_due_time(&plan) {
             let node = membership.clone();
             let plan = plan.clone();
             let place = place.clone();
@@ -42,6 +76,7 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
                     &plan,
                     &place,
                     &server,
+                    closes_gap,
                 ));
                 tokio::runtime::Handle::current().block_on(made)
             });
@@ -49,6 +84,7 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
             let Some(made) = made.await.unwrap_or_else(|e| Some(Err(BackupError::store(e)))) else {
                 return;
             };
+            gap.since = None;
             record_outcome(&membership, made.as_ref().err());
             due = made.unwrap_or(clock::wall().0 + again.as_micros() as i64);
         }
@@ -71,18 +107,20 @@ fn latest_valid_due_time(plan: &config::Backup) -> i64 {
     now.0.saturating_add(every.saturating_mul(1_000_000))
 }
 
-/// Makes a backup unless the location has a recent one. Returns when the next is due.
+/// Makes a backup unless the location has a recent one and it is not needed to close a gap. Returns
+/// when the next is due.
 async fn back_up_if_due(
     cluster: &str,
     plan: &config::Backup,
     place: &str,
     server: &str,
+    closes_gap: bool,
 ) -> Result<i64, BackupError> {
     let every = i64::try_from(plan.every_seconds).unwrap_or(i64::MAX).saturating_mul(1_000_000);
     let next = |at: jiff::Timestamp| at.as_microsecond().saturating_add(every);
     let archive = Archive::open(place, true, plan.credentials, plan.key_file.as_deref())?;
 
-    for id in archive.list().await?.ids().into_iter().rev() {
+    for id in archive.list().await?.ids().into_iter().rev().filter(|_| !closes_gap) {
         let Some(due) =
             manifest::time_from_backup_id(id).map(next).filter(|due| *due > clock::wall().0)
         else {

@@ -194,7 +194,7 @@ impl BackupsService {
     /// and one in the future would never be deleted.
     fn anchor_for(&self, request: &v1::MarkBackupRequest) -> Option<BackupMark> {
         let backup_at = request.backup_at;
-        let is_usable = backup_at > 0 && !sojourn_engine::clock::is_future(backup_at);
+        let is_usable = backup_at > 0 && !super::shipped::is_misdated(backup_at);
         (is_usable && self.api.catalog.level().has(Feature::ContinuousBackup))
             .then_some(BackupMark { backup_at, at: 0, session: request.session })
     }

@@ -249,7 +249,11 @@ pub(super) fn schedule(api: &PrivacyService, erasure: &mut Erasure, state: &Cata
     erasure.nodes = nodes.collect();
     let mut places = erasures.locations.clone();
     if let Some(scheduled) = scheduled.map(|location| location.name()) {
-        let days = FULL_BACKUP_INTERVAL_DAYS + i64::from(plan.keep_days) + 1;
+        // The shipped log goes with the backup that precedes it, so this date covers it too. Only
+        // the next backup deletes an expired one.
+        let interval =
+            i64::from(u16::try_from(plan.every_seconds.div_ceil(86_400)).unwrap_or(u16::MAX));
+        let days = FULL_BACKUP_INTERVAL_DAYS + i64::from(plan.keep_days) + interval.max(1);
         erasure.backups_until = erasure.at + days * DAY_MICROS;
         places.retain(|place| *place != scheduled);
         places.push(scheduled);

@@ -36,6 +36,8 @@ pub enum Kind {
     NearLimit,
     PausedAfterRestore,
     ExpiredBackups,
+    ContinuousBackupOff,
+    ContinuousBackupBehind,
     TokenExpiring,
     DiskStalled,
     NodeSlow,

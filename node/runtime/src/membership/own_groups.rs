@@ -60,6 +60,7 @@ pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
     warnings.extend(tls.refused);
     warnings.extend(operational_warnings(membership));
 
+    let shipping = membership.shipping.lock().report.clone();
     let shards = membership.shards.all();
     wire::StatusResponse {
         node: membership.me,
@@ -87,7 +88,7 @@ pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
         ca_certificate_until: tls.ca_expires.map_or(0, seconds_to_micros),
         open_entrance: exposure::describe_own_exposure(membership).unwrap_or_default(),
         warnings,
-        shipping: None,
+        shipping,
         history_damage: membership.history_damage().unwrap_or_default().to_owned(),
         job_failures: membership.jobs.failures(),
         actor_failures: actor_failures(membership),

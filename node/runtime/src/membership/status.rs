@@ -142,6 +142,7 @@ pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
         .values()
         .filter_map(|heard| heard.status.as_ref())
         .all(|status| status.events >= NEWEST_LEVEL);
+    let continuous_backup = membership.shipping.lock().status.clone();
     v1::ClusterStatus {
         feature_level: mine.cluster_level,
         upgrade_pending: mine.cluster_level < NEWEST_LEVEL && all_upgraded,
@@ -163,7 +164,7 @@ pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
         problems: Vec::new(),
         last_backup: cluster.last_backup.clone(),
         restored: cluster.restored.clone(),
-        continuous_backup: None,
+        continuous_backup,
     }
 }
 

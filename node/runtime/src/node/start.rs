@@ -279,6 +279,9 @@ impl<'a> Startup<'a> {
                 .map(|known| known.node)
                 .collect(),
             is_log_truncated: truncation::has_marker(&folder.dir),
+            // The catalog may turn this off once it is open.
+            keeps_unshipped_log: config.backup.is_scheduled()
+                && config.backup.continuous != Some(false),
             ..HostConfig::default()
         };
         if host_config.is_log_truncated {
@@ -478,6 +481,7 @@ impl<'a> Startup<'a> {
             actions,
             backup_failure: Mutex::default(),
             consent_log_failures: Mutex::default(),
+            shipping: Mutex::default(),
             may_own,
             jobs: self.jobs.monitor().clone(),
             actor_failures: replicas.supervisor.failures.clone(),

@@ -7,7 +7,7 @@
 
 use crate::backups::archive::Archive;
 use crate::backups::manifest::{backup_id_for_time, time_from_backup_id};
-use crate::backups::{BackupError, timestamp};
+use crate::backups::{BackupError, MAX_CONCURRENT_FILE_REQUESTS, timestamp};
 
 const LOG_FOLDER: &str = "log";
 const SUFFIX: &str = ".log";
@@ -68,4 +68,65 @@ pub async fn list_after(
         }
     }
     Ok(files)
+}
+
+/// The folders that belong to none of the backups that are `kept`. Both lists hold a cluster's
+/// backup IDs.
+fn unneeded_folders(mut folders: Vec<String>, kept: &[String], deleted: &[String]) -> Vec<String> {
+    folders.retain(|folder| {
+        let owner = kept.iter().chain(deleted).filter(|id| *id <= folder).max();
+        owner.is_none_or(|id| deleted.contains(id))
+    });
+    folders
+}
+
+/// Deletes the log that follows a cluster's `deleted` backups, and any that precedes all of its
+/// backups.
+pub(in crate::backups) async fn delete_with_backups(
+    archive: &Archive,
+    cluster: &str,
+    deleted: &[String],
+) -> Result<(), BackupError> {
+    let folders = folders(archive, cluster).await?;
+    if folders.is_empty() {
+        return Ok(());
+    }
+
+    let mut kept = Vec::new();
+    let listing = archive.list().await?;
+    for id in listing.ids() {
+        let is_deleted = deleted.iter().any(|one| one == id);
+        if !is_deleted && archive.read_manifest(id).await?.cluster == cluster {
+            kept.push(id.to_owned());
+        }
+    }
+
+    for folder in unneeded_folders(folders, &kept, deleted) {
+        let files = files_in(archive, cluster, &folder).await?;
+        for batch in files.chunks(MAX_CONCURRENT_FILE_REQUESTS) {
+            let deletions: Vec<_> = batch.iter().map(|file| archive.delete(&file.name)).collect();
+            futures::future::try_join_all(deletions).await?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ids(text: &str) -> Vec<String> {
+        text.split_whitespace().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_folder_is_deleted_with_the_backup_that_precedes_it() {
+        // Backups 3 and 5 failed, and the folder of backup 1 was written after its deletion.
+        let unneeded =
+            |kept, deleted| unneeded_folders(ids("1 2 3 4 5 6"), &ids(kept), &ids(deleted));
+        assert_eq!(unneeded("2 4 6", ""), ids("1"));
+        assert_eq!(unneeded("4 6", "2"), ids("1 2 3"));
+        assert_eq!(unneeded("2 6", "4"), ids("1 4 5"));
+        assert_eq!(unneeded("", "2 4 6"), ids("1 2 3 4 5 6"));
+    }
 }

@@ -1,0 +1,142 @@
+//! Turns the progress of shipping into the cluster's status and its notices. This module is pure.
+
+use crate::backups::timestamp;
+use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::config;
+use sojourn_node_runtime::health::problems::Kind;
+use sojourn_proto::v1::{ContinuousBackup, ContinuousBackupState as State, HealthProblem};
+use std::time::Duration;
+
+/// How much longer than its interval shipping may take before it counts as behind.
+const GRACE_PERIOD: Duration = Duration::from_secs(50);
+
+/// What a node that ships its log has observed.
+pub(super) struct Observed {
+    /// The earliest time to which every group is complete, or 0.
+    pub protected_up_to: i64,
+    /// The likeliest reason why that time is not later.
+    pub why: String,
+    /// Only a new backup can move that time on.
+    pub is_broken: bool,
+    /// For how long the node has been able to ship.
+    pub active_for: Duration,
+}
+
+/// The status of a node that does not ship its log, or `None` if it does. `is_default` says whether
+/// the cluster was created with continuous backup.
+pub(super) fn inactive_status(
+    plan: &config::Backup,
+    is_default: bool,
+    level: u32,
+) -> Option<ContinuousBackup> {
+    let (state, why) = if !plan.is_scheduled() {
+        (State::Unscheduled, "no backups are scheduled".to_owned())
+    } else if plan.continuous == Some(false) {
+        (State::Off, "backup.continuous is false".to_owned())
+    } else if !Feature::ContinuousBackup.is_available_at(level) {
+        (State::NotEnabled, Feature::ContinuousBackup.unavailable_at(level))
+    } else if plan.continuous.is_none() && !is_default {
+        (State::NotEnabled, "the cluster was created before continuous backup existed".to_owned())
+    } else {
+        return None;
+    };
+    Some(ContinuousBackup { state: state.into(), protected_up_to: 0, why })
+}
+
+/// The status of a node that ships its log.
+pub(super) fn active_status(
+    plan: &config::Backup,
+    observed: Observed,
+    now: i64,
+) -> ContinuousBackup {
+    let Observed { protected_up_to, why, is_broken, active_for } = observed;
+    let limit = Duration::from_secs(plan.ship_every_seconds) + GRACE_PERIOD;
+    let lag = Duration::from_micros(u64::try_from(now - protected_up_to).unwrap_or(0));
+
+    let (state, why) = if lag <= limit && !is_broken {
+        (State::Current, String::new())
+    } else if active_for <= limit {
+        (State::Starting, why)
+    } else {
+        (State::Behind, why)
+    };
+    ContinuousBackup { state: state.into(), protected_up_to, why }
+}
+
+/// The notice that a status calls for. A cluster whose upgrade is unfinished cannot act on the
+/// offer yet, and `dev` and `demo` need none.
+pub(crate) fn notice(status: &ContinuousBackup, may_offer: bool) -> Option<HealthProblem> {
+    match status.state() {
+        State::NotEnabled if may_offer => Some(Kind::ContinuousBackupOff.notice(
+            "continuous backup is off, so a restore would lose everything after the last backup",
+            "set backup.continuous = true on every node to lose only seconds, or false to dismiss this",
+        )),
+        State::Behind => {
+            let why = &status.why;
+            let extent = match status.protected_up_to {
+                0 => String::new(),
+                time => format!(", and protects data only up to {:.0}", timestamp(time)),
+            };
+            Some(Kind::ContinuousBackupBehind.notice(
+                format!("continuous backup is behind{extent}: {why}"),
+                "check that every node can write to backup.to; protection then resumes automatically",
+            ))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: i64 = 1_800_000_000_000_000;
+
+    fn plan(continuous: Option<bool>) -> config::Backup {
+        let to = Some("backups".to_owned());
+        config::Backup { to, continuous, ..config::Config::default().backup }
+    }
+
+    fn status(lag_seconds: i64, active_seconds: u64, is_broken: bool) -> ContinuousBackup {
+        let observed = Observed {
+            protected_up_to: NOW - lag_seconds * 1_000_000,
+            why: "the bucket is down".to_owned(),
+            is_broken,
+            active_for: Duration::from_secs(active_seconds),
+        };
+        active_status(&plan(None), observed, NOW)
+    }
+
+    #[test]
+    fn only_a_new_cluster_ships_its_log_without_being_asked_to() {
+        let state = |plan: config::Backup, is_new, level| {
+            inactive_status(&plan, is_new, level).map(|status| status.state())
+        };
+        assert_eq!(state(plan(None), true, 12), None);
+        assert_eq!(state(plan(None), false, 12), Some(State::NotEnabled));
+        assert_eq!(state(plan(Some(true)), false, 12), None);
+        assert_eq!(state(plan(Some(true)), false, 11), Some(State::NotEnabled));
+        assert_eq!(state(plan(Some(false)), true, 12), Some(State::Off));
+
+        let unscheduled = config::Backup { every_seconds: 0, ..plan(Some(true)) };
+        assert_eq!(state(unscheduled, true, 12), Some(State::Unscheduled));
+    }
+
+    #[test]
+    fn protection_is_behind_after_a_minute_or_at_a_gap_unless_the_node_has_just_started() {
+        assert_eq!(status(60, 3_600, false).state(), State::Current);
+        assert_eq!(status(61, 3_600, false).state(), State::Behind);
+        assert_eq!(status(5, 3_600, true).state(), State::Behind);
+        assert_eq!(status(3_600, 5, false).state(), State::Starting);
+    }
+
+    #[test]
+    fn the_notice_says_up_to_when_data_is_protected_and_why() {
+        let notice_for = |status: &ContinuousBackup| notice(status, true).map(|one| one.text);
+        assert_eq!(notice_for(&status(10, 7_200, false)), None);
+        assert_eq!(
+            notice_for(&status(3_600, 7_200, false)).unwrap(),
+            "continuous backup is behind, and protects data only up to 2027-01-15T07:00:00Z: the bucket is down"
+        );
+    }
+}
