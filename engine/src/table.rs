@@ -46,7 +46,7 @@ pub fn read_table_page(
 ) -> Result<v1::ShardTraces, ReadError> {
     let needs_history = |column: &v1::TableColumn| match &column.kind {
         Some(Kind::Attribute(name)) => name == sojourn_paths::EXPIRED_HISTORY_PROPERTY,
-        kind => matches!(kind, Some(Kind::Value(_) | Kind::Condition(_))),
+        kind => matches!(kind, Some(Kind::Value(_) | Kind::Condition(_) | Kind::Item(_))),
     };
     let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(needs_history);
 

@@ -351,6 +351,11 @@ pub enum Feature {
     LiveEntries,
     /// The key `order` of path definitions.
     StepOrder,
+    /// The web versions of broadcasts.
+    WebVersions,
+    /// The properties of items and of earlier events, and distinct counts, in reports and
+    /// dashboards.
+    ItemReports,
     /// A signal's `backfill`, with which a shop's past orders are imported.
     Backfill,
     /// `require_consent`, the record of what consent rests on, and the limits that it sets on
@@ -553,6 +558,8 @@ impl Feature {
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::LiveEntries => (12, "`history` in an entry rule"),
             Feature::StepOrder => (12, "`order` in a path definition"),
+            Feature::WebVersions => (12, "a broadcast's web version"),
+            Feature::ItemReports => (12, "`item.FIELD`, `earlier.ACTIVITY` or a distinct count"),
             Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),
         }

@@ -34,13 +34,14 @@ pub use filter::Filter;
 pub use log::{
     Activity, Case, CaseId, CaseRows, END, EXPIRED_HISTORY_PROPERTY, Ending, Event, EventValue,
     Log, LogBuilder, ReservedName, SHARED_SIGNAL_VARIABLE, START, SeenSignalTypes,
+    encode_item_values,
 };
 pub use property::Property;
 pub use query::{
-    After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Credit, Drift, EventFilter,
-    Funnel, FunnelMode, GroupBy, Histogram, Model, PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD,
-    PURCHASE_CURRENCY_FIELD, PathEnds, Pivot, PurchaseRule, Query, Rank, SplitAt, Unit, Volume,
-    Where, is_unknown_name_warning,
+    After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Credit, DEFAULT_ITEM_LIST,
+    Drift, EventFilter, Funnel, FunnelMode, GroupBy, Histogram, Model, PURCHASE_ACTIVITY,
+    PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, PathEnds, Pivot, PurchaseRule, Query, Rank,
+    SplitAt, Unit, Volume, Where, is_revenue, is_unknown_name_warning,
 };
 pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, decode_steps, encode_steps, insert_in_time_order, steps};

@@ -2,11 +2,14 @@
 
 mod builder;
 mod cases;
+mod items;
 mod names;
 mod rows;
 mod slices;
 
 pub use builder::LogBuilder;
+pub use items::encode_item_values;
+pub(crate) use items::{ItemLists, decode_item_values};
 pub use rows::{CaseRows, EventValue};
 pub(crate) use slices::ActivityNames;
 pub use slices::SeenSignalTypes;
@@ -299,10 +302,20 @@ impl Log {
         self.variables.iter().find_map(|(known, at)| (known == name).then_some(*at))
     }
 
+    /// The names that [`Self::property_column`] finds.
+    pub(crate) fn property_names(&self) -> impl Iterator<Item = &str> {
+        self.variables.iter().map(|(name, _)| name.as_str())
+    }
+
     /// The text of every property value, in order of its number. Number 0 means unknown, and is
     /// empty.
     pub fn values(&self) -> impl Iterator<Item = &str> {
         std::iter::once("").chain(self.values.texts.iter().map(|text| &**text))
+    }
+
+    /// The lists of items among the [values](Self::values).
+    pub(crate) fn item_lists(&self) -> Arc<ItemLists> {
+        self.values.item_lists.get_or_init(|| Arc::new(ItemLists::new(self.values()))).clone()
     }
 
     /// The name and newest value of each property that is set for a case.

@@ -30,12 +30,26 @@ pub enum Property {
     Variable(String),
     /// Whether the event is its customer's earliest of that activity: `true` or `false`.
     FirstTime,
+    /// A field of each item in the event's list, such as the products of an order.
+    Item(String),
+    /// Whether the customer had an event of this activity at an earlier time: `true` or `false`.
+    Earlier(String),
 }
 
 impl Property {
     /// Whether each event has a value of its own, which later events do not inherit.
     pub fn is_event_property(&self) -> bool {
-        matches!(self, Property::Event(_) | Property::FirstTime)
+        matches!(self, Property::Event(_) | Property::Item(_)) || self.is_derived_from_history()
+    }
+
+    /// Whether reports work it out from all of a customer's events. Its value is `true` or `false`.
+    pub fn is_derived_from_history(&self) -> bool {
+        matches!(self, Property::FirstTime | Property::Earlier(_))
+    }
+
+    /// Whether it has a value for each of an event's items.
+    pub fn is_item_property(&self) -> bool {
+        matches!(self, Property::Item(_))
     }
 
     /// The name under which [`crate::Log::property_column`] finds it.
@@ -56,6 +70,8 @@ impl fmt::Display for Property {
             Property::Group { journey, split } => write!(f, "group.{journey}.{split}"),
             Property::Variable(name) => write!(f, "vars.{name}"),
             Property::FirstTime => f.write_str(FIRST_TIME_NAME),
+            Property::Item(field) => write!(f, "item.{field}"),
+            Property::Earlier(activity) => write!(f, "earlier.{activity}"),
         }
     }
 }
@@ -73,6 +89,8 @@ impl FromStr for Property {
             Some((_, "")) | None => None,
             Some(("event", field)) => Some(Property::Event(field.to_owned())),
             Some(("customer", attribute)) => Some(Property::Customer(attribute.to_owned())),
+            Some(("item", field)) => Some(Property::Item(field.to_owned())),
+            Some(("earlier", activity)) => Some(Property::Earlier(activity.to_owned())),
             Some(("group", rest)) => rest
                 .split_once('.')
                 .filter(|(journey, split)| !journey.is_empty() && !split.is_empty())
@@ -84,7 +102,7 @@ impl FromStr for Property {
         };
         property.ok_or_else(|| match text.strip_prefix("signal.data.") {
             Some(field) => format!("{text:?}: reports call this field event.{field}"),
-            None => format!("{text:?}: expected event.FIELD, customer.ATTRIBUTE, group.JOURNEY.SPLIT, vars.NAME or first_time"),
+            None => format!("{text:?}: expected event.FIELD, customer.ATTRIBUTE, group.JOURNEY.SPLIT, vars.NAME, item.FIELD, earlier.ACTIVITY or first_time"),
         })
     }
 }

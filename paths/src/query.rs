@@ -2,6 +2,7 @@
 
 mod conditions;
 mod funnel;
+mod items;
 mod lower_bound;
 mod needs;
 mod pivot;
@@ -10,11 +11,12 @@ mod purchase;
 pub use conditions::{EventFilter, Where};
 pub(crate) use conditions::{ValueMatcher, is_event_property};
 pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
+pub use items::DEFAULT_ITEM_LIST;
 pub use lower_bound::is_unknown_name_warning;
 pub(crate) use needs::CountingRules;
 pub use pivot::{After, Pivot, Rank};
 pub use purchase::{
-    PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, PurchaseRule,
+    PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, PurchaseRule, is_revenue,
 };
 
 use crate::definition::Repeats;
@@ -61,6 +63,13 @@ pub struct Query {
     /// The signals that become the activity [`PURCHASE_ACTIVITY`]. Whoever builds the log from
     /// signals applies it.
     pub purchase: Option<PurchaseRule>,
+    /// The list whose entries have the properties `item.FIELD`: a field, or an expression. The
+    /// default is [`DEFAULT_ITEM_LIST`].
+    pub items: Option<String>,
+    /// The activities whose events the reader takes for orders. The warnings say if they seem to be
+    /// the items of orders instead.
+    #[serde(deserialize_with = "one_or_many")]
+    pub counted_as_orders: Vec<String>,
     /// For a journey's paths, whether events within a stage, such as `(action failed)`, also appear
     /// as activities.
     pub details: bool,

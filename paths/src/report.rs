@@ -26,6 +26,7 @@ pub(crate) mod funnel;
 mod goal_progress;
 mod goals;
 mod intervals;
+mod items;
 pub mod key;
 pub(crate) mod merge;
 mod p_values;
@@ -197,6 +198,7 @@ struct RequestedReports {
 impl RequestedReports {
     fn new(names: &str, query: &Query) -> Result<RequestedReports, ReportError> {
         validate_names(names)?;
+        query.validate_properties().map_err(ReportError::Invalid)?;
         let named: Vec<&str> = names.split(',').collect();
         let all = named.contains(&"all");
         let is_wanted = |name: &&str| {

@@ -12,6 +12,7 @@ mod graph;
 pub(super) mod log_args;
 mod losses;
 mod overview;
+mod properties;
 mod put;
 mod read;
 mod report_set;

@@ -273,6 +273,13 @@ export interface Conversion {
   time_to_convert: Timings;
 }
 
+/** The number of different values of a property. */
+export interface DistinctCount {
+  count: number;
+  /** Whether the log was too large for an exact count. */
+  estimated: boolean;
+}
+
 /** The period from `since` to `until`, compared with the one from `before` to `since`. Older servers omit the optional keys. */
 export interface Drift {
   before: string | null;
@@ -474,6 +481,8 @@ export interface PivotCell {
   converted?: number;
   /** The number of distinct customers, or 0 from an older server that doesn't count them. */
   customers: number;
+  /** Omitted if the table has no `distinct`. */
+  distinct?: DistinctCount;
   /** How many of `ended` have dropped off. Omitted if the query has neither goals nor ends, when all have. */
   dropped?: number;
   duration?: Spread;

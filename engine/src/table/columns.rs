@@ -1,12 +1,12 @@
 //! Computes the requested columns of signals and customers.
 
-use super::rows::put_value;
+use super::rows::{put_item_values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::signal::signal_from_stored;
 use crate::wire::field;
 use prost::Message;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::reports::marks::{Conditions, VariableSources, text_of};
+use sojourn_journey::reports::marks::{Conditions, ItemSources, VariableSources, text_of};
 use sojourn_paths::EXPIRED_HISTORY_PROPERTY;
 use sojourn_paths::definition::matches_pattern;
 use sojourn_proto::v1::{self, table_column::Kind};
@@ -18,6 +18,7 @@ pub(super) struct Columns<'a> {
     /// The column index of each of `sources`. `texts` holds their values for the current signal.
     values: Vec<usize>,
     texts: Vec<String>,
+    items: ItemSources,
     conditions: Conditions,
     condition_types: Vec<(usize, &'a [String])>,
     pub variables: Vec<(usize, &'a str)>,
@@ -32,6 +33,7 @@ impl<'a> Columns<'a> {
         let mut found = Columns::default();
         let mut sources = Vec::new();
         let mut conditions = Vec::new();
+        let mut items = Vec::new();
         for (index, column) in columns.iter().enumerate() {
             match &column.kind {
                 Some(Kind::Value(text)) => {
@@ -41,6 +43,9 @@ impl<'a> Columns<'a> {
                 Some(Kind::Condition(condition)) => {
                     conditions.push((index as u32, "", condition.expression.as_str()));
                     found.condition_types.push((index, &condition.types));
+                }
+                Some(Kind::Item(item)) => {
+                    items.push((index, item.list.as_str(), item.field.as_str()))
                 }
                 Some(Kind::Variable(name)) => found.variables.push((index, name)),
                 Some(Kind::Attribute(name)) if name == EXPIRED_HISTORY_PROPERTY => {
@@ -56,12 +61,13 @@ impl<'a> Columns<'a> {
         found.texts.resize(sources.len(), String::new());
         found.sources = VariableSources::read(sources).map_err(invalid_column_error)?;
         found.conditions = Conditions::read(conditions).map_err(invalid_column_error)?;
+        found.items = ItemSources::read(items).map_err(invalid_column_error)?;
         Ok(found)
     }
 
     /// Whether any column reads the data of signals.
     fn reads_signals(&self) -> bool {
-        !self.values.is_empty() || !self.condition_types.is_empty()
+        !self.values.is_empty() || !self.items.is_empty() || !self.condition_types.is_empty()
     }
 
     /// Evaluates the signal columns for an encoded `v1::Signal`, and appends their values to `to`.
@@ -81,10 +87,11 @@ impl<'a> Columns<'a> {
             .iter()
             .filter(|(_, types)| types.iter().any(|pattern| matches_pattern(pattern, kind)))
             .peekable();
-        if self.sources.has_expressions() || conditions.peek().is_some() {
+        if self.sources.has_expressions() || !self.items.is_empty() || conditions.peek().is_some() {
             let whole = v1::Signal::decode(signal).map_err(|e| unreadable(e.to_string()))?;
             let whole = signal_from_stored(whole)?;
             self.sources.evaluate(&whole, &mut self.texts);
+            self.items.for_each_field(&whole, |column, texts| put_item_values(to, column, &texts));
             for (column, _) in conditions {
                 if self.conditions.is_met(*column as u32, &whole) {
                     put_value(to, *column, "true");

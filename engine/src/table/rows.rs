@@ -9,6 +9,7 @@ use crate::wire::{take_bytes, take_fixed, take_varint};
 use prost::encoding::encode_varint;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_paths::Ending;
+use std::borrow::Cow;
 
 // These columns are added without being requested, so their indexes lie beyond all requested
 // columns. Earlier releases ignore them.
@@ -119,12 +120,27 @@ pub fn put_value(to: &mut Vec<u8>, column: usize, text: &str) {
         return;
     }
     encode_varint(column as u64, to);
+    put_bytes(to, shorten_value(text).as_bytes());
+}
+
+/// Appends one field of all items in a list. Each is shortened as by [`put_value`], but the list is
+/// complete.
+pub(super) fn put_item_values(to: &mut Vec<u8>, column: usize, texts: &[String]) {
+    let shortened = Vec::from_iter(texts.iter().map(|text| shorten_value(text)));
+    let encoded = sojourn_paths::encode_item_values(&shortened);
+    if !encoded.is_empty() {
+        encode_varint(column as u64, to);
+        put_bytes(to, encoded.as_bytes());
+    }
+}
+
+fn shorten_value(text: &str) -> Cow<'_, str> {
     if text.len() <= crate::limits::MAX_REPORT_PROPERTY_BYTES {
-        return put_bytes(to, text.as_bytes());
+        return text.into();
     }
     let start = &text[..text.floor_char_boundary(200)];
     let hash = xxhash_rust::xxh3::xxh3_64(text.as_bytes());
-    put_bytes(to, format!("{start}… ({hash:016x})").as_bytes());
+    format!("{start}… ({hash:016x})").into()
 }
 
 pub(super) fn put_bytes(to: &mut Vec<u8>, bytes: &[u8]) {

@@ -1,8 +1,10 @@
 //! Evaluates conditions and values on single signals outside any journey, for reports.
 
 mod fields;
+mod items;
 
 pub use fields::field_of;
+pub use items::{ItemSources, SCALAR_ITEM_FIELD};
 
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;

@@ -81,6 +81,7 @@ pub enum Metric {
     Duration,
     Value,
     Mean,
+    Distinct,
 }
 
 /// How far a case gets in a funnel. Steps are numbered from 1.
@@ -299,8 +300,11 @@ impl Cell {
 
         Ok(Box::new(move |case| {
             let matches_all = |axes: &[(Axis, AxisCodeMatcher)], counted: &CountedEvent| {
-                axes.iter()
-                    .all(|(axis, matches)| matches(axis.group_code(case, counted.located_by)))
+                counter.counted_items(case, *counted).any(|item| {
+                    axes.iter().all(|(axis, matches)| {
+                        matches(axis.group_code_of_item(case, counted.located_by, item))
+                    })
+                })
             };
             let is_here = |counted: &CountedEvent| {
                 matches_all(&properties, counted) && matches_all(&other_axes, counted)

@@ -1,8 +1,9 @@
 //! Numbers the names of activities and the values of variables.
 
-use super::{Activity, END, ReservedName, START};
+use super::{Activity, END, ItemLists, ReservedName, START};
 use crate::definition::CONDITION_SEPARATOR;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, OnceLock};
 
 /// Activities, numbered in order of first appearance.
 #[derive(Clone, Default)]
@@ -100,6 +101,8 @@ pub(super) struct ValueInterner {
     pub texts: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
     pub bytes: usize,
+    /// Decoded when a report first reads items.
+    pub item_lists: OnceLock<Arc<ItemLists>>,
 }
 
 impl ValueInterner {
@@ -121,6 +124,7 @@ impl ValueInterner {
     }
 
     pub fn add(&mut self, text: &str) -> u32 {
+        self.item_lists.take();
         self.texts.push(text.into());
         self.bytes += 2 * (text.len() + 32);
         let number = self.texts.len() as u32;

@@ -29,12 +29,17 @@ impl Where {
     /// Reads one entry of `exclude`.
     ///
     /// # Errors
-    /// It is not a valid `where`, or tests `first_time`.
+    /// It is not a valid `where`, or tests `first_time`, `earlier.ACTIVITY` or an item.
     pub fn parse_exclusion(value: Value) -> Result<Where, String> {
         let conditions = Where::try_from(value)?;
         if conditions.properties().any(|property| *property == Property::FirstTime) {
             let why = "first times are found among the events that `exclude` leaves; test first_time in `where`";
             return Err(why.to_owned());
+        }
+        let is_unsupported =
+            |one: &&Property| one.is_item_property() || one.is_derived_from_history();
+        if let Some(property) = conditions.properties().find(is_unsupported) {
+            return Err(format!("{property} cannot be tested in `exclude`; test it in `where`"));
         }
         Ok(conditions)
     }
@@ -74,11 +79,11 @@ impl TryFrom<Value> for Where {
                 );
             };
             for (name, value) in map {
-                let property = name.parse().map_err(|why| format!("where: {why}"))?;
+                let property: Property = name.parse().map_err(|why| format!("where: {why}"))?;
                 let wanted = ValueMatcher::parse(&value).ok_or_else(|| {
 format!("where: {name}: expected a value, a list of values, or `min` and `max`, `not` or `contains`")
 })?;
-                if property == Property::FirstTime
+                if property.is_derived_from_history()
                     && !wanted.accepts("true")
                     && !wanted.accepts("false")
                 {

@@ -35,10 +35,10 @@ impl Query {
             ..self.with_only_keys_safe_for_truncated_history()
         };
         let ignores_earlier_events = |property: &Property| {
-            matches!(property, Property::Event(_) | Property::Customer(_) | Property::Group { .. })
+            !matches!(property, Property::Variable(_)) && !property.is_derived_from_history()
         };
         let sums_own_amounts =
-            self.measured_property().is_none_or(|property| matches!(property, Property::Event(_)));
+            self.measured_property().is_none_or(|property| property.is_event_property());
         if *self != accounted_for
             || !self.properties().iter().all(ignores_earlier_events)
             || !sums_own_amounts
@@ -94,6 +94,8 @@ impl Query {
             exclude: self.exclude.clone(),
             counts: self.counts,
             goals: self.goals.clone(),
+            items: self.items.clone(),
+            counted_as_orders: self.counted_as_orders.clone(),
             pivot: self.pivot.clone(),
             ..Query::default()
         }

@@ -1,7 +1,7 @@
 //! Works out what a query needs from its data source: which properties, and which view of a path
 //! definition.
 
-use super::purchase::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD};
+use super::purchase::{PURCHASE_CURRENCY_FIELD, is_revenue};
 use super::{After, CohortsOf, Counts, EventFilter, GroupBy, Query, Where, is_event_property};
 use crate::filter::{Cell, Filter};
 use crate::property::Property;
@@ -41,18 +41,22 @@ impl Query {
             .collect()
     }
 
-    /// Whether the query mentions `first_time`, which depends on each customer's whole history,
-    /// whatever the period.
+    /// Whether the query mentions `first_time` or `earlier.ACTIVITY`, which depend on each
+    /// customer's whole history, whatever the period.
     pub fn uses_first_times(&self) -> bool {
-        self.properties().contains(&Property::FirstTime)
+        self.properties().iter().any(Property::is_derived_from_history)
+    }
+
+    /// Whether the query adds up the amounts of purchases, or of their items.
+    fn sums_purchases(&self) -> bool {
+        self.purchase.is_some() && self.measured_property().is_some_and(|one| is_revenue(&one))
     }
 
     /// Whether the query adds up purchases without expecting a currency or grouping by it.
     pub(crate) fn may_mix_currencies(&self) -> bool {
         let currency = Property::Event(PURCHASE_CURRENCY_FIELD.to_owned());
-        self.purchase.is_some()
+        self.sums_purchases()
             && self.currency.is_none()
-            && self.measured_property() == Some(Property::Event(PURCHASE_AMOUNT_FIELD.to_owned()))
             && !self.pivot_axes().any(|axis| axis.property() == Some(&currency))
     }
 
@@ -66,7 +70,9 @@ impl Query {
             return Vec::new();
         };
         let parent = measure.strip_prefix("event.").and_then(|field| field.rsplit_once('.'));
-        let beside = parent.map(|(parent, _)| format!("{parent}.currency"));
+        let beside = parent
+            .map(|(parent, _)| format!("{parent}.currency"))
+            .or_else(|| self.sums_purchases().then(|| PURCHASE_CURRENCY_FIELD.to_owned()));
         let usual = sojourn_journey::reports::marks::USUAL_CURRENCY_FIELDS.map(str::to_owned);
         beside.into_iter().chain(usual).map(Property::Event).collect()
     }
@@ -81,6 +87,7 @@ impl Query {
         axes.chain(steps)
             .chain(same)
             .chain(channel)
+            .chain(self.pivot.iter().flat_map(|pivot| &pivot.distinct))
             .chain(&self.step_name)
             .chain(self.where_.properties())
             .cloned()
@@ -92,7 +99,7 @@ impl Query {
         self.measure.as_ref().map(|name| self.property(name))
     }
 
-    fn property(&self, name: &str) -> Property {
+    pub(crate) fn property(&self, name: &str) -> Property {
         name.parse()
             .ok()
             .filter(|_| name.contains('.') && !self.variables.contains_key(name))
@@ -116,7 +123,7 @@ impl Query {
     }
 
     /// All conditions on cases, including nested ones.
-    fn filters(&self) -> impl Iterator<Item = &Filter> {
+    pub(super) fn filters(&self) -> impl Iterator<Item = &Filter> {
         let groups = self.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
         self.filter.iter().chain(groups).flat_map(Filter::self_and_descendants)
     }
@@ -162,8 +169,12 @@ impl Query {
             || self.where_.tests_events()
             || self.filters().any(|filter| filter.where_.tests_events())
             || self.measured_property().as_ref().is_some_and(is_event_property);
-        let implied =
-            if sums_events && self.measure.is_some() { Counts::Events } else { Counts::Paths };
+        let counts_values = self.pivot.iter().any(|pivot| pivot.distinct.is_some());
+        let implied = if counts_values || sums_events && self.measure.is_some() {
+            Counts::Events
+        } else {
+            Counts::Paths
+        };
         CountingRules {
             activities,
             after,

@@ -2,6 +2,7 @@
 
 use super::{EventFilter, GroupBy, deserialize_time_zone, one_or_many};
 use crate::filter::Metric;
+use crate::property::Property;
 use crate::span::Span;
 use jiff::tz::TimeZone;
 use serde::Deserialize;
@@ -31,6 +32,9 @@ pub struct Pivot {
     /// By default, the rows and columns with the most cases come first.
     #[serde(default)]
     pub rank: Option<Rank>,
+    /// The property whose different values each cell counts.
+    #[serde(default)]
+    pub distinct: Option<Property>,
 }
 
 /// The earlier event, such as an email, that a counted event, such as a purchase, is credited to.
@@ -56,7 +60,8 @@ pub struct After {
 pub struct Rank {
     /// One of a cell's numbers. The largest come first.
     pub metric: Metric,
-    /// The property that `value` or `mean` measures. The default is the query's `measure`.
+    /// The property that `value`, `mean` or `distinct` measures. The default is the query's
+    /// `measure`, or the table's `distinct`.
     #[serde(default)]
     pub measure: Option<String>,
 }

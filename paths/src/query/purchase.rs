@@ -1,6 +1,7 @@
 //! The rule that turns the signals which report an order into one event for each order.
 
 use super::one_or_many;
+use crate::property::Property;
 use serde::{Deserialize, Serialize};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::language::template::language::parse_currency_code;
@@ -13,6 +14,18 @@ pub const PURCHASE_ACTIVITY: &str = "(purchase)";
 pub const PURCHASE_AMOUNT_FIELD: &str = "purchase.amount";
 /// The field of a purchase that has its currency, in upper case.
 pub const PURCHASE_CURRENCY_FIELD: &str = "purchase.currency";
+
+/// The field of an item that has its line's amount.
+const ITEM_TOTAL_FIELD: &str = "total";
+
+/// Whether a property is the amount of a purchase, or of one of its items.
+pub fn is_revenue(property: &Property) -> bool {
+    match property {
+        Property::Event(field) => field == PURCHASE_AMOUNT_FIELD,
+        Property::Item(field) => field == ITEM_TOTAL_FIELD,
+        _ => false,
+    }
+}
 
 /// Which signals are purchases. The keys are those of a journey's goal, and have the same effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

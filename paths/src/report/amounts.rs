@@ -2,6 +2,7 @@
 //! order of the cases.
 
 use super::counter::EventCounter;
+use super::items::ItemReader;
 use super::merge::merge_fields;
 use super::parts::with_summed_cases;
 use super::scope::case_hash;
@@ -37,6 +38,14 @@ pub(crate) enum Amount {
 }
 
 impl Amount {
+    fn look_up(millionths: &[f64], value: u32) -> Amount {
+        match millionths[value as usize] {
+            _ if value == 0 => Amount::Missing,
+            millionths if millionths.is_nan() => Amount::Text,
+            millionths => Amount::Number(millionths as i128),
+        }
+    }
+
     pub fn number(self) -> Option<i128> {
         match self {
             Amount::Number(number) => Some(number),
@@ -51,6 +60,8 @@ pub(crate) struct Measure {
     column: Option<usize>,
     /// Indexed by the number of a value, with NaN for text.
     millionths: Vec<f64>,
+    /// Set for a property of items, with the `millionths` of its texts.
+    of_items: Option<(ItemReader, Vec<f64>)>,
     is_variable: bool,
     /// The column of [`SHARED_SIGNAL_VARIABLE`], and for each such signal, the execution that adds
     /// its amount.
@@ -89,6 +100,12 @@ impl Measure {
             return Ok(None);
         };
 
+        if property.is_item_property() && counting.is_none_or(|one| one.after.is_some()) {
+            return Err(ReportError::Invalid(format!(
+                "only whole events can be credited to a channel or an email; measure the order's total instead of {property}"
+            )));
+        }
+
         let column = scope.log.property_column(&property.key());
         let mut adds_own = vec![true; scope.log.names().len()];
         let mut carries = Vec::new();
@@ -114,6 +131,11 @@ impl Measure {
         }
 
         let millionths = |text: &str| parse_amount(text).map_or(f64::NAN, |n| (n * 1e6).round());
+        let of_items = property.is_item_property().then(|| {
+            let reader = ItemReader::new(scope.log, &property);
+            let amounts = Vec::from_iter(reader.texts().map(millionths));
+            (reader, amounts)
+        });
         let shared = scope
             .log
             .property_column(SHARED_SIGNAL_VARIABLE)
@@ -130,6 +152,7 @@ impl Measure {
             is_variable: matches!(property, Property::Variable(_)),
             shared: shared.transpose()?,
             millionths: scope.log.values().map(millionths).collect(),
+            of_items,
             adds_own,
             adds_own_unfiltered: carries,
             already_counted_paths: HashSet::new(),
@@ -175,11 +198,19 @@ impl Measure {
     }
 
     fn amount(&self, value: u32) -> Amount {
-        match self.millionths[value as usize] {
-            _ if value == 0 => Amount::Missing,
-            millionths if millionths.is_nan() => Amount::Text,
-            millionths => Amount::Number(millionths as i128),
-        }
+        Amount::look_up(&self.millionths, value)
+    }
+
+    /// Whether each item adds an amount, rather than each event.
+    pub fn is_per_item(&self) -> bool {
+        self.of_items.is_some()
+    }
+
+    /// The amount of one of an event's items.
+    pub fn item_amount(&self, case: &Case<'_>, event: usize, item: usize) -> Amount {
+        self.of_items.as_ref().map_or(Amount::Missing, |(reader, millionths)| {
+            Amount::look_up(millionths, reader.read(case, event, item))
+        })
     }
 
     /// A path's newest value.

@@ -5,6 +5,7 @@ mod layout;
 
 pub(super) use layout::{AxisEntryFinder, AxisKeys, AxisLayout, AxisTally};
 
+use super::items::ItemReader;
 use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
@@ -27,6 +28,8 @@ pub(crate) enum Axis {
     Last,
     Version,
     Property(PropertyReader),
+    /// Gives each of an event's items a code.
+    Item(ItemReader),
     Time(Calendar),
     Begun(Calendar),
 }
@@ -45,6 +48,9 @@ impl Axis {
             GroupBy::First => Axis::First,
             GroupBy::Last => Axis::Last,
             GroupBy::Version => Axis::Version,
+            GroupBy::Property(property) if property.is_item_property() => {
+                Axis::Item(ItemReader::new(log, property))
+            }
             GroupBy::Property(property) => {
                 Axis::Property(PropertyReader::new(log, property, counts))
             }
@@ -57,13 +63,13 @@ impl Axis {
     pub fn is_per_event(&self) -> bool {
         match self {
             Axis::Property(reader) => reader.is_per_event(),
-            axis => matches!(axis, Axis::Activity | Axis::Next(..) | Axis::Time(_)),
+            axis => matches!(axis, Axis::Activity | Axis::Next(..) | Axis::Item(_) | Axis::Time(_)),
         }
     }
 
     /// Whether it groups by a property that can change from one event to the next.
     pub fn is_varying_property(&self) -> bool {
-        matches!(self, Axis::Property(reader) if reader.is_per_event())
+        matches!(self, Axis::Property(_) | Axis::Item(_)) && self.is_per_event()
     }
 
     /// Whether its entries are ordered by size, rather than by time or version.
@@ -72,15 +78,23 @@ impl Axis {
     }
 
     /// The key of each code in a log. Empty unless the axis is rankable.
-    pub fn keys_by_code<'a>(&self, log: &'a Log) -> Vec<&'a str> {
+    pub fn keys_by_code<'a>(&'a self, log: &'a Log) -> Vec<&'a str> {
         match self {
+            Axis::Item(reader) => reader.texts().collect(),
             Axis::Property(_) => log.values().collect(),
             _ if self.is_rankable() => log.names().iter().map(|name| &**name).collect(),
             _ => Vec::new(),
         }
     }
 
+    /// The code of an event, on any axis but one of items.
     pub fn group_code(&self, case: &Case<'_>, at: usize) -> i64 {
+        self.group_code_of_item(case, at, 0)
+    }
+
+    /// The code of one of an event's items. On most axes, that is the event's code.
+    #[inline]
+    pub fn group_code_of_item(&self, case: &Case<'_>, at: usize, item: usize) -> i64 {
         let activities = case.activities;
         i64::from(match self {
             Axis::Activity => activities[at],
@@ -92,6 +106,7 @@ impl Axis {
             Axis::Last => activities[activities.len() - 1],
             Axis::Version => case.id.version,
             Axis::Property(reader) => reader.read(case, at),
+            Axis::Item(reader) => reader.read(case, at, item),
             Axis::Time(calendar) => return calendar.period(case.times[at]),
             Axis::Begun(calendar) => return calendar.period(case.times[0]),
         })
@@ -148,10 +163,10 @@ impl Axis {
                 return keys.map(|key| parse_period(calendar, key)).collect();
             }
             Axis::Version => keys.filter_map(|key| key.parse().ok()).collect(),
-            Axis::Property(_) => {
+            Axis::Property(_) | Axis::Item(_) => {
                 let keys: HashSet<&str> = keys.collect();
                 (0..)
-                    .zip(log.values())
+                    .zip(self.keys_by_code(log))
                     .filter(|(_, text)| keys.contains(text))
                     .map(|(code, _)| code)
                     .collect()

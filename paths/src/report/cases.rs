@@ -8,8 +8,7 @@ use super::types::{self, Cases};
 use super::values::PropertyReader;
 use super::{QueryScope, ReportError};
 use crate::filter::ContributionFinder;
-use crate::log::{Case, Log};
-use crate::property::Property;
+use crate::log::{Case, Log, decode_item_values};
 use crate::query::Counts;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,7 +91,7 @@ impl<'a> DrillDown<'a> {
         let properties = query
             .properties()
             .into_iter()
-            .filter(|one| *one != Property::FirstTime)
+            .filter(|one| !one.is_derived_from_history())
             .map(|one| (one.key(), PropertyReader::new(log, &one, counts)));
         Ok(Some(DrillDown {
             shares: shares?,
@@ -108,7 +107,7 @@ impl<'a> DrillDown<'a> {
             let texts: BTreeSet<&str> = shares
                 .iter()
                 .map(|(event, _)| self.texts[reader.read(case, *event) as usize])
-                .filter(|text| !text.is_empty())
+                .flat_map(single_values)
                 .collect();
             let more = (texts.len() > MAX_VALUES_PER_PROPERTY).then_some("…");
             vars.insert(
@@ -121,6 +120,12 @@ impl<'a> DrillDown<'a> {
         vars.extend(self.measure.clone().zip(sum.map(|sum| from_millionths(sum).to_string())));
         vars.retain(|_, text| !text.is_empty());
     }
+}
+
+/// The texts of a list's items, or else the value itself. Empty ones are left out.
+fn single_values(value: &str) -> impl Iterator<Item = &str> {
+    let is_list = decode_item_values(value).next().is_some();
+    decode_item_values(value).chain((!is_list).then_some(value)).filter(|text| !text.is_empty())
 }
 
 /// The FNV-1a hash, which is stable across nodes and releases.
@@ -143,6 +148,8 @@ fn to_case_row(log: &Log, case: &Case<'_>) -> types::Case {
         last: log.name(case.activities[last]).to_owned(),
         last_event: format_timestamp(case.times[last]),
         duration_s: micros_to_seconds(case.duration().into()),
-        vars: vars.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        vars: vars
+            .map(|(name, value)| (name.to_owned(), Vec::from_iter(single_values(value)).join(", ")))
+            .collect(),
     }
 }

@@ -10,7 +10,6 @@ use super::values::EventSelector;
 use super::{QueryScope, ReportError};
 use crate::calendar::Calendar;
 use crate::log::{Case, SHARED_SIGNAL_VARIABLE};
-use crate::property::Property;
 use crate::query::{Cohorts, Counts, EventFilter, Query, Unit};
 use crate::span::Span;
 use std::collections::BTreeMap;
@@ -114,7 +113,7 @@ impl CohortTracker {
 }
 
 /// Selects the events that cohorts add up. The query's `where` applies to them as to any sum, so
-/// that it can choose a currency. Its period and `first_time` say only when a case starts.
+/// that it can choose a currency. Its period, `first_time` and `earlier` say only when a case starts.
 fn summed_events(scope: QueryScope<'_>, sum: &EventFilter) -> Result<EventCounter, ReportError> {
     if scope.query.measure.is_none() {
         let why = "cohorts: `sum` needs `measure`, the property to add up";
@@ -132,7 +131,7 @@ fn summed_events(scope: QueryScope<'_>, sum: &EventFilter) -> Result<EventCounte
         counts: Some(Counts::Events),
         ..scope.query.clone()
     };
-    query.where_.0.retain(|(property, _)| *property != Property::FirstTime);
+    query.where_.0.retain(|(property, _)| !property.is_derived_from_history());
     query.where_.0.extend_from_slice(&sum.where_.0);
 
     let mut counting = query.totals_counting_rules();

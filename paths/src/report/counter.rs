@@ -2,6 +2,7 @@
 //! condition uses the same code, so it selects exactly the cases that were counted.
 
 use super::amounts::{Amount, Measure};
+use super::items::ItemSelector;
 use super::statistics::seconds_to_micros;
 use super::values::{EventPredicate, EventSelector};
 use super::{QueryScope, ReportError, activity_mask_or_all};
@@ -14,6 +15,7 @@ pub(crate) struct EventCounter {
     activities: Vec<bool>,
     tests: Vec<EventPredicate>,
     after: Option<PrecedingEventRule>,
+    items: ItemSelector,
     pub measure: Option<Measure>,
     pub sums_events: bool,
     /// Whether the log has repeats that its definition merges. They count as events, but do not end
@@ -36,6 +38,8 @@ pub(crate) struct CountedEvent {
     /// The position of the event that decides its row and column. Without `after`, it is the event
     /// itself.
     pub located_by: usize,
+    /// The position of the item, if it comes with that item's amount.
+    item: Option<usize>,
 }
 
 /// How far a case has been searched for the events in `after`, and the last one found.
@@ -78,6 +82,7 @@ impl EventCounter {
                 window: after.window_s.map_or(i64::MAX, seconds_to_micros),
                 times: after.at.to_micros_range(&query.zone()),
             }),
+            items: ItemSelector::new(log, &query.where_),
             measure: None,
             sums_events: counting.sums_events,
             has_repeats: query.has_repeats(counting),
@@ -142,7 +147,7 @@ impl EventCounter {
             }
         };
         let passes = self.tests.iter().all(|test| test.holds(case, located_by));
-        passes.then_some(CountedEvent { event, located_by })
+        passes.then_some(CountedEvent { event, located_by, item: None })
     }
 
     /// The events that count, in order.
@@ -154,21 +159,44 @@ impl EventCounter {
             .filter_map(move |event| self.match_event(case, event, &mut search))
     }
 
+    /// Whether an event can be in several rows or columns, one for each of its items.
+    pub fn reads_items(&self) -> bool {
+        self.items.reads_items()
+    }
+
+    /// The positions of the items that decide an event's rows and columns. There is at least one.
+    #[inline]
+    pub fn counted_items(
+        &self,
+        case: &Case<'_>,
+        counted: CountedEvent,
+    ) -> impl Iterator<Item = usize> {
+        let all = counted.item.is_none().then(|| self.items.positions(case, counted.located_by));
+        counted.item.into_iter().chain(all.into_iter().flatten())
+    }
+
     /// The amount that a path adds once, unless amounts are summed per event.
     pub fn path_amount(&self, case: &Case<'_>) -> Option<Amount> {
         let measure = self.measure.as_ref().filter(|_| !self.sums_events);
         measure.map(|measure| measure.path_amount(case))
     }
 
-    /// Visits the events that count with their amounts, if amounts are summed per event.
+    /// Visits the events that count with their amounts, if amounts are summed per event. If the
+    /// amounts are those of items, it visits an event once for each item that counts.
     pub fn for_each_amount(&self, case: &Case<'_>, mut visit: impl FnMut(CountedEvent, Amount)) {
         let Some(measure) = self.measure.as_ref().filter(|_| self.sums_events) else {
             return;
         };
         let mut search = PrecedingEventSearch::default();
         for (event, amount) in measure.event_amounts(case, &self.activities) {
-            if let Some(counted) = self.match_event(case, event, &mut search) {
+            let Some(counted) = self.match_event(case, event, &mut search) else { continue };
+            if !measure.is_per_item() || amount == Amount::Repeated {
                 visit(counted, amount);
+                continue;
+            }
+            for item in self.items.positions(case, event) {
+                let amount = measure.item_amount(case, event, item);
+                visit(CountedEvent { item: Some(item), ..counted }, amount);
             }
         }
     }

@@ -1,8 +1,10 @@
-//! Finds each customer's earliest event of each activity, for the property `first_time`.
+//! Finds each customer's earliest event of each activity, for the properties `first_time` and
+//! `earlier.ACTIVITY`.
 
+use super::named_activity_mask;
 use super::totals::CustomerNumbering;
 use crate::log::{EXPIRED_HISTORY_PROPERTY, Log};
-use crate::property::FIRST_TIME_KEY;
+use crate::property::Property;
 use crate::query::Query;
 
 /// The earliest event of an activity among the paths of one customer that have been seen.
@@ -15,12 +17,44 @@ struct EarliestEvent {
     position: usize,
 }
 
-/// Returns the log with the property `first_time`, if the query uses it. Apply it before any
-/// period or filter, which would make later events look like first ones.
+/// Returns the log with the properties `first_time` and `earlier.ACTIVITY`, if the query uses any.
+/// Apply it before any period or filter, which would make later events look like first ones.
 pub(crate) fn with_first_time_flags_if_needed(log: &Log, query: &Query) -> Option<Log> {
-    query
-        .uses_first_times()
-        .then(|| log.with_event_flag(FIRST_TIME_KEY, &compute_first_time_flags(log)))
+    let mut flagged: Option<Log> = None;
+    for property in query.properties() {
+        let flags = match &property {
+            Property::FirstTime => compute_first_time_flags(log),
+            Property::Earlier(activity) => compute_earlier_event_flags(log, activity),
+            _ => continue,
+        };
+        flagged = Some(flagged.as_ref().unwrap_or(log).with_event_flag(&property.key(), &flags));
+    }
+    flagged
+}
+
+/// For each event, whether its customer had the activity before it. An event with the same time
+/// does not count, because a file with only dates does not say which came first.
+fn compute_earlier_event_flags(log: &Log, activity: &str) -> Vec<bool> {
+    let is_wanted = named_activity_mask(log, &[activity.to_owned()]);
+    // A customer's paths can overlap, so all of them are read first. Customers are numbered from 1.
+    let mut earliest_by_customer = vec![i64::MAX; log.case_count() + 1];
+    let mut customers = CustomerNumbering::default();
+    log.for_each_case(|case| {
+        let earliest = &mut earliest_by_customer[customers.number(case) as usize];
+        for (&activity, &time) in case.activities.iter().zip(case.times) {
+            if is_wanted[activity as usize] {
+                *earliest = time.min(*earliest);
+            }
+        }
+    });
+
+    let mut flags = Vec::with_capacity(log.event_count() as usize);
+    let mut customers = CustomerNumbering::default();
+    log.for_each_case(|case| {
+        let earliest = earliest_by_customer[customers.number(case) as usize];
+        flags.extend(case.times.iter().map(|time| earliest < *time));
+    });
+    flags
 }
 
 /// For each event, whether it is a first time. Of events with the same time, the one that comes

@@ -9,8 +9,8 @@ pub(crate) trait Merge: Default {
     /// Adds the result for other customers. The order of merges must not matter.
     fn merge(&mut self, other: Self);
 
-    /// Gives up exact percentiles to save memory. A type that contains other partial results
-    /// passes this on.
+    /// Gives up exact percentiles and distinct counts to save memory. A type that contains other
+    /// partial results passes this on.
     fn sketch_durations(&mut self) {}
 }
 

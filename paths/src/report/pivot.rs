@@ -1,6 +1,7 @@
 //! Pivot tables, which group events or whole cases into rows and columns. A first fold chooses the
 //! rows and columns, and a second counts their cells.
 
+mod distinct;
 mod grid;
 
 use super::axis::{Axis, AxisKeys, AxisLayout, AxisTally};
@@ -40,17 +41,22 @@ pub(super) fn report(scope: QueryScope<'_>, options: &Pivot) -> Result<types::Pi
         rows: rows.entries.len(),
         columns: columns.entries.len(),
     };
-    let metrics = OptionalMetrics { timings: options.timings.unwrap_or(true), drop_offs: true };
+    let metrics = OptionalMetrics {
+        timings: options.timings.unwrap_or(true),
+        drop_offs: true,
+        distinct: options.distinct.as_ref(),
+    };
     let mut grid = scope.fold("cells", || {
         let row_finder = rows.entry_finder(&row_axis, scope.log);
         let column_finder =
             shape.column_axis.map(|axis| (axis, columns.entry_finder(axis, scope.log)));
-        shape.count_cells(scope, &counter, metrics, |case, event| {
+        shape.count_cells(scope, &counter, metrics, |case, event, item| {
+            let code = |axis: &Axis| axis.group_code_of_item(case, event, item);
             let column = match &column_finder {
-                Some((axis, finder)) => finder.entry_index(axis.group_code(case, event))?,
+                Some((axis, finder)) => finder.entry_index(code(axis))?,
                 None => 0,
             };
-            Some((row_finder.entry_index(row_axis.group_code(case, event))?, column))
+            Some((row_finder.entry_index(code(&row_axis))?, column))
         })
     })?;
 
@@ -81,7 +87,10 @@ fn lay_out_axis(
     match rank.filter(|_| axis.is_rankable()) {
         None => scope.fold_and_finish("keys", count_keys, |keys| keys.layout(axis, scope, limit)),
         // A rank with its own measure takes the slower path, which validates that measure.
-        Some(Rank { metric: Metric::Times, measure: None }) if axis.is_per_event() => {
+        // So do items, several of which can have one key.
+        Some(Rank { metric: Metric::Times, measure: None })
+            if axis.is_per_event() && !counter.reads_items() =>
+        {
             let by_events =
                 |keys: AxisKeys| keys.ranked_layout(limit, &mut |_, events| events.into());
             scope.fold_and_finish("keys", count_keys, by_events)
@@ -97,20 +106,25 @@ fn lay_out_axis_by_metric(
     rank: &Rank,
     limit: usize,
 ) -> Result<Arc<AxisLayout>, ReportError> {
-    let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
+    let counts_values = rank.metric == Metric::Distinct;
+    let own = rank.measure.as_ref().map(|name| scope.query.property(name));
+    let distinct = own.or_else(|| scope.query.pivot.as_ref()?.distinct.clone());
+    let measure =
+        rank.measure.clone().filter(|_| !counts_values).or_else(|| scope.query.measure.clone());
     let query = Query { measure, ..scope.query.clone() };
     let counter = EventCounter::new(scope.with_query(&query), scope.query.pivot_counting_rules())?;
     let metrics = OptionalMetrics {
         timings: matches!(rank.metric, Metric::Wait | Metric::Duration),
         drop_offs: rank.metric == Metric::Dropped,
+        distinct: distinct.as_ref().filter(|_| counts_values),
     };
 
     let count_keys = || {
         let tally = tally_axis(scope, &counter, axis);
         let codes = tally.codes();
         let shape = GridShape { row_axis: axis, column_axis: None, rows: codes.len(), columns: 0 };
-        let locate = |case: &Case<'_>, event: usize| {
-            let code = axis.group_code(case, event) as usize;
+        let locate = |case: &Case<'_>, event: usize, item: usize| {
+            let code = axis.group_code_of_item(case, event, item) as usize;
             Some((codes.binary_search(&code).ok()?, 0))
         };
         let grid = shape.count_cells(scope, &counter, metrics, locate);
@@ -134,8 +148,15 @@ fn tally_axis<'a>(scope: QueryScope<'_>, counter: &EventCounter, axis: &'a Axis)
     let mut number = 0;
     scope.for_each_case(|case| {
         number += 1;
-        let events = counter.counted_events(case).map(|counted| counted.located_by);
-        tally.add_events(case, events, number);
+        let events = counter.counted_events(case);
+        if !matches!(axis, Axis::Item(_)) {
+            return tally.add_events(case, events.map(|counted| counted.located_by), number);
+        }
+        for counted in events {
+            for item in counter.counted_items(case, counted) {
+                tally.add(axis.group_code_of_item(case, counted.located_by, item), number);
+            }
+        }
     });
     tally
 }
@@ -153,5 +174,6 @@ fn metric_value(cell: PivotCell, metric: Metric) -> Option<f64> {
         Metric::Duration => cell.duration?.median?,
         Metric::Value => cell.value?.sum,
         Metric::Mean => cell.value?.mean?,
+        Metric::Distinct => cell.distinct?.count as f64,
     })
 }

@@ -1,6 +1,7 @@
 //! Reads and tests the properties of events. Conditions are resolved against a log's dictionary
 //! once, so testing an event is a lookup.
 
+use super::items::ItemSelector;
 use super::{QueryScope, named_activity_mask};
 use crate::log::{Case, Log};
 use crate::property::Property;
@@ -13,7 +14,7 @@ use std::ops::Range;
 pub(crate) enum PropertyReader {
     /// The log lacks the property.
     Unknown,
-    /// The event's own value in this column.
+    /// The event's own value in this column. For a property of items, that is their whole list.
     Own(usize),
     /// The value at the time of the event.
     Latest(usize),
@@ -25,9 +26,7 @@ impl PropertyReader {
     pub fn new(log: &Log, property: &Property, counts: Counts) -> PropertyReader {
         match (log.property_column(&property.key()), property, counts) {
             (None, ..) => PropertyReader::Unknown,
-            (Some(column), Property::Event(_) | Property::FirstTime, _) => {
-                PropertyReader::Own(column)
-            }
+            (Some(column), ..) if property.is_event_property() => PropertyReader::Own(column),
             (Some(column), Property::Variable(_), Counts::Events) => PropertyReader::Latest(column),
             (Some(column), ..) => PropertyReader::Newest(column),
         }
@@ -54,6 +53,8 @@ impl PropertyReader {
 pub(crate) enum EventPredicate {
     /// For each value's number, whether it is accepted.
     Value(PropertyReader, Vec<bool>),
+    /// One of the event's items is selected.
+    AnyItem(ItemSelector),
     Time(Range<i64>),
     All(Vec<EventPredicate>),
     Any(Vec<EventPredicate>),
@@ -61,12 +62,12 @@ pub(crate) enum EventPredicate {
 }
 
 impl EventPredicate {
-    /// One test for each condition.
+    /// One test for each condition, except that those on items share one.
     pub fn for_conditions(log: &Log, conditions: &Where, counts: Counts) -> Vec<EventPredicate> {
-        conditions
-            .0
-            .iter()
-            .map(|(property, wanted)| EventPredicate::for_property(log, property, wanted, counts))
+        let own = conditions.0.iter().filter(|(property, _)| !property.is_item_property());
+        let tests_items = conditions.properties().any(Property::is_item_property);
+        own.map(|(property, wanted)| EventPredicate::for_property(log, property, wanted, counts))
+            .chain(tests_items.then(|| EventPredicate::AnyItem(ItemSelector::new(log, conditions))))
             .collect()
     }
 
@@ -93,6 +94,7 @@ impl EventPredicate {
     pub fn holds(&self, case: &Case<'_>, event: usize) -> bool {
         match self {
             EventPredicate::Value(reader, accepted) => accepted[reader.read(case, event) as usize],
+            EventPredicate::AnyItem(items) => items.positions(case, event).next().is_some(),
             EventPredicate::Time(times) => times.contains(&case.times[event]),
             EventPredicate::All(tests) => tests.iter().all(|test| test.holds(case, event)),
             EventPredicate::Any(tests) => tests.iter().any(|test| test.holds(case, event)),

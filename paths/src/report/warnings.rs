@@ -2,6 +2,7 @@
 //! an unfinished period.
 
 mod amounts;
+mod item_rows;
 mod properties;
 
 use super::parts::FilteredLogs;
@@ -13,6 +14,7 @@ use super::{
 };
 use crate::filter::{self, Filter};
 use crate::log::Log;
+use crate::property::Property;
 use crate::query::{EventFilter, Funnel, Query};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -65,7 +67,8 @@ pub(super) fn report(
         parts.scope("totals")?;
     }
 
-    let mut checks = vec![query_warnings(whole), amounts::warnings(parts, names)];
+    let mut checks =
+        vec![query_warnings(whole), amounts::warnings(parts, names), item_rows::warnings(whole)];
 
     // `all` needs no warnings about unfinished paths, because it has the `incomplete` report.
     if let Some(options) = whole.query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
@@ -228,11 +231,15 @@ fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
 
     let channels = query.attribution.iter().flat_map(|options| &options.channels);
     let counted = query.pivot.iter().flat_map(|options| &options.activities);
+    let earlier = Vec::from_iter(query.properties().into_iter().filter_map(|one| match one {
+        Property::Earlier(activity) => Some(activity),
+        _ => None,
+    }));
     let unmatched = query
         .hide
         .iter()
         .map(|pattern| (pattern, true))
-        .chain(channels.chain(counted).map(|pattern| (pattern, false)))
+        .chain(channels.chain(counted).chain(&earlier).map(|pattern| (pattern, false)))
         .filter(|(pattern, _)| {
             !matching_activity_mask(log, std::slice::from_ref(*pattern)).contains(&true)
         })

@@ -1,7 +1,7 @@
 //! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the
 //! original activity names.
 
-use super::log_args::invalid_config;
+use super::properties::PropertySources;
 use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;
@@ -14,8 +14,8 @@ use sha2::{Digest as _, Sha256};
 use sojourn_formats::{
     Format, ReadSettings, Reader, Row, RowError, RowOrderStats, Spool, TypeNames,
 };
-use sojourn_journey::reports::marks::{Conditions, VariableSources};
-use sojourn_paths::{Definition, Event, Log, LogBuilder, Property, Query};
+use sojourn_journey::reports::marks::Conditions;
+use sojourn_paths::{Definition, Event, Log, LogBuilder, Query};
 use sojourn_sdk::{Identifier, Signal};
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -54,14 +54,12 @@ pub(super) fn read_log(
     output: &mut Output,
 ) -> Result<(Log, SkippedEvents), CliError> {
     let keys = EventKeys::new(query);
-    let properties = property_expressions(query)?;
-    let sources = VariableSources::read(properties.iter().map(|(name, text)| (&**name, &**text)))
-        .map_err(|why| invalid_config(&why))?;
+    let properties = PropertySources::new(query)?;
 
     let mut inputs = Vec::new();
     for path in files {
         let mut mapping = build_read_settings(path, query, flags, &keys)?;
-        if asked.is_some() || !properties.is_empty() {
+        if asked.is_some() || !properties.names.is_empty() {
             // Conditions and properties may read any field, so keep all data that the flags select.
             mapping.data = flags.mapping()?.data;
         }
@@ -80,7 +78,7 @@ pub(super) fn read_log(
             Some(_) => LogBuilder::with_start_times(),
             None => LogBuilder::default(),
         };
-        log.declare_event_properties(properties.iter().map(|(name, _)| name.clone()));
+        log.declare_event_properties(properties.names.iter().cloned());
         PartialLog {
             log,
             left_out: SkippedEvents::default(),
@@ -96,10 +94,7 @@ pub(super) fn read_log(
         }
         let added = row.signal.and_then(|signal| {
             let is_added = keys.add_event_to_log(&signal, asked, &mut loaded.log)?;
-            if !properties.is_empty() {
-                record_properties(&signal, is_added, &sources, &mut loaded.log)?;
-            }
-            Ok(())
+            properties.record(&signal, is_added, &mut loaded.log)
         });
         if let Err(error) = added {
             loaded.left_out.add(error, row.line);
@@ -174,26 +169,6 @@ fn unify_signal_types_across_files(files: &[PathBuf], inputs: &mut [(&Path, Read
     }
 }
 
-/// The name and the expression of each property to read. Reports warn about a variable that is not
-/// declared.
-fn property_expressions(query: &Query) -> Result<Vec<(String, String)>, CliError> {
-    let mut all = Vec::new();
-    for property in query.properties() {
-        let source = match &property {
-            Property::Event(_) => Some(property.to_string()),
-            Property::Variable(name) => query.variables.get(name).cloned(),
-            Property::FirstTime => None,
-            Property::Customer(_) | Property::Group { .. } => {
-                return Err(invalid_config(&format_args!(
-                    "only a server knows {property}; for a file, use event.COLUMN or a variable"
-                )));
-            }
-        };
-        all.extend(source.map(|source| (property.key(), source)));
-    }
-    Ok(all)
-}
-
 /// Reports the rows that were dropped because of their IDs.
 pub(super) fn warn_duplicate_rows(rows: u64, output: &mut Output) {
     let rows = match rows {
@@ -226,28 +201,6 @@ fn for_each_row(
         take(row).map_err(|e| to_error(&e))?;
     }
     Ok(reader)
-}
-
-/// Records a signal's properties. If it was not added as an event, they still change the variables
-/// of later events.
-fn record_properties(
-    signal: &Signal,
-    is_added: bool,
-    sources: &VariableSources,
-    log: &mut LogBuilder,
-) -> Result<(), RowError> {
-    let identifiers = signal.identifiers();
-    let (Some(case), Some(time)) = (identifiers.first(), signal.happened()) else {
-        return Ok(());
-    };
-    let set =
-        if is_added { LogBuilder::set_event_value } else { LogBuilder::set_omitted_event_value };
-    for (variable, text) in sources.values_of(&convert_unvalidated(signal)?).iter().enumerate() {
-        if !text.is_empty() {
-            set(log, &case.value, time.as_microsecond(), variable, text);
-        }
-    }
-    Ok(())
 }
 
 /// Detects repeated event IDs, which a server would deduplicate too.

@@ -3,7 +3,7 @@
 use super::definition::ActivityNames;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sojourn_paths::Property;
+use sojourn_paths::{PURCHASE_ACTIVITY, Property};
 use std::collections::BTreeMap;
 
 /// The values that an event's properties must have, as they were written.
@@ -35,6 +35,9 @@ impl Conditions {
         let each = self.0.iter().map(|(name, wanted)| match (name.parse(), wanted) {
             (Ok(Property::FirstTime), Value::Bool(true)) => "first time".to_owned(),
             (Ok(Property::FirstTime), Value::Bool(false)) => "repeat".to_owned(),
+            (Ok(Property::Earlier(activity)), Value::Bool(had)) => {
+                describe_earlier(&activity, *had).to_lowercase()
+            }
             _ => format!("{} {}", strip_property_prefix(name), describe_accepted_values(wanted)),
         });
         Vec::from_iter(each).join(", ")
@@ -88,7 +91,18 @@ pub(super) fn strip_property_prefix(name: &str) -> String {
     match name.parse() {
         Ok(Property::Event(name) | Property::Customer(name) | Property::Variable(name)) => name,
         Ok(Property::Group { split, .. }) => split,
-        Ok(Property::FirstTime) | Err(_) => name.to_owned(),
+        Ok(Property::Item(field)) => format!("item {field}"),
+        Ok(Property::FirstTime | Property::Earlier(_)) | Err(_) => name.to_owned(),
+    }
+}
+
+/// The words for a value of the property `earlier.ACTIVITY`.
+pub(super) fn describe_earlier(activity: &str, had: bool) -> String {
+    match (activity, had) {
+        (PURCHASE_ACTIVITY, true) => "Had bought before".to_owned(),
+        (PURCHASE_ACTIVITY, false) => "Had not bought before".to_owned(),
+        (_, true) => format!("Had “{activity}” before"),
+        (_, false) => format!("No “{activity}” before"),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Writes the Path Finder configuration of a card. The lists of records behind its cells use the
 //! same one.
 
+use super::conditions::measured_property;
 use super::definition::{Kind, Metric, PeriodOf, is_set, parse_seconds};
 use super::emails;
 use super::plan::CardPlan;
@@ -22,9 +23,16 @@ impl CardPlan {
             Kind::Cohort => key::RETENTION.name(),
             Kind::Attribution => key::ATTRIBUTION.name(),
         };
+        // Only the card's own report needs this key, unlike the lists behind its cells.
+        let mut config = self.config();
+        set_unless_empty(
+            &mut config,
+            "counted_as_orders",
+            json!(self.card.activities_counted_as_orders()),
+        );
         v1::PathReportRequest {
             report: format!("{report},{}", key::WARNINGS.name()),
-            config: self.config().to_string(),
+            config: config.to_string(),
             ..super::plan::source_request(&self.card, &self.context.workspace)
         }
     }
@@ -67,7 +75,10 @@ impl CardPlan {
         set_unless_empty(&mut config, "goals", json!(card.goals));
         set_unless_empty(&mut config, "variables", json!(card.variables));
         set_unless_empty(&mut config, "purchase", json!(card.purchase));
-        set_unless_empty(&mut config, "measure", json!(card.variable));
+        set_unless_empty(&mut config, "items", json!(card.items));
+        if card.summed_property().is_some() {
+            config["measure"] = json!(card.variable);
+        }
         set_unless_empty(&mut config, "details", json!(card.details));
         if self.counts_events() {
             config["counts"] = json!("events");
@@ -134,6 +145,10 @@ impl CardPlan {
         pivot["rows"] = json!(card.by.as_deref().unwrap_or("version"));
         pivot["timings"] = json!(matches!(card.metric(), Metric::Wait | Metric::Duration));
         set_unless_empty(&mut pivot, "columns", json!(card.split));
+        if card.metric() == Metric::Distinct {
+            let property = card.variable.as_deref().map(measured_property);
+            pivot["distinct"] = json!(property.map(|property| property.to_string()));
+        }
         let metric = match self.rank.0 {
             _ if card.by.is_none() => return pivot,
             Metric::Paths => return pivot,
@@ -145,6 +160,7 @@ impl CardPlan {
             Metric::Duration => "duration",
             Metric::Sum => "value",
             Metric::Mean => "mean",
+            Metric::Distinct => "distinct",
         };
         pivot["rank"] = json!({ "metric": metric, "measure": self.rank.1 });
         pivot

@@ -9,7 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_paths::{Credit, PURCHASE_AMOUNT_FIELD, Property, PurchaseRule, Query};
+use sojourn_paths::{Credit, Property, PurchaseRule, Query, is_revenue};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
@@ -73,14 +73,15 @@ pub(crate) struct Card {
     /// If the card stands for a term of a formula, that term's `where`.
     #[serde(skip)]
     pub term_conditions: Conditions,
-    /// Whether a filter of the dashboard selects first times or repeats in this run.
+    /// The properties such as `first_time` that the dashboard's filters select by in this run.
     #[serde(skip)]
-    pub has_first_time_filter: bool,
+    pub history_filters: Vec<Property>,
     #[serde(default, deserialize_with = "deserialize_names")]
     pub goals: Vec<String>,
     #[serde(default)]
     pub variables: BTreeMap<String, String>,
     pub purchase: Option<PurchaseRule>,
+    pub items: Option<String>,
     pub period: Option<String>,
     pub period_of: Option<PeriodOf>,
     pub compare: Option<Compare>,
@@ -145,6 +146,7 @@ pub(crate) enum Metric {
     Duration,
     Sum,
     Mean,
+    Distinct,
 }
 
 /// What must fall within the period.
@@ -299,12 +301,14 @@ impl Card {
             || self.axes().any(|axis| axis == "activity")
             || properties.iter().any(Property::is_event_property);
         match self.metric() {
-            Metric::Events => true,
+            Metric::Events | Metric::Distinct => true,
             Metric::Sum | Metric::Mean => names_events,
             Metric::Paths | Metric::Customers => {
                 let reads_signals = self.paths.is_none() && self.stages_of.is_none();
                 reads_signals && !self.activities.is_empty()
-                    || properties.contains(&Property::FirstTime)
+                    || properties
+                        .iter()
+                        .any(|one| one.is_derived_from_history() || one.is_item_property())
             }
             Metric::DropOffs | Metric::Conversion | Metric::Wait | Metric::Duration => false,
         }
@@ -339,7 +343,7 @@ impl Card {
         let names = self.axes().chain(self.channel.as_deref()).chain(self.same.as_deref());
         let groupings = names.filter_map(|name| name.parse().ok());
         let tested = self.all_conditions().flat_map(Conditions::properties);
-        let filtered = self.has_first_time_filter.then_some(Property::FirstTime);
+        let filtered = self.history_filters.iter().cloned();
         groupings.chain(tested).chain(filtered).collect()
     }
 
@@ -355,17 +359,36 @@ impl Card {
         all
     }
 
-    /// Whether the card mentions `first_time` anywhere, including its `filter`.
-    pub fn uses_first_times(&self) -> bool {
-        let filter = serde_json::json!({ "filter": self.filter });
-        self.grouping_and_filter_properties().contains(&Property::FirstTime)
-            || serde_json::from_value::<Query>(filter).is_ok_and(|query| query.uses_first_times())
+    /// The same properties, and those in the card's `filter`.
+    pub fn properties_with_filter(&self) -> BTreeSet<Property> {
+        let filter = serde_json::from_value::<Query>(serde_json::json!({ "filter": self.filter }));
+        let mut all = self.properties();
+        all.extend(filter.iter().flat_map(Query::properties));
+        all
     }
 
-    /// Whether the card measures the amounts of its `purchase`.
+    /// Whether the card mentions `first_time` or `earlier.ACTIVITY` anywhere.
+    pub fn uses_first_times(&self) -> bool {
+        self.properties_with_filter().iter().any(Property::is_derived_from_history)
+    }
+
+    /// The activities that the card's properties `earlier.ACTIVITY` name.
+    pub fn earlier_activities(&self) -> impl Iterator<Item = String> {
+        self.properties_with_filter().into_iter().filter_map(|property| match property {
+            Property::Earlier(activity) => Some(activity),
+            _ => None,
+        })
+    }
+
+    /// The property that the card sums or averages.
+    pub fn summed_property(&self) -> Option<Property> {
+        let name = self.variable.as_deref().filter(|_| self.metric() != Metric::Distinct);
+        name.map(conditions::measured_property)
+    }
+
+    /// Whether the card measures the amounts of its `purchase`, or of their items.
     pub fn measures_revenue(&self) -> bool {
-        let field = self.variable.as_deref().and_then(|name| name.strip_prefix("event."));
-        self.purchase.is_some() && field == Some(PURCHASE_AMOUNT_FIELD)
+        self.purchase.is_some() && self.summed_property().is_some_and(|one| is_revenue(&one))
     }
 
     /// Whether it is a cohort card that adds up an amount.
@@ -397,8 +420,14 @@ impl Card {
     pub fn needs_whole_paths(&self) -> bool {
         let of_paths =
             |axis: &str| axis.starts_with("begun_") || ["next", "first", "last"].contains(&axis);
-        let per_event =
-            [Metric::Paths, Metric::Customers, Metric::Events, Metric::Sum, Metric::Mean];
+        let per_event = [
+            Metric::Paths,
+            Metric::Customers,
+            Metric::Events,
+            Metric::Sum,
+            Metric::Mean,
+            Metric::Distinct,
+        ];
         let is_timeless = |key: &String| ["vars", "where", "version"].contains(&key.as_str());
         let mut conditions = self.filter.iter().filter_map(Value::as_object);
         matches!(self.kind, Kind::Funnel | Kind::TimeToConvert | Kind::Cohort)

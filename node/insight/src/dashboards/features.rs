@@ -29,6 +29,14 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
     };
     let cards = || dashboard.cards.iter();
     let mut needed = Vec::new();
+    let mut filtered =
+        dashboard.filters.iter().filter_map(|filter| filter.by.parse::<Property>().ok());
+    if has_any(&["items"])
+        || cards().any(uses_item_reports)
+        || filtered.any(|property| needs_item_reports(&property))
+    {
+        needed.push(Feature::ItemReports);
+    }
     if has_any(&["purchase"]) {
         needed.push(Feature::Meanings);
     }
@@ -48,6 +56,16 @@ pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Featur
         needed.push(Feature::CardCalculations);
     }
     needed
+}
+
+fn needs_item_reports(property: &Property) -> bool {
+    matches!(property, Property::Item(_) | Property::Earlier(_))
+}
+
+fn uses_item_reports(card: &Card) -> bool {
+    let mut metrics = card.terms.values().map(|term| term.metric).chain([card.metric]);
+    metrics.any(|metric| metric == Some(Metric::Distinct))
+        || card.properties_with_filter().iter().any(needs_item_reports)
 }
 
 fn uses_report_options(card: &Card) -> bool {
@@ -122,6 +140,25 @@ fn axis_needs_properties_feature(axis: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn items_earlier_events_and_distinct_counts_require_a_feature_level() {
+        for (keys, is_needed) in [
+            ("type: bar, by: item.name", true),
+            ("type: number, items: null", true),
+            ("type: number, filter: { where: { item.sku: 1 } }", true),
+            ("type: funnel, steps: [cart, paid], split: earlier.paid", true),
+            (
+                "type: number, formula: n, terms: { n: { metric: distinct, variable: event.id } }",
+                true,
+            ),
+            ("type: bar, by: event.items, metric: sum, variable: event.item.total", false),
+        ] {
+            let text = format!("{{ dashboard: sales, cards: [{{ title: Card, {keys} }}] }}");
+            let needed = required_features(&Dashboard::read(&text).expect(keys), &text);
+            assert_eq!(needed.contains(&Feature::ItemReports), is_needed, "{keys}");
+        }
+    }
 
     #[test]
     fn report_option_keys_require_a_feature_level_but_user_defined_names_do_not() {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sojourn_paths::report::key;
 use sojourn_paths::report::types::Pivot;
-use sojourn_paths::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, Property};
+use sojourn_paths::{PURCHASE_ACTIVITY, PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, Property};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
@@ -106,10 +106,13 @@ impl FilterMenu {
         workspace: &str,
         cards: impl Iterator<Item = &'a Card>,
     ) -> FilterMenu {
-        let is_of_purchase = matches!(
-            &filter.property,
-            Property::Event(field) if field == PURCHASE_CURRENCY_FIELD || field == PURCHASE_AMOUNT_FIELD
-        );
+        let is_of_purchase = match &filter.property {
+            Property::Event(field) => {
+                field == PURCHASE_CURRENCY_FIELD || field == PURCHASE_AMOUNT_FIELD
+            }
+            Property::Earlier(activity) => activity == PURCHASE_ACTIVITY,
+            _ => false,
+        };
 
         let mut requests = Vec::new();
         for card in cards {
@@ -122,6 +125,10 @@ impl FilterMenu {
             });
             if let Some(purchase) = card.purchase.as_ref().filter(|_| is_of_purchase) {
                 config["purchase"] = json!(purchase);
+            }
+            if let Some(items) = card.items.as_ref().filter(|_| filter.property.is_item_property())
+            {
+                config["items"] = json!(items);
             }
             let request = v1::PathReportRequest {
                 report: key::PIVOT.name().to_owned(),

@@ -1,6 +1,6 @@
 //! The keys `formula` and `terms`. Each term is computed as a card of its own.
 
-use super::conditions::Conditions;
+use super::conditions::{Conditions, measured_property};
 use super::definition::{Card, Metric, deserialize_names};
 use crate::limits;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 #[serde(deny_unknown_fields)]
 pub(crate) struct Term {
     #[serde(skip_serializing_if = "Option::is_none")]
-    metric: Option<Metric>,
+    pub metric: Option<Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variable: Option<String>,
     #[serde(
@@ -28,8 +28,11 @@ pub(crate) struct Term {
 impl Term {
     /// Whether it counts or sums single events, rather than paths.
     pub fn counts_events(&self) -> bool {
-        let is_of_event = |name: &String| !self.activities.is_empty() || name.starts_with("event.");
-        self.metric == Some(Metric::Events) || self.variable.iter().any(is_of_event)
+        let is_of_event = |name: &String| {
+            !self.activities.is_empty() || measured_property(name).is_event_property()
+        };
+        matches!(self.metric, Some(Metric::Events | Metric::Distinct))
+            || self.variable.iter().any(is_of_event)
     }
 
     /// A card that shows this term alone, with the source, filters and groupings of `card`.

@@ -18,6 +18,7 @@ mod features;
 mod filters;
 mod formula;
 mod last_results;
+mod orders;
 mod plan;
 mod reading;
 pub(crate) mod recipients;

@@ -122,8 +122,8 @@ impl CardPlan {
             credits_last_email: false,
             formula_counts_events: false,
         };
-        plan.card.has_first_time_filter =
-            setting.filters.iter().any(|one| one.property == Property::FirstTime);
+        let filtered = setting.filters.iter().map(|one| one.property.clone());
+        plan.card.history_filters = filtered.filter(Property::is_derived_from_history).collect();
         if let Some(period) = &plan.card.period {
             let today = setting.zone.to_datetime(setting.now).date();
             plan.context.period = Period::read(period, today)?;
@@ -153,7 +153,7 @@ impl CardPlan {
     /// Whether the report must read variables at each event. For sums and means, it decides that
     /// itself.
     pub fn counts_events(&self) -> bool {
-        self.card.metric() == Metric::Events
+        matches!(self.card.metric(), Metric::Events | Metric::Distinct)
             || self.credits_last_email
             || (self.formula_counts_events && self.card.variable.is_none())
     }

@@ -27,7 +27,8 @@ fn reads_signals(card: &Card) -> bool {
 fn named_activities(card: &Card) -> BTreeSet<String> {
     let filters =
         Vec::from_iter(card.filter.iter().filter_map(|filter| Filter::deserialize(filter).ok()));
-    let names = [&card.activities, &card.goals, &card.channels].into_iter().flatten();
+    let earlier = Vec::from_iter(card.earlier_activities());
+    let names = [&card.activities, &card.goals, &card.channels, &earlier].into_iter().flatten();
     names
         .chain(card.all_steps().flat_map(|step| step.activities()))
         .chain(card.terms.values().flat_map(|term| &term.activities))

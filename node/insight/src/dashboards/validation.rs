@@ -1,7 +1,7 @@
 //! The checks of a dashboard that do not depend on its workspace.
 
 use super::calendar::{self, Grain, Period};
-use super::conditions::{Conditions, Step};
+use super::conditions::{Conditions, Step, measured_property};
 use super::definition::{
     ATTRIBUTION_MODELS, Card, CohortsOf, Dashboard, Kind, Metric, parse_seconds,
 };
@@ -9,7 +9,7 @@ use super::unit::Unit;
 use super::{filters, formula};
 use crate::limits;
 use sojourn_journey::reports::marks::VariableSources;
-use sojourn_paths::{Credit, GroupBy, Property, Query};
+use sojourn_paths::{Credit, GroupBy, PURCHASE_ACTIVITY, Property, Query};
 use sojourn_proto::v1::CardUnit;
 
 /// Whether a period is valid, and whether it has a start, does not depend on the day.
@@ -71,6 +71,7 @@ impl Card {
         }
 
         self.validate_source()?;
+        self.validate_items()?;
         check_period(self.period.as_deref())?;
         self.validate_comparison()?;
         self.validate_unit()?;
@@ -131,6 +132,31 @@ impl Card {
         Ok(())
     }
 
+    fn validate_items(&self) -> Result<(), String> {
+        if self.items.is_some() {
+            Query { items: self.items.clone(), ..Query::default() }.validate_item_list()?;
+        }
+
+        let is_item = |name: &String| measured_property(name).is_item_property();
+        let is_funnel = self.kind == Kind::Funnel;
+        let mut single_valued = self.split.iter().filter(|_| is_funnel).chain(&self.channel);
+        require(
+            !single_valued.any(is_item),
+            "an event can have several items, so only numbers, bars, lines and pivot tables can group by them; to select \
+             the events that have an item, test it in `where`",
+        )?;
+        require(
+            !(matches!(self.kind, Kind::Attribution | Kind::Emails)
+                && self.variable.iter().any(is_item)),
+            "only whole purchases can be credited; use the order's total as `variable`",
+        )?;
+        require(
+            self.purchase.is_some()
+                || self.earlier_activities().all(|name| name != PURCHASE_ACTIVITY),
+            "`earlier.(purchase)` needs the card's `purchase`; add it, or name a signal type, as in earlier.shop.paid",
+        )
+    }
+
     /// A dashboard's `compare` is not checked, because it applies only to the cards and periods
     /// that allow it.
     fn validate_comparison(&self) -> Result<(), String> {
@@ -168,7 +194,11 @@ impl Card {
             Metric::Wait | Metric::Duration => {
                 (CardUnit::Seconds, "a time, so its `unit` must be duration")
             }
-            Metric::Paths | Metric::Customers | Metric::Events | Metric::DropOffs => {
+            Metric::Paths
+            | Metric::Customers
+            | Metric::Events
+            | Metric::DropOffs
+            | Metric::Distinct => {
                 (CardUnit::Count, "a count, so its `unit` can only have `suffix` and `decimals`")
             }
         };
@@ -184,10 +214,10 @@ impl Card {
                     .map_err(|why| format!("term {name}: {why}"))
             });
         }
-        let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean);
+        let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean | Metric::Distinct);
         require(
             is_measured == self.variable.is_some(),
-            "`variable` names what the metrics `sum` and `mean` measure; set both keys or neither",
+            "`variable` names what the metrics `sum`, `mean` and `distinct` measure; set both keys or neither",
         )
     }
 

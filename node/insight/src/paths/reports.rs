@@ -20,6 +20,7 @@ use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, Ret
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::access::rule::record_refusal;
@@ -29,7 +30,8 @@ use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::{
-    Definition, EXPIRED_HISTORY_PROPERTY, Filter, PathEnds, Query, SHARED_SIGNAL_VARIABLE, report,
+    Definition, EXPIRED_HISTORY_PROPERTY, Filter, PathEnds, Property, Query,
+    SHARED_SIGNAL_VARIABLE, report,
 };
 use sojourn_proto::v1;
 use std::collections::HashSet;
@@ -270,6 +272,7 @@ async fn prepare(
         query = definition.apply_defaults(query);
     }
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
+    validate_items(api, &query).await?;
 
     let is_stages = !request.journey.is_empty();
     if is_stages && (definition.is_some() || request.messages) {
@@ -380,6 +383,20 @@ async fn prepare(
         columns,
     };
     Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
+}
+
+/// Checks that every shard can read a query's items, and that their list is valid.
+async fn validate_items(api: &PathsService, query: &Query) -> Result<(), Status> {
+    query.validate_properties().map_err(|why| errors::invalid_field("config", why))?;
+    if !query.properties().iter().any(Property::is_item_property) {
+        return Ok(());
+    }
+    api.require_feature(Feature::ItemReports)?;
+    let query = query.clone();
+    super::run_blocking_read(move || {
+        query.validate_item_list().map_err(|why| errors::invalid_field("config", why))
+    })
+    .await
 }
 
 /// Validates a query's `purchase`, which applies only to plain signals.

@@ -1,11 +1,13 @@
 //! Counts cases and events into the cells of a pivot table.
 
+use super::distinct::{DistinctValues, ValueHasher};
 use crate::log::Case;
+use crate::property::Property;
 use crate::query::Query;
 use crate::report::QueryScope;
 use crate::report::amounts::{Amount, AmountAudit, Sum};
 use crate::report::axis::Axis;
-use crate::report::counter::EventCounter;
+use crate::report::counter::{CountedEvent, EventCounter};
 use crate::report::durations::Durations;
 use crate::report::merge::merge_fields;
 use crate::report::statistics::share;
@@ -17,9 +19,11 @@ type CellPosition = (usize, usize);
 
 /// Which of the costlier metrics to count.
 #[derive(Clone, Copy)]
-pub(super) struct OptionalMetrics {
+pub(super) struct OptionalMetrics<'a> {
     pub timings: bool,
     pub drop_offs: bool,
+    /// The property whose different values to count.
+    pub distinct: Option<&'a Property>,
 }
 
 #[derive(Clone, Default)]
@@ -33,6 +37,7 @@ pub(super) struct CellCounts {
     merged: u32,
     times: u64,
     value: Sum,
+    distinct: DistinctValues,
     waits: Durations,
     durations: Durations,
 }
@@ -46,6 +51,7 @@ merge_fields!(CellCounts {
     merged,
     times,
     value,
+    distinct,
     waits,
     durations
 });
@@ -81,7 +87,7 @@ impl CellCounts {
     }
 
     /// Computes the cell's metrics, unless it has no events.
-    pub fn finish(&mut self, query: &Query, metrics: OptionalMetrics) -> Option<PivotCell> {
+    pub fn finish(&mut self, query: &Query, metrics: OptionalMetrics<'_>) -> Option<PivotCell> {
         let has_goals = !query.goals.is_empty();
         let has_ends = query.ends.is_some();
         let cases = self.cases.count();
@@ -98,6 +104,7 @@ impl CellCounts {
             converted: has_goals.then_some(converted),
             conversion: has_goals.then(|| share(converted, cases - merged)).flatten(),
             value: query.measure.is_some().then(|| self.value.amounts()),
+            distinct: metrics.distinct.map(|_| self.distinct.count()),
             wait: metrics.timings.then(|| self.waits.spread()),
             duration: metrics.timings.then(|| self.durations.spread()),
         })
@@ -154,26 +161,33 @@ impl GridShape<'_> {
         )
     }
 
-    /// Counts the cases. `locate` gives the row and column of an event.
+    /// Counts the cases. `locate` gives the row and column of an event's item.
     pub fn count_cells(
         self,
         scope: QueryScope<'_>,
         counter: &EventCounter,
-        metrics: OptionalMetrics,
-        locate: impl Fn(&Case<'_>, usize) -> Option<CellPosition>,
+        metrics: OptionalMetrics<'_>,
+        locate: impl Fn(&Case<'_>, usize, usize) -> Option<CellPosition>,
     ) -> Grid {
         let goals = scope.goals();
         let exits = metrics.drop_offs.then(|| scope.explicit_exit_rules()).flatten();
         let has_dropped = metrics.drop_offs.then(|| scope.drop_off_condition());
         let visits_each_event = metrics.timings
+            || metrics.distinct.is_some()
             || counter.filters_events()
             || self.row_axis.is_per_event()
             || self.column_axis.is_some_and(Axis::is_per_event);
 
-        let mut cells = vec![CellCounts::default(); (self.rows + 1) * (self.columns + 1)];
-        let mut waits =
-            vec![WaitDeduplicator::default(); if metrics.timings { cells.len() } else { 0 }];
-        let mut audit = AmountAudit::default();
+        let size = (self.rows + 1) * (self.columns + 1);
+        let mut tally = GridTally {
+            shape: self,
+            counter,
+            locate,
+            values: metrics.distinct.map(|property| ValueHasher::new(scope, property)),
+            grid: Grid { cells: vec![CellCounts::default(); size], audit: AmountAudit::default() },
+            waits: vec![WaitDeduplicator::default(); if metrics.timings { size } else { 0 }],
+            visits: CellVisits::new(if counter.reads_items() { size } else { 0 }),
+        };
         let mut number = 0;
         let mut customers = CustomerNumbering::default();
         scope.for_each_case(|case| {
@@ -197,46 +211,115 @@ impl GridShape<'_> {
             };
 
             if visits_each_event {
-                for counted in events {
-                    let Some(position) = locate(case, counted.located_by) else { continue };
-                    let is_last = counted.event + 1 == case.times.len();
-                    for index in self.cell_and_total_indexes(position) {
-                        cells[index].add(&facts, 1, is_last);
-                    }
-                    if metrics.timings {
-                        let groups =
-                            self.cell_and_total_indexes(self.wait_deduplication_cell(position));
-                        for (index, group) in self.cell_and_total_indexes(position).zip(groups) {
-                            let wait = waits[group].uncounted_wait_after_event(
-                                counter,
-                                case,
-                                number,
-                                counted.event,
-                            );
-                            cells[index].waits.extend(wait);
-                        }
-                    }
-                }
-            } else if let Some(position) = locate(case, 0) {
-                for index in self.cell_and_total_indexes(position) {
-                    cells[index].add(&facts, case.times.len(), true);
-                }
+                events.for_each(|counted| tally.add_event(case, counted, &facts));
+            } else {
+                tally.add_whole_case(case, &facts);
             }
-
             counter.for_each_amount(case, |counted, amount| {
-                if let Some(amount) = amount.number()
-                    && let Some(position) = locate(case, counted.located_by)
-                {
-                    for index in self.cell_and_total_indexes(position) {
-                        cells[index].value.add(amount, number);
-                    }
-                }
-                if let Some(measure) = &counter.measure {
-                    audit.add(measure, case, counted.event, amount);
-                }
+                tally.add_amount(case, counted, amount, number);
             });
         });
-        Grid { cells, audit }
+        tally.grid
+    }
+}
+
+/// A grid that is being counted.
+struct GridTally<'a, L> {
+    shape: GridShape<'a>,
+    counter: &'a EventCounter,
+    locate: L,
+    values: Option<ValueHasher>,
+    grid: Grid,
+    /// Empty unless timings are counted.
+    waits: Vec<WaitDeduplicator>,
+    visits: CellVisits,
+}
+
+impl<L: Fn(&Case<'_>, usize, usize) -> Option<CellPosition>> GridTally<'_, L> {
+    /// Adds a case whose events all count, and are in the same cell.
+    fn add_whole_case(&mut self, case: &Case<'_>, facts: &CaseContribution) {
+        let Some(position) = (self.locate)(case, 0, 0) else { return };
+        for index in self.shape.cell_and_total_indexes(position) {
+            self.grid.cells[index].add(facts, case.times.len(), true);
+        }
+    }
+
+    #[inline]
+    fn add_event(&mut self, case: &Case<'_>, counted: CountedEvent, facts: &CaseContribution) {
+        let shape = self.shape;
+        let counter = self.counter;
+        let is_last = counted.event + 1 == case.times.len();
+        self.visits.start_next();
+
+        for item in counter.counted_items(case, counted) {
+            let Some(position) = (self.locate)(case, counted.located_by, item) else { continue };
+            let value = self.values.as_ref().and_then(|all| all.read(case, counted.event, item));
+            for (place, index) in shape.cell_and_total_indexes(position).enumerate() {
+                let cell = &mut self.grid.cells[index];
+                if let Some(value) = value {
+                    cell.distinct.add(value);
+                }
+                if !self.visits.is_first(index) {
+                    continue;
+                }
+
+                cell.add(facts, 1, is_last);
+                if !self.waits.is_empty() {
+                    let group = shape.wait_deduplication_cell(position);
+                    let group = shape.cell_and_total_indexes(group).nth(place).unwrap_or(index);
+                    cell.waits.extend(self.waits[group].uncounted_wait_after_event(
+                        counter,
+                        case,
+                        facts.number,
+                        counted.event,
+                    ));
+                }
+            }
+        }
+    }
+
+    /// `number` is that of the case.
+    #[inline]
+    fn add_amount(&mut self, case: &Case<'_>, counted: CountedEvent, amount: Amount, number: u32) {
+        let counter = self.counter;
+        if let Some(measure) = &counter.measure {
+            self.grid.audit.add(measure, case, counted.event, amount);
+        }
+        let Some(amount) = amount.number() else { return };
+
+        self.visits.start_next();
+        for item in counter.counted_items(case, counted) {
+            let Some(position) = (self.locate)(case, counted.located_by, item) else { continue };
+            for index in self.shape.cell_and_total_indexes(position) {
+                if self.visits.is_first(index) {
+                    self.grid.cells[index].value.add(amount, number);
+                }
+            }
+        }
+    }
+}
+
+/// Makes an event or amount count once in a cell that several of its items lead to.
+struct CellVisits {
+    /// The number of what is being added.
+    current: u64,
+    /// The number of what each cell last got. Empty if events have no items.
+    latest: Vec<u64>,
+}
+
+impl CellVisits {
+    fn new(cells: usize) -> CellVisits {
+        CellVisits { current: 0, latest: vec![0; cells] }
+    }
+
+    fn start_next(&mut self) {
+        self.current += 1;
+    }
+
+    #[inline]
+    fn is_first(&mut self, cell: usize) -> bool {
+        let current = self.current;
+        self.latest.get_mut(cell).is_none_or(|latest| std::mem::replace(latest, current) != current)
     }
 }
 

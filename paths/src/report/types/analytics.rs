@@ -152,11 +152,23 @@ pub struct PivotCell {
     /// Omitted if the query has no measure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<Amounts>,
+    /// Omitted if the table has no `distinct`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub distinct: Option<DistinctCount>,
     /// The time until the next event. Omitted, like `duration`, if the query turns `timings` off.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait: Option<Spread>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub duration: Option<Spread>,
+}
+
+/// The number of different values of a property.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct DistinctCount {
+    pub count: u64,
+    /// Whether the log was too large for an exact count.
+    pub estimated: bool,
 }
 
 /// A funnel in one mode.

@@ -112,6 +112,7 @@ fn event_sum_warnings(
 }
 
 fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning> {
+    let noun = if name.starts_with("item.") { "item" } else { "event" };
     let mut found = Vec::new();
     let mut warn = |kind: &'static str, count: u64, message: String| {
         if count > 0 {
@@ -120,14 +121,14 @@ fn audit_warnings(audit: AmountAudit, name: &str, is_named: bool) -> Vec<Warning
     };
 
     let message = format!(
-        "{} no value of {name:?}; each event adds only its own, so these are left out of sums and means",
-        format_count_with_verb(audit.missing, "event")
+        "{} no value of {name:?}; each {noun} adds only its own, so these are left out of sums and means",
+        format_count_with_verb(audit.missing, noun)
     );
     warn("missing_amount", audit.missing, message);
 
     let message = format!(
         "{} a value of {name:?} that is not a number and is left out of sums",
-        format_count_with_verb(audit.texts, "event")
+        format_count_with_verb(audit.texts, noun)
     );
     warn("not_numeric", audit.texts, message);
 

@@ -25,7 +25,7 @@ fn used_properties(query: &Query) -> BTreeMap<Property, bool> {
         .flat_map(Filter::properties)
         .chain(query.where_.properties().cloned());
     used.extend(selecting.map(|name| (name, true)));
-    used.remove(&Property::FirstTime);
+    used.retain(|property, _| !property.is_derived_from_history());
     used
 }
 
@@ -83,6 +83,9 @@ impl PropertyCoverage {
                 (Property::Event(_), _) => {
                     format!("no event in this report has the property {name}; check its name")
                 }
+                (Property::Item(field), _) => format!(
+                    "no event in this report has an item with the field {field:?}; check its name, and the list in `items`"
+                ),
                 (Property::Variable(_), PropertyReader::Unknown) => {
                     format!("there is no variable called {name:?}; define it in `variables`")
                 }
@@ -119,7 +122,9 @@ impl ExpectedProperty<'_> {
             .map(|(at, _)| at)
             .partition(|at| carries[*at as usize]);
         let lacking = log.name(*lacking.first()?);
-        let hint = if is_event_property(property) {
+        let hint = if property.is_item_property() {
+            "check the list in `items`"
+        } else if is_event_property(property) {
             "to carry it over from an earlier event, use a variable"
         } else {
             "the variable is not set until later"
@@ -162,6 +167,8 @@ fn expected_properties<'a>(log: &Log, query: &'a Query) -> Vec<ExpectedProperty<
         let properties =
             properties.filter(|property| is_event_property(property) || query.counts_events());
         expect(properties.collect(), read, event);
+        let counted = activity_mask_or_all(log, &pivot.activities);
+        expect(pivot.distinct.iter().collect(), counted, COUNTED_EVENT_LABEL);
     }
 
     if let Some(funnel) = &query.funnel {

@@ -3,7 +3,7 @@
 use super::table::AxisKey;
 use super::{heading, plain_heading};
 use crate::dashboards::calendar::{Grain, midnight};
-use crate::dashboards::conditions::strip_property_prefix;
+use crate::dashboards::conditions::{describe_earlier, strip_property_prefix};
 use crate::dashboards::plan::CardPlan;
 use crate::limits;
 use jiff::Timestamp;
@@ -42,6 +42,9 @@ pub(super) fn axis_title(axis: &str) -> String {
     };
     if is_first_time(axis) {
         return "First time or repeat".to_owned();
+    }
+    if matches!(axis.parse(), Ok(Property::Earlier(_))) {
+        return "Customer's history".to_owned();
     }
     if is_property(axis) {
         return strip_property_prefix(axis);
@@ -165,6 +168,11 @@ fn category_heading(plan: &CardPlan, axis: &str, key: &AxisEntry) -> CardHeading
         };
         return heading(label, CardHeadingKind::Remainder);
     };
+    if let Ok(Property::Earlier(activity)) = axis.parse()
+        && let Ok(had) = name.parse()
+    {
+        return plain_heading(describe_earlier(&activity, had));
+    }
     plain_heading(match axis {
         _ if is_property(axis) && name.is_empty() => "Not set".to_owned(),
         _ if is_first_time(axis) && name == "true" => "First time".to_owned(),

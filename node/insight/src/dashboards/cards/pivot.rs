@@ -7,7 +7,7 @@ use super::{
     total_heading,
 };
 use crate::dashboards::conditions::{Conditions, strip_property_prefix};
-use crate::dashboards::definition::Metric;
+use crate::dashboards::definition::{Card, Metric};
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
 use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
@@ -56,6 +56,7 @@ pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, Stri
         warnings: missing_amounts_warning(plan, report)
             .into_iter()
             .chain(dropped_paths_warning(plan))
+            .chain(estimate_warning(overall))
             .collect(),
         notes: notes(plan, report),
         metric,
@@ -101,9 +102,18 @@ fn purchase_metric_label(plan: &CardPlan) -> Option<&'static str> {
         Metric::Paths | Metric::Customers => Some("Buyers"),
         Metric::Events => Some("Purchases"),
         Metric::Sum => card.measures_revenue().then_some("Revenue before refunds"),
+        Metric::Mean if sums_items(card) => None,
         Metric::Mean => card.measures_revenue().then_some("Average order value"),
-        Metric::DropOffs | Metric::Conversion | Metric::Wait | Metric::Duration => None,
+        Metric::DropOffs
+        | Metric::Conversion
+        | Metric::Wait
+        | Metric::Duration
+        | Metric::Distinct => None,
     }
+}
+
+fn sums_items(card: &Card) -> bool {
+    card.summed_property().is_some_and(|property| property.is_item_property())
 }
 
 fn metric_label(plan: &CardPlan) -> String {
@@ -122,6 +132,7 @@ fn metric_label(plan: &CardPlan) -> String {
         Metric::Duration => ("Median duration".to_owned(), "of those with"),
         Metric::Sum => (format!("Sum of {variable}"), "for"),
         Metric::Mean => (format!("Mean of {variable}"), "for"),
+        Metric::Distinct => (format!("Different values of {variable}"), "for"),
     };
     let titles =
         Vec::from_iter(plan.card.activities.iter().map(|name| format!("“{}”", plan.title(name))));
@@ -167,6 +178,11 @@ fn metric_cell(
             let records = drill_down_records(Some(paths), &condition("times"));
             let events = found.map_or(0, |found| found.times) as f64;
             cell(Some(events), CardUnit::Count, records)
+        }
+        Metric::Distinct => {
+            let records = drill_down_records(Some(paths), &condition("distinct"));
+            let values = found.and_then(|found| found.distinct).map_or(0, |values| values.count);
+            cell(Some(values as f64), CardUnit::Count, records)
         }
         Metric::DropOffs => count_cell(
             found.map_or(0, |found| found.dropped.unwrap_or(found.ended)),
@@ -215,12 +231,37 @@ fn missing_amounts_warning(plan: &CardPlan, report: &Pivot) -> Option<String> {
     })
 }
 
+fn estimate_warning(overall: Option<&PivotCell>) -> Option<String> {
+    let why = "there are too many events to count exactly, so counts above 16,384 are estimates, usually within 2%";
+    overall?.distinct?.estimated.then(|| why.to_owned())
+}
+
+/// Says how a card that groups or selects by items counts them, unless it measures them too.
+fn whole_events_note(plan: &CardPlan) -> Option<String> {
+    let card = &plan.card;
+    let mut properties = card.grouping_and_filter_properties();
+    properties.extend(plan.context.filters.iter().map(|filter| filter.property.clone()));
+    if sums_items(card) || !properties.iter().any(Property::is_item_property) {
+        return None;
+    }
+    Some(match card.summed_property() {
+        Some(amount) => format!(
+            "{amount} covers all of an event's items, and counts once in each row that one of them is in; for an item's own amount, use item.total"
+        ),
+        None => {
+            "an event counts once in each row that one of its items is in, and once in the total"
+                .to_owned()
+        }
+    })
+}
+
 /// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting
 /// one leaves only buyers, all of whom have converted.
 fn dropped_paths_warning(plan: &CardPlan) -> Option<String> {
     let card = &plan.card;
     let metric = plan.card.metric();
-    if matches!(metric, Metric::Events | Metric::Sum | Metric::Mean) || !card.activities.is_empty()
+    if matches!(metric, Metric::Events | Metric::Sum | Metric::Mean | Metric::Distinct)
+        || !card.activities.is_empty()
     {
         return None;
     }
@@ -247,12 +288,17 @@ fn notes(plan: &CardPlan, report: &Pivot) -> Vec<String> {
     if let Some(name) = card.variable.as_deref().filter(|_| !plan.credits_last_email) {
         notes.extend(match report.amount_rule {
             Some(AmountRule::Path) => Some(format!("each path adds its newest {name} once")),
+            Some(AmountRule::Own) if sums_items(card) => {
+                Some(format!("each item adds its own {name}"))
+            }
             Some(AmountRule::Own) => Some(format!("each event adds its own {name}")),
             Some(AmountRule::Mixed) => Some(format!("events that carry {name} add their own")),
             // The report explains this rule, with the number of events.
             Some(AmountRule::Carried) | None => None,
         });
     }
+
+    notes.extend(whole_events_note(plan));
 
     let counts_events =
         plan.counts_events() || report.amount_rule.is_some_and(|rule| rule != AmountRule::Path);

@@ -14,6 +14,11 @@ const PERIOD_CUTOFF_WARNING: &str = "events outside the period are ignored, so t
 const FIRST_TIME_NOTE: &str =
     "a first time is a customer's earliest event of each activity, whatever the period and filters";
 
+const EARLIER_NOTE: &str = "all of a customer's history counts as earlier, whatever the period and filters, except for events at the same time";
+
+const ITEM_REVENUE_NOTE: &str =
+    "shipping, tax and discounts can make an order's total differ from the sum of its items";
+
 const UNTRACKED_WARNING: &str =
     "none of the emails was tracked, so their opens and clicks are unknown";
 
@@ -47,6 +52,9 @@ fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<Warn
     }
     if plan.card.measures_revenue() {
         notes.push("revenue is before refunds".to_owned());
+        if plan.card.summed_property().is_some_and(|amount| amount.is_item_property()) {
+            notes.push(ITEM_REVENUE_NOTE.to_owned());
+        }
     }
 
     let is_unknown = |one: &WarningRow| {
@@ -55,7 +63,9 @@ fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<Warn
     if reported.iter().any(is_unknown) {
         reported.retain(|one| {
             let name = one.name.as_deref().unwrap_or_default();
-            name != PURCHASE_ACTIVITY && !name.starts_with("event.purchase.")
+            name != PURCHASE_ACTIVITY
+                && !name.starts_with("event.purchase.")
+                && !name.starts_with("item.")
         });
         notes.push("there have been no purchases yet".to_owned());
     }
@@ -117,11 +127,14 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
         .chain(filters.iter().map(|filter| filter.property.clone()));
     for property in tested.filter(|property| plan.applies_to_purchases(&property.to_string())) {
         let reason =
-            if property == Property::FirstTime { "" } else { ", because emails do not have it" };
+            if property.is_derived_from_history() { "" } else { ", because emails do not have it" };
         card.notes.push(format!("{property} selects only purchases{reason}"));
     }
-    if plan.card.uses_first_times() {
+    if plan.card.properties_with_filter().contains(&Property::FirstTime) {
         card.notes.push(FIRST_TIME_NOTE.to_owned());
+    }
+    if plan.card.earlier_activities().next().is_some() {
+        card.notes.push(EARLIER_NOTE.to_owned());
     }
     for excluded in &plan.context.exclude {
         let whole = if plan.card.stages_of.is_some() { "entries" } else { "events" };

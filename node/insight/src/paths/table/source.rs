@@ -21,6 +21,8 @@ pub(in crate::paths) enum Column {
     /// A field of the signal's data.
     Field(String),
     Expression(String),
+    /// A list, which is a field or an expression, and a field of its items.
+    Item(String, String),
     /// A journey's own variable.
     Variable(String),
     Attribute(String),
@@ -52,14 +54,15 @@ impl Column {
     }
 
     /// Returns `None` for a variable that neither the query nor the journey declares, and for
-    /// `first_time`, which reports work out themselves.
+    /// `first_time` and `earlier`, which reports work out themselves.
     pub fn for_property(
         property: &Property,
         query: &Query,
         journey: Option<&JourneyView>,
     ) -> Option<Column> {
         Some(match property {
-            Property::FirstTime => return None,
+            Property::FirstTime | Property::Earlier(_) => return None,
+            Property::Item(field) => Column::Item(query.item_list().to_owned(), field.clone()),
             Property::Event(field) => Column::Field(field.clone()),
             Property::Customer(attribute) => Column::Attribute(attribute.clone()),
             Property::Group { journey, split } => Column::Group(journey.clone(), split.clone()),
@@ -94,6 +97,7 @@ impl Column {
             }
             Column::Field(field) => Kind::Value(format!("event.{field}")),
             Column::Expression(text) => Kind::Value(text),
+            Column::Item(list, field) => Kind::Item(v1::TableItemField { list, field }),
             Column::Variable(name) => Kind::Variable(name),
             Column::Attribute(name) => Kind::Attribute(name),
             Column::Group(journey, split) => Kind::Split(v1::TableSplit { journey, split }),
