@@ -28,6 +28,7 @@ mod sender;
 mod source;
 #[cfg(test)]
 mod tests;
+pub mod web_version;
 
 pub use error::SyntaxError;
 pub use language::{normalise_template_name, parse_language_tag, split_name};
@@ -157,6 +158,7 @@ impl Template {
             },
             scope: to.scope(),
             budget,
+            is_public: to.is_public,
             missing: Vec::new(),
             empty: Vec::new(),
             date_warnings: Vec::new(),
@@ -266,6 +268,8 @@ struct PartEvaluator<'a> {
     base: EvalSettings,
     scope: Scope<'a>,
     budget: &'a Budget,
+    /// Whether missing values are marked for [`web_version`] to remove.
+    is_public: bool,
     missing: Vec<String>,
     empty: Vec<String>,
     date_warnings: Vec<String>,
@@ -282,7 +286,10 @@ impl PartEvaluator<'_> {
         part: &template::Template,
         names: &[(&str, &str)],
     ) -> Result<TextWithValueMarkers, String> {
-        let marked = part.render_marked_with(&self.base, &self.scope, names, self.budget)?;
+        let mut marked = part.render_marked_with(&self.base, &self.scope, names, self.budget)?;
+        if self.is_public {
+            marked.replace_missing_values(web_version::PERSONAL_VALUE_MARK);
+        }
         self.missing.extend_from_slice(&marked.missing);
         self.empty.extend_from_slice(&marked.empty);
         self.date_warnings.extend(marked.date_warning.clone());

@@ -41,6 +41,10 @@ pub enum BroadcastCommand {
     Resume(ResumeArgs),
     /// Cancel a broadcast permanently, and withdraw its waiting emails
     Cancel(ChangeArgs),
+    /// Take a broadcast's web version down
+    Unpublish(ChangeArgs),
+    /// Put back a web version that was taken down
+    Republish(ChangeArgs),
 }
 
 /// `sojourn broadcast send`.
@@ -84,7 +88,7 @@ pub struct ShowArgs {
     wait: bool,
 }
 
-/// `sojourn broadcast pause` and `sojourn broadcast cancel`.
+/// `sojourn broadcast pause`, `cancel`, `unpublish` and `republish`.
 #[derive(Debug, clap::Args)]
 pub struct ChangeArgs {
     /// Broadcast name
@@ -181,6 +185,12 @@ pub(super) async fn run(
         }
         BroadcastCommand::Cancel(args) => {
             client.cancel_broadcast(&args.name, args.who.name()).await?
+        }
+        BroadcastCommand::Unpublish(args) => {
+            client.set_broadcast_web_version(&args.name, false, args.who.name()).await?
+        }
+        BroadcastCommand::Republish(args) => {
+            client.set_broadcast_web_version(&args.name, true, args.who.name()).await?
         }
         BroadcastCommand::Resume(ResumeArgs { broadcast, at_most }) => {
             let name = &broadcast.name;

@@ -20,6 +20,8 @@ pub struct Recipient<'a> {
     is_required: bool,
     /// Further variables, which only the body and the preheader can read.
     private_vars: BTreeMap<String, Value>,
+    /// Whether it stands for anyone who opens a [web version](super::web_version).
+    pub(super) is_public: bool,
     now: Time,
 }
 
@@ -39,6 +41,7 @@ impl<'a> Recipient<'a> {
             is_staff: false,
             is_required: false,
             private_vars: BTreeMap::new(),
+            is_public: false,
             now,
         }
     }

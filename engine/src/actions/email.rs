@@ -366,6 +366,9 @@ fn compose(
     let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
     let records_tracking = attempt.shard.iter().any(|shard| shard.has(Feature::BroadcastEmails));
     action.utm_campaign = utm_campaign(attempt);
+    action.web_version_url = links
+        .as_ref()
+        .and_then(|base| links::web_version::url_for_attempt(attempt, base.url, base.cluster_key));
     let render_with = |private_vars| {
         let to = to.clone().map(|to| to.with_private_vars(private_vars));
         action.clone().build_message(relay, &templates, to, links.as_ref())

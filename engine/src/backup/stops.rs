@@ -100,6 +100,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     for later in stops.broadcasts {
         let drafts = &mut catalog.broadcast_drafts;
         drafts.retain(|draft| draft.workspace != later.workspace || draft.name() != later.name);
+        info.carried.extend(keep_web_version_down(&mut catalog.broadcasts, &later));
         info.carried.extend(upsert_broadcast(&mut catalog.broadcasts, later));
     }
     for hook in &mut catalog.hooks {
@@ -197,6 +198,20 @@ fn reapply_pauses(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String
             ));
         }
     }
+}
+
+/// Takes down a web version that was taken down after the backup.
+fn keep_web_version_down(all: &mut [CatalogBroadcast], later: &CatalogBroadcast) -> Option<String> {
+    let restored =
+        all.iter_mut().find(|b| b.workspace == later.workspace && b.name == later.name)?;
+    if restored.web_version_taken_down || !later.web_version_taken_down {
+        return None;
+    }
+    restored.web_version_taken_down = true;
+    Some(format!(
+        "the web version of broadcast {} in workspace {} was taken down",
+        later.name, later.workspace
+    ))
 }
 
 /// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and

@@ -320,8 +320,9 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                     "" => content.audience.clone(),
                     tag => format!("the tag {tag}"),
                 };
+                let web = if new.web_version_taken_down { "; web version taken down" } else { "" };
                 row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
-                    "{state}: template {} to at most {} members of {audience}",
+                    "{state}: template {} to at most {} members of {audience}{web}",
                     super::broadcasts::email::template_name(new),
                     new.at_most
                 ))

@@ -56,6 +56,8 @@ pub const MAX_BROADCAST_SETTINGS_BYTES: usize = 16 << 10;
 pub const MAX_BROADCAST_SUBJECT_BYTES: usize = 1_000;
 /// The copies that one broadcast keeps of what it sent.
 pub const MAX_BROADCAST_COPIES_BYTES: usize = 1 << 20;
+/// The most HTML in a broadcast's web version, in all of its languages.
+pub const MAX_BROADCAST_WEB_PAGES_BYTES: usize = 1 << 20;
 /// Weeks that one request can count.
 pub const MAX_WEEKS_PER_REQUEST: u32 = 106;
 /// Days that one request can count.

@@ -35,6 +35,9 @@ pub(super) struct BroadcastContentArgs {
     /// Add UTM tags to the email's web links
     #[arg(long)]
     utm_tags: bool,
+    /// Publish the email as a web page, and add a "View in browser" link to it
+    #[arg(long)]
+    web_version: bool,
     /// Topic of the email; members who are not subscribed to it are skipped
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
@@ -77,6 +80,7 @@ impl BroadcastContentArgs {
             subject: self.subject.unwrap_or(content.subject),
             topic: self.topic.unwrap_or(content.topic),
             utm_tags: self.utm_tags || content.utm_tags,
+            web_version: self.web_version || content.web_version,
             once_per_address: self.once_per_address || content.once_per_address,
             ..content
         })

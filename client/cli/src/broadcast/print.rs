@@ -40,6 +40,7 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
         "email": given(content.email),
         "subject": given(content.subject),
         "utm_tags": content.utm_tags,
+        "web_version": content.web_version,
     });
     if let (Value::Object(own), Value::Object(fields)) = (&mut own, fields) {
         own.extend(fields);
@@ -70,8 +71,17 @@ fn engagement_count_text(broadcast: &v1::Broadcast, count: u64) -> String {
     }
 }
 
+fn web_version_text(web: &v1::BroadcastWebVersion) -> String {
+    match web.url.as_str() {
+        _ if web.taken_down => "taken down".to_owned(),
+        "" => "on, without a page at present".to_owned(),
+        url => url.to_owned(),
+    }
+}
+
 fn to_json(broadcast: &v1::Broadcast) -> Value {
     let counts = broadcast.counts.unwrap_or_default();
+    let web = broadcast.web_version.clone().unwrap_or_default();
     let own = json!({
         "name": broadcast.name,
         "state": state_name(broadcast),
@@ -98,6 +108,8 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "complained": counts.complained,
         "missing_shards": broadcast.missing_shards,
         "untracked": broadcast.untracked,
+        "web_version_url": Some(&web.url).filter(|url| !url.is_empty()),
+        "web_version_taken_down": web.taken_down,
     });
     add_content_fields(own, broadcast.content.as_ref())
 }
@@ -120,6 +132,7 @@ pub(super) fn draft(draft: &v1::BroadcastDraft, output: &mut Output) {
     let content = draft.content.clone().unwrap_or_default();
     let mut rows = vec![("audience", recipients_text(&content))];
     rows.extend(content_rows(&content));
+    rows.extend(content.web_version.then(|| ("web version", "on".to_owned())));
     rows.push((if content.local { "local time" } else { "time" }, content.at));
     rows.push(("saved", format!("{} by {}", show::time(Some(draft.saved_at)), draft.actor)));
 
@@ -173,6 +186,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     for (name, value) in content_rows(&content) {
         row(name, value);
     }
+    row("web version", broadcast.web_version.as_ref().map(web_version_text).unwrap_or_default());
     if content.local {
         row("local time", format!("{} (by default in {zone})", content.at));
     }

@@ -128,6 +128,25 @@ impl Client {
         self.call_patiently(rpc::audiences::EditBroadcast, request).await
     }
 
+    /// Takes a broadcast's web version down or, if `online`, puts it back.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if the broadcast has no web version.
+    pub async fn set_broadcast_web_version(
+        &self,
+        name: &str,
+        online: bool,
+        actor: &str,
+    ) -> Result<v1::Broadcast, Error> {
+        let request = v1::SetBroadcastWebVersionRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+            online,
+        };
+        self.call_patiently(rpc::audiences::SetBroadcastWebVersion, request).await
+    }
+
     /// Returns a broadcast and its counts.
     ///
     /// # Errors

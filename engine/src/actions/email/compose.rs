@@ -51,6 +51,8 @@ pub(super) struct EmailAction {
     pub extras: EmailExtras,
     /// The attachments, once they have been fetched.
     pub files: Vec<FetchedFile>,
+    /// The destination of the "View in browser" link.
+    pub web_version_url: Option<String>,
 }
 
 /// The addresses of a message. A preview may lack any of them.
@@ -93,6 +95,7 @@ impl EmailAction {
             is_required: body.get("required") == Some(&Value::Bool(true)),
             extras,
             files: Vec::new(),
+            web_version_url: None,
             with: match body.remove("with") {
                 None | Some(Value::Null) => BTreeMap::new(),
                 Some(Value::Map(with)) => with,
@@ -218,7 +221,12 @@ impl EmailAction {
             ..Delivery::default()
         };
         let tracking = links.filter(|links| links.tracking);
-        Ok((finish_email(content, header, tracking, budget)?, omitted, rendered))
+        let mut email = finish_email(content, header, tracking, budget)?;
+        // Added last, because tracking would make the link personal.
+        if let Some(url) = &self.web_version_url {
+            sojourn_email::template::web_version::add_link(&mut email, url, &rendered.language);
+        }
+        Ok((email, omitted, rendered))
     }
 }
 

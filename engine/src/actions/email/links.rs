@@ -2,6 +2,7 @@
 //! stored for them: a link carries its own data, protected by the cluster's key.
 
 mod token;
+pub mod web_version;
 
 use crate::actions::attempt::Attempt;
 use sojourn_email::entities::decode;
@@ -39,6 +40,8 @@ pub enum LinkKind {
     Clicked,
     /// The unsubscribe link.
     Unsubscribe,
+    /// The link to a broadcast's web version.
+    WebVersion,
 }
 
 impl LinkKind {
@@ -48,6 +51,7 @@ impl LinkKind {
             LinkKind::Opened => "o",
             LinkKind::Clicked => "c",
             LinkKind::Unsubscribe => "u",
+            LinkKind::WebVersion => "w",
         }
     }
 }
@@ -210,7 +214,7 @@ impl LinkBuilder<'_> {
         // Only unsubscribing needs the recipient, and only tracking needs the time.
         link.about.remove(match kind {
             LinkKind::Unsubscribe => SENT_AT_KEY,
-            LinkKind::Opened | LinkKind::Clicked => "to",
+            LinkKind::Opened | LinkKind::Clicked | LinkKind::WebVersion => "to",
         });
         let token = link.token(self.cluster_key, kind);
         format!("{}/mail/{}/{token}", self.url, kind.path_segment())

@@ -27,6 +27,7 @@ pub fn template_name(broadcast: &CatalogBroadcast) -> String {
 pub fn without_sent_email(broadcast: &CatalogBroadcast) -> CatalogBroadcast {
     let mut small =
         CatalogBroadcast { sent_emails: Vec::new(), copied_texts_hash: 0, ..broadcast.clone() };
+    small.web_pages = Vec::new();
     if let Some(content) = &mut small.content
         && broadcast.ended_at.is_some()
         && retained_email_bytes(broadcast) > 0
@@ -43,6 +44,7 @@ pub(crate) fn copy_sent_email_from_earlier_record(
     earlier: CatalogBroadcast,
 ) {
     record.sent_emails = earlier.sent_emails;
+    record.web_pages = earlier.web_pages;
     record.copied_texts_hash = earlier.copied_texts_hash;
     if std::mem::take(&mut record.email_discarded) {
         record.content.get_or_insert_default().email = earlier.content.unwrap_or_default().email;
@@ -51,7 +53,8 @@ pub(crate) fn copy_sent_email_from_earlier_record(
 
 fn retained_email_bytes(broadcast: &CatalogBroadcast) -> usize {
     let own = broadcast.content.iter().map(|content| content.email.len());
-    own.chain(broadcast.sent_emails.iter().map(Message::encoded_len)).sum()
+    let pages = broadcast.web_pages.iter().map(Message::encoded_len);
+    own.chain(broadcast.sent_emails.iter().map(Message::encoded_len)).chain(pages).sum()
 }
 
 impl Broadcasts {

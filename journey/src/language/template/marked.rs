@@ -71,6 +71,18 @@ impl TextWithValueMarkers {
         self.values.push(value.into());
     }
 
+    /// Prints `text` for each missing value, which is otherwise shown as it is written.
+    pub fn replace_missing_values(&mut self, text: &str) {
+        if self.missing.is_empty() {
+            return;
+        }
+        for value in &mut self.values {
+            if value.text.starts_with("{{") && value.text.ends_with("}}") {
+                *value = text.to_owned().into();
+            }
+        }
+    }
+
     /// The value whose marker holds this index.
     pub(super) fn value(&self, index: &str) -> Option<&PrintedValue> {
         self.values.get(index.parse::<usize>().ok()?)

@@ -36,6 +36,9 @@ pub(super) fn check_feature_support_and_limits(
     if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
         api.require_feature(Feature::BroadcastEmails)?;
     }
+    if content.web_version {
+        api.require_feature(Feature::WebVersions)?;
+    }
     if !content.email.is_empty() && !content.template.is_empty() {
         return Err(invalid_field("content.email", "expected either an email or a template"));
     }
@@ -94,9 +97,18 @@ pub(super) async fn render_sample(
 ) -> Result<v1::PreviewTemplateResponse, Status> {
     let library = api.actions.templates(&record.workspace).with_broadcast_email(&record);
     run_blocking_read(move || {
-        Ok(render_variant_sample(&api, &library, &record, &template_name(&record)))
+        let mut sample = render_variant_sample(&api, &library, &record, &template_name(&record));
+        super::web_version::add_to_sample(&api, &library, &record, &mut sample);
+        Ok(sample)
     })
     .await
+}
+
+/// The time zone and locale in which a workspace's emails are rendered.
+pub(super) fn workspace_settings(api: &ApiContext, space: &str) -> EvalSettings {
+    let stored = api.catalog.state().workspaces.get(space).cloned();
+    let settings = stored.unwrap_or_else(|| with_defaults(space));
+    EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale)
 }
 
 fn render_variant_sample(
@@ -106,9 +118,7 @@ fn render_variant_sample(
     variant: &str,
 ) -> v1::PreviewTemplateResponse {
     let space = &record.workspace;
-    let stored = api.catalog.state().workspaces.get(space).cloned();
-    let settings = stored.unwrap_or_else(|| with_defaults(space));
-    let base = EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale);
+    let base = workspace_settings(api, space);
 
     let now = clock::wall();
     let customer = Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });

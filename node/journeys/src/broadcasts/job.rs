@@ -107,6 +107,13 @@ async fn update_record(api: &BatchesService, read: &CatalogBroadcast, step: Opti
     } else {
         None
     };
+    // An edit that is noticed only as the broadcast ends may have reached nobody.
+    let copied = match (copied, step) {
+        (Some(copied), None | Some(BroadcastStep::Start)) => {
+            super::web_version::with_current_pages(&api.api, copied).await
+        }
+        (copied, _) => copied,
+    };
     if step.is_none() && copied.is_none() {
         return;
     }

@@ -57,6 +57,7 @@ async fn to_proto(
         counts: Some(counts),
         untracked,
         sent_emails: Vec::new(),
+        web_version: super::web_version::to_proto(api, broadcast),
         missing_shards: missing_shards.to_vec(),
     }
 }

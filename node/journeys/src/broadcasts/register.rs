@@ -1,6 +1,6 @@
 //! Registers the RPCs for broadcasts, and the job that starts and ends them.
 
-use super::{change, drafts, edit, job, read};
+use super::{change, drafts, edit, job, read, web_version};
 use crate::batches::BatchesService;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -17,6 +17,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
         RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit MAX_SMALL_MESSAGE_BYTES;
         EditBroadcast => edit::replace_email, CatalogOwner, ExecutionsAct, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
         CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        SetBroadcastWebVersion => web_version::set_online, CatalogOwner, ExecutionsAct, needs WebVersions, limit MAX_SMALL_MESSAGE_BYTES;
         PutBroadcastDraft => drafts::put, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
         ListBroadcastDrafts => drafts::list, CatalogOwner, JourneysRead, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
         DeleteBroadcastDraft => drafts::delete, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;

@@ -37,6 +37,7 @@ pub(super) fn content_with_defaults(
             content.template = original.template;
             content.email = original.email;
             content.utm_tags |= original.utm_tags;
+            content.web_version |= original.web_version;
             if content.subject.is_empty() {
                 content.subject = original.subject;
             }

@@ -12,6 +12,7 @@ mod topics;
 mod tracking;
 mod unsubscribe;
 mod visit;
+mod web_version;
 mod wording;
 
 pub use branding::Branding;

@@ -1,9 +1,9 @@
 //! Registers the routes behind the links in emails.
 
-use super::{confirm, handle_click, handle_open, preferences, preview_link_page};
+use super::{confirm, handle_click, handle_open, preferences, preview_link_page, web_version};
 use axum::Router;
 use axum::routing::get;
-use sojourn_engine::actions::email::links::PREVIEW_PATH;
+use sojourn_engine::actions::email::links::{self, PREVIEW_PATH};
 use sojourn_node_runtime::access::Rule;
 use sojourn_node_runtime::cluster_key::create_key_when_supported;
 use sojourn_node_runtime::jobs::Job;
@@ -14,6 +14,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let routes = Router::new()
         .route("/mail/o/{token}", get(handle_open))
         .route("/mail/c/{token}", get(handle_click))
+        .route("/mail/w/{token}", get(web_version::show))
+        .route(links::web_version::PREVIEW_PATH, get(web_version::explain_preview))
         .route("/mail/i/{workspace}/{token}/{name}", get(crate::pictures::serve))
         .route(PREVIEW_PATH, get(preview_link_page).post(preview_link_page))
         .route("/mail/u/{token}", get(preferences::show).post(preferences::submit))

@@ -172,6 +172,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("SendResponse", &["receipt"]),
     ("SendTestEmailRequest", &["preview", "to"]),
     ("ServiceAccount", &["name"]),
+    ("SetBroadcastWebVersionRequest", &["name"]),
     ("SetClusterSecretRequest", &["name", "value"]),
     ("SetConsentRequest", &["customer"]),
     ("SetSecretRequest", &["name", "value"]),

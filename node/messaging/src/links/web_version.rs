@@ -1,0 +1,92 @@
+//! `/mail/w/…`: a broadcast's email as a public page.
+//!
+//! Its HTML is an author's, and may be served on the console's origin. The `sandbox` directive
+//! therefore gives it an origin of its own, and allows no scripts or forms.
+
+use super::{accepted_languages, notice_page};
+use axum::extract::{Path, RawQuery, State};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use axum::response::{Html, IntoResponse, Response};
+use sojourn_email::template::web_version::add_line_of_links;
+use sojourn_engine::actions::email::links::web_version::find_broadcast;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::stored::BroadcastWebPage;
+use std::sync::Arc;
+
+/// Starts the query that selects a language.
+const LANGUAGE_QUERY: &str = "language=";
+
+/// Only links to other pages leave the sandbox. Nothing is cached, so taking a page down works at
+/// once.
+const PAGE_HEADERS: [(HeaderName, &str); 5] = [
+    (
+        header::CONTENT_SECURITY_POLICY,
+        "sandbox allow-popups allow-popups-to-escape-sandbox; default-src 'none'; img-src http: https: data:; \
+         style-src 'unsafe-inline' https:; font-src https: data:; base-uri 'none'; form-action 'none'; \
+         frame-ancestors 'none'",
+    ),
+    (header::CACHE_CONTROL, "no-store"),
+    (header::REFERRER_POLICY, "no-referrer"),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (HeaderName::from_static("x-robots-tag"), "noindex"),
+];
+
+pub(super) async fn show(
+    State(api): State<Arc<ApiContext>>,
+    Path(token): Path<String>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Response {
+    let Some(broadcast) = find_broadcast(&api.catalog.state(), &token).cloned() else {
+        return notice_page(StatusCode::NOT_FOUND, "This page does not exist", "");
+    };
+
+    let accepted = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+    let parameters = query.iter().flat_map(|query| query.split('&'));
+    let chosen = parameters.filter_map(|parameter| parameter.strip_prefix(LANGUAGE_QUERY));
+    let mut wanted = Vec::from_iter(chosen.map(str::to_owned));
+    wanted.extend(accepted_languages(accepted.unwrap_or_default()));
+
+    let pages = &broadcast.web_pages;
+    let Some(page) = choose_page(pages, &wanted).filter(|_| !broadcast.web_version_taken_down)
+    else {
+        return notice_page(StatusCode::GONE, "This email is no longer available online", "");
+    };
+
+    let mut html = page.html.clone();
+    if pages.len() > 1 {
+        add_language_links(&mut html, pages);
+    }
+    (PAGE_HEADERS, Html(html)).into_response()
+}
+
+/// The name of a page's language in links. Only the default page's language can be unknown.
+fn language_name(page: &BroadcastWebPage) -> &str {
+    if page.language.is_empty() { "default" } else { &page.language }
+}
+
+/// The page in the first of the `wanted` languages that there is one for, or else the default.
+fn choose_page<'a>(
+    pages: &'a [BroadcastWebPage],
+    wanted: &[String],
+) -> Option<&'a BroadcastWebPage> {
+    let primary = |tag: &str| tag.split('-').next().unwrap_or_default().to_ascii_lowercase();
+    let best = wanted.iter().find_map(|tag| {
+        let exact = pages.iter().find(|page| language_name(page).eq_ignore_ascii_case(tag));
+        exact.or_else(|| pages.iter().find(|page| primary(language_name(page)) == primary(tag)))
+    });
+    best.or(pages.first())
+}
+
+fn add_language_links(html: &mut String, pages: &[BroadcastWebPage]) {
+    let names = Vec::from_iter(pages.iter().map(language_name));
+    let urls = Vec::from_iter(names.iter().map(|name| format!("?{LANGUAGE_QUERY}{name}")));
+    let links = Vec::from_iter(names.into_iter().zip(urls.iter().map(String::as_str)));
+    add_line_of_links(html, &links);
+}
+
+/// The link in a broadcast's review.
+pub(super) async fn explain_preview() -> Response {
+    let body = "<p>Once the broadcast is being sent, this link shows its email as a web page.</p>";
+    notice_page(StatusCode::OK, "This was a preview", body)
+}
