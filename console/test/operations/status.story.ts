@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { Locator } from "playwright-core";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { fillField } from "../support/canvas";
@@ -38,6 +39,12 @@ async function startServerAndOpenHome({ env = {}, archive }: { env?: Record<stri
   await user.open("/");
   return { api: sojourn.api, user, attention: user.page.getByRole("region", { name: "Needs attention" }) };
 }
+
+/** These servers have no backups, which is all that is wrong with them at first. */
+const seesOnlyTheMissingBackup = (attention: Locator) =>
+  expect
+    .poll(() => attention.getByRole("link").allTextContents(), { timeout: 30_000 })
+    .toEqual([expect.stringMatching(/^There is no backup/)]);
 
 /** An SMTP server that refuses the sender until `works` is set. */
 async function startRelay() {
@@ -94,7 +101,7 @@ test("a user pauses sending from the top bar, then discards queued messages and 
 test("without an email provider, Home names the journeys whose email is skipped", { tags: ["slow"] }, async () => {
   const { api, user, attention } = await startServerAndOpenHome();
   await user.sees("Not configured");
-  await user.sees("No issues");
+  await seesOnlyTheMissingBackup(attention);
   await publish(api, welcome, "Ada");
   await attention.getByText("No email provider is configured. This affects Welcome series.").waitFor();
   expect(await user.link("Inbox").count()).toBe(0);
@@ -117,9 +124,21 @@ test(
     expect(await user.accessibilityViolations()).toEqual([]);
     relay.works = true;
     await user.page.getByText("1 sent and 0 bounced").waitFor({ timeout: 90_000 });
-    await user.sees("No issues");
+    await seesOnlyTheMissingBackup(attention);
   },
 );
+
+test("the Cluster page says up to when the data is protected, and that its backups share its disk", async () => {
+  const backups = mkdtempSync(join(tmpdir(), "sojourn-story-"));
+  onTestFinished(() => rmSync(backups, { recursive: true }));
+  const { user, attention } = await startServerAndOpenHome({ env: { SOJOURN_BACKUP__TO: backups } });
+
+  await user.click(attention.getByRole("link", { name: /are on the same disk as the data/ }));
+  const panel = user.page.getByRole("region", { name: "Backups" });
+  await panel.getByText(/^Protected up to .*, unless the disk fails$/).waitFor();
+  await panel.getByText(`in ${backups}.`).waitFor();
+  expect(await user.accessibilityViolations()).toEqual([]);
+});
 
 test("an unfinished upgrade is shown, and finished from the Cluster page", async () => {
   const { api, user } = await startServerAndOpenHome({

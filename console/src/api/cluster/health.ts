@@ -119,7 +119,8 @@ export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
   for (const { kind, level, text, advice } of status.problems) {
     if (locallyReportedCodes.has(kind) || (explained && kind === "under_replicated")) continue;
     problems.push({
-      grave: level === HealthLevel.UNAVAILABLE,
+      // A cluster that has replaced a lost one works, but has none of its customers.
+      grave: level === HealthLevel.UNAVAILABLE || kind === "earlier_backups",
       text: toSentence(text),
       advice: `${toSentence(advice)}.`,
     });

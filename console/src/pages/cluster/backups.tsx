@@ -5,6 +5,9 @@ import { describeProtection } from "./protection";
 import style from "./cluster.module.css";
 
 export function BackupsPanel({ status }: { status: ClusterStatus }) {
+  // `dev` and `demo` have no backup, and do not report that as a problem.
+  if (!status.lastBackup && !status.problems.some(({ kind }) => kind === "no_backup")) return null;
+
   const { headline, details, isCurrent } = describeProtection(status);
   return (
     <Panel title="Backups">

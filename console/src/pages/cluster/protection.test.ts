@@ -1,8 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { ClusterStatusSchema, ContinuousBackupState } from "../../api/generated/sojourn/v1/cluster_pb";
-import { formatExactTime } from "../../format/times";
-import { describeProtection } from "./protection";
+import { describeProtection, formatMoment } from "./protection";
 
 const NIGHT = 1_798_768_800_000_000n;
 const AFTERNOON = NIGHT + 13n * 3_600_000_000n;
@@ -14,11 +13,11 @@ const protectionOf = (status: MessageInitShape<typeof ClusterStatusSchema>) =>
 
 test("data is protected up to the shipped log, or else up to the last backup", () => {
   expect(protectionOf({ lastBackup, continuousBackup: shipping })).toMatchObject({
-    headline: `Protected up to ${formatExactTime(AFTERNOON)}`,
+    headline: `Protected up to ${formatMoment(AFTERNOON)}`,
     isCurrent: true,
   });
   expect(protectionOf({ lastBackup, continuousBackup: { state: ContinuousBackupState.OFF } })).toMatchObject({
-    headline: `Protected up to ${formatExactTime(NIGHT)}`,
+    headline: `Protected up to ${formatMoment(NIGHT)}`,
     isCurrent: false,
   });
   expect(protectionOf({})).toMatchObject({ headline: "No backup", isCurrent: false });

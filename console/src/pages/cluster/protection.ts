@@ -1,6 +1,6 @@
 // Describes how much of the cluster's data its backups protect.
 import { type ClusterStatus, ContinuousBackupState } from "../../api";
-import { formatExactTime } from "../../format/times";
+import { formatDate, formatTimeWithSeconds } from "../../format/times";
 
 export interface Protection {
   headline: string;
@@ -15,6 +15,8 @@ const explanations: Partial<Record<ContinuousBackupState, string>> = {
   [ContinuousBackupState.BEHIND]: "Continuous backup is behind, so a restore would lose later changes.",
 };
 
+export const formatMoment = (at: bigint) => `${formatDate(at)}, ${formatTimeWithSeconds(at)}`;
+
 export function describeProtection({ lastBackup, continuousBackup, problems }: ClusterStatus): Protection {
   if (!lastBackup) {
     return { headline: "No backup", details: ["If the disks are lost, so is the data."], isCurrent: false };
@@ -26,10 +28,10 @@ export function describeProtection({ lastBackup, continuousBackup, problems }: C
   const sharesDisk = problems.some(({ kind }) => kind === "backup_on_data_disk");
 
   return {
-    headline: `Protected up to ${formatExactTime(protectedUpTo)}${sharesDisk ? ", unless the disk fails" : ""}`,
+    headline: `Protected up to ${formatMoment(protectedUpTo)}${sharesDisk ? ", unless the disk fails" : ""}`,
     details: [
       explanations[state] ?? "Continuous backup is off, so a restore would lose later changes.",
-      `The last backup was made at ${formatExactTime(lastBackup.at)}, in ${lastBackup.place}.`,
+      `The last backup was made on ${formatMoment(lastBackup.at)}, in ${lastBackup.place}.`,
     ],
     isCurrent: state === ContinuousBackupState.CURRENT && !sharesDisk,
   };

@@ -53,10 +53,8 @@ impl Predecessor {
         let text = format!("this cluster started empty, although {}", self.describe());
         let advice = format!(
             "if a disk was lost, stop the nodes, set their data aside and run {}; otherwise, give \
-             this cluster a `backup.to` of its own, or run `sojourn backup delete --from {} --cluster {}`",
-            self.restore_command(),
-            self.place,
-            self.newest_backup.cluster
+             this cluster a `backup.to` of its own",
+            self.restore_command()
         );
         Kind::EarlierBackups.notice(text, advice)
     }
