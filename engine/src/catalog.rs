@@ -6,6 +6,7 @@ pub mod alerts;
 pub(crate) mod audit;
 pub mod batcher;
 pub mod batches;
+pub mod broadcast_limits;
 pub mod broadcasts;
 pub mod change;
 pub mod cluster;

@@ -23,6 +23,7 @@ use crate::actors::node::Supervisor;
 use crate::actors::session::LeaderSession;
 use crate::actors::shard::{ShardActor, ShardArgs};
 use crate::catalog::View;
+use crate::catalog::broadcasts::subject_test::is_undecided;
 use crate::decision_id::DecisionId;
 use crate::history::Store;
 use crate::level::ClusterLevel;
@@ -42,6 +43,7 @@ use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use ractor::{Actor, ActorCell, ActorStatus};
 use sojourn_cluster::{Group, Role};
+use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
@@ -421,8 +423,8 @@ impl Shard {
     }
 }
 
-/// The catalog changes that unblock waiting work: reactivated journeys, and enabled endpoints that
-/// have changed.
+/// The catalog changes that unblock waiting work: reactivated journeys, subject tests that have
+/// ended, and enabled endpoints that have changed.
 fn unblocked_work(before: &View, now: &View) -> Vec<UnblockedWork> {
     let still = |s: JourneyState| matches!(s, JourneyState::Held | JourneyState::Dropped);
     let mut out = Vec::new();
@@ -435,6 +437,13 @@ fn unblocked_work(before: &View, now: &View) -> Vec<UnblockedWork> {
                     workspace: workspace.clone(),
                     journey: name.clone(),
                 });
+            }
+        }
+        for (name, broadcast) in &view.broadcasts {
+            let was = old.and_then(|w| w.broadcasts.get(name));
+            if was.is_some_and(|was| is_undecided(was)) && !is_undecided(broadcast) {
+                let journey = journey_name(name);
+                out.push(UnblockedWork::Journey { workspace: workspace.clone(), journey });
             }
         }
         for (name, endpoint) in &view.endpoints {

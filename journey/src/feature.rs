@@ -333,6 +333,11 @@ pub enum Feature {
     /// The codes that are stored beside the reasons for conflicts, refusals and skips, and beside
     /// incidents and the notes in receipts.
     ReasonCodes,
+    /// A relay's daily limit for broadcasts, a broadcast's `send_until`, and pausing a broadcast
+    /// that cannot send instead of dropping it.
+    LongBroadcasts,
+    /// Broadcasts that test several subjects.
+    SubjectTests,
     /// What imported lists last said about a customer's consent, which their record keeps.
     ListAnswers,
     /// `profile` and `unescape` in a hook document, and the alert about a hook's opt-outs.
@@ -555,6 +560,8 @@ impl Feature {
             Feature::InlineStyles => (12, "inline styles in MJML"),
             Feature::Replies => (12, "replies to emails"),
             Feature::ConsentWake => (12, "waking executions after a change of consent"),
+            Feature::LongBroadcasts => (12, "a daily limit or an end time for broadcasts"),
+            Feature::SubjectTests => (12, "testing a broadcast's subject"),
             Feature::ListAnswers => (12, "remembering the answers of imported lists"),
             Feature::LiveEntries => (12, "`history` in an entry rule"),
             Feature::StepOrder => (12, "`order` in a path definition"),

@@ -4,12 +4,16 @@ mod content;
 mod draft;
 mod print;
 mod sent;
+mod subject_test;
 
 use crate::audience::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, GlobalOpts, Output, batch, json, show};
 use sojourn_proto::v1::{self, BroadcastState};
 use sojourn_sdk::Client;
+
+/// From this duration on, the review also says when the last email would go.
+const LONG_SECONDS: u64 = 3_600;
 
 /// `sojourn broadcast …`.
 #[derive(Debug, clap::Subcommand)]
@@ -35,6 +39,8 @@ pub enum BroadcastCommand {
     Edit(EditArgs),
     /// Change the time of a broadcast that has not started
     Reschedule(RescheduleArgs),
+    /// End a broadcast's subject test, and send one of its subjects to the rest
+    Pick(PickArgs),
     /// Pause a broadcast, including the emails that are already waiting
     Pause(ChangeArgs),
     /// Continue a paused broadcast
@@ -107,6 +113,16 @@ pub struct EditArgs {
     email: std::path::PathBuf,
 }
 
+/// `sojourn broadcast pick`.
+#[derive(Debug, clap::Args)]
+pub struct PickArgs {
+    #[command(flatten)]
+    broadcast: ChangeArgs,
+    /// Number of the subject, as `broadcast show` lists it
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    subject: u32,
+}
+
 /// `sojourn broadcast reschedule`.
 #[derive(Debug, clap::Args)]
 pub struct RescheduleArgs {
@@ -121,6 +137,9 @@ pub struct RescheduleArgs {
     /// Send at once
     #[arg(long, conflicts_with_all = ["at", "local"])]
     now: bool,
+    /// New time after which the rest is not sent; empty for none [default: unchanged]
+    #[arg(long, value_name = "TIME")]
+    send_until: Option<String>,
 }
 
 /// `sojourn broadcast resume`.
@@ -164,7 +183,7 @@ pub(super) async fn run(
         BroadcastCommand::Show(args) => {
             client.broadcast(&args.name).await.map_err(CliError::from_query)?
         }
-        BroadcastCommand::Reschedule(RescheduleArgs { broadcast, at, local, now }) => {
+        BroadcastCommand::Reschedule(RescheduleArgs { broadcast, at, local, now, send_until }) => {
             let old = client.broadcast(&broadcast.name).await.map_err(CliError::from_query)?;
             let request = v1::RescheduleBroadcastRequest {
                 workspace: String::new(),
@@ -173,12 +192,17 @@ pub(super) async fn run(
                 at: at.unwrap_or_default(),
                 local: !now && local.unwrap_or(old.content.is_some_and(|content| content.local)),
                 now,
+                send_until,
             };
             client.reschedule_broadcast(request).await?
         }
         BroadcastCommand::Edit(EditArgs { broadcast, email }) => {
             let text = content::read_email_file(&email)?;
             client.edit_broadcast(&broadcast.name, &text, broadcast.who.name()).await?
+        }
+        BroadcastCommand::Pick(PickArgs { broadcast, subject }) => {
+            let actor = broadcast.who.name();
+            client.pick_broadcast_subject(&broadcast.name, subject - 1, actor).await?
         }
         BroadcastCommand::Pause(args) => {
             client.pause_broadcast(&args.name, args.who.name()).await?
@@ -302,6 +326,8 @@ async fn preview(
             .duration
             .map(|time| serde_json::json!({ "seconds": time.seconds, "at_least": time.at_least }))
             .into();
+        value["last_email_at"] = json::time_to_json(preview.last_email_at);
+        value["daily_limit"] = Some(preview.daily_limit).filter(|limit| *limit > 0).into();
         output.value(&value);
         return Ok(Exit::Done);
     }
@@ -320,6 +346,18 @@ async fn preview(
     }
     if let Some(duration) = &preview.duration {
         output.talk(describe_duration(duration));
+    }
+    if let Some(test) = &content.subject_test {
+        output.talk(subject_test::describe_plan(test));
+    }
+    if preview.daily_limit > 0 {
+        let limit = show::count(preview.daily_limit.into());
+        output.talk(format_args!("the relay's daily limit for broadcasts is {limit}"));
+    }
+    if preview.daily_limit > 0 || preview.duration.is_some_and(|time| time.seconds >= LONG_SECONDS)
+    {
+        let last = show::time(preview.last_email_at);
+        output.talk(format_args!("the last email would go at about {last}"));
     }
     output
         .talk(format_args!("nothing was sent; to send, add --at-most {} or more", counts.members));

@@ -1,5 +1,6 @@
 //! `relay`: manages the cluster's saved email settings.
 
+mod limit;
 mod named;
 
 use super::exit::{CliError, Exit};
@@ -24,6 +25,8 @@ pub enum RelayCommand {
     /// Change the saved settings; those that you omit stay as they are
     #[command(name = "put", visible_alias = "set")]
     Set(Box<SetArgs>),
+    /// Limit how many broadcast emails a relay gets in any 24 hours
+    Limit(limit::LimitArgs),
     /// Send a test email
     Test {
         /// Recipient
@@ -89,6 +92,7 @@ pub(super) async fn run(
             Some(name) => put_named_relay(&client, name, *args, &global.workspace).await?,
             None => put_default_relay(&client, *args).await?,
         },
+        RelayCommand::Limit(args) => limit::put(&client, &args).await?,
         RelayCommand::Delete(args) => match &args.name {
             Some(name) => client.delete_named_relay(name, args.actor.name()).await?,
             None => client.delete_email_setup(args.actor.name()).await?,
@@ -192,6 +196,7 @@ fn print_relay_status(status: &EmailSetupStatus, output: &mut Output) {
             "public_url": settings.public_url,
             "tracking": settings.tracking,
             "named_relays": named::to_json(status),
+            "broadcast_limits": limit::to_json(status),
         }));
     }
 
@@ -205,6 +210,7 @@ fn print_relay_status(status: &EmailSetupStatus, output: &mut Output) {
     ] {
         print_setting(name, value, output);
     }
+    print_setting("broadcasts", &limit::describe(status, ""), output);
     named::print(status, output);
 }
 

@@ -193,6 +193,12 @@ pub trait ActionRunner: ClusterServices {
         SendStatus::Wanted
     }
 
+    /// Whether a limit has been reached since an attempt was queued, so that [`Self::screen`] would
+    /// pause it. The attempt is then called off, which records nothing.
+    fn must_wait(&self, _attempt: &Attempt) -> bool {
+        false
+    }
+
     /// Why a colleague must not be given a task, if they have been disabled or removed.
     fn staff_refusal(&self, _workspace: &str, _to: &str) -> Option<String> {
         None
@@ -311,8 +317,18 @@ impl ActionRunner for ActionContext {
         // `|_| true` assumes that audience memberships are up to date. The attempt checks that
         // itself and is deferred if they are not, and recording the deferral also updates the
         // customer's record.
-        gate::screen_pending_action(self, view, workspace, who, owed, Some(resumed), &|_| true)
-            .send_status
+        let screened =
+            gate::screen_pending_action(self, view, workspace, who, owed, Some(resumed), &|_| true);
+        match screened.send_status {
+            SendStatus::Wanted if self.is_at_broadcast_limit(workspace, &who.1.journey) => {
+                SendStatus::Paused(email::broadcast::DAILY_LIMIT_REASON)
+            }
+            status => status,
+        }
+    }
+
+    fn must_wait(&self, attempt: &Attempt) -> bool {
+        self.is_at_broadcast_limit(&attempt.customer.workspace, &attempt.key.journey)
     }
 
     fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {

@@ -5,6 +5,7 @@
 //! message that has not been sent yet.
 
 mod attachments;
+pub(super) mod broadcast;
 mod calendar;
 mod compose;
 mod extras;
@@ -212,9 +213,7 @@ pub(super) async fn run(
                 SmtpFault::RecipientBusy
                 | SmtpFault::Throttled
                 | SmtpFault::Relay
-                | SmtpFault::RelayDown => {
-                    retry_or_give_up(attempt, error, &relay.backoff(), Duration::ZERO)
-                }
+                | SmtpFault::RelayDown => broadcast::retry(attempt, &relay, refusal.fault, error),
             }
         }
     }
@@ -239,10 +238,11 @@ async fn deliver(
         if let Some(request) = &request {
             Box::pin(request.claim_daily_request_slot(&message.email)).await?;
         }
-        Ok::<_, AttemptResult>(message)
+        let counted_at = broadcast::count_towards_limit(context, attempt, relay).await?;
+        Ok::<_, AttemptResult>((message, counted_at))
     };
     if let Some(inbox) = relay.inbox() {
-        return Ok(prepare.await.map(|message| {
+        return Ok(prepare.await.map(|(message, _)| {
             let reply = inbox.add(&attempt.customer.workspace, to_inbox_message(attempt, &message));
             message.into_delivery(reply)
         }));
@@ -252,12 +252,14 @@ async fn deliver(
     // fresh.
     let connection = relay.reuse_or_connect().await?;
     match prepare.await {
-        Ok(message) => {
+        Ok((message, counted_at)) => {
             let proceed = gate::confirm_admission(context, attempt);
             let reply = relay
                 .transfer_message(connection, &message.mime, attempt.counted_attempt, proceed)
-                .await?;
-            Ok(reply.map(|reply| message.into_delivery(private::redact_acceptance(attempt, reply))))
+                .await;
+            broadcast::uncount_if_unsent(context, relay, counted_at, &reply).await;
+            Ok(reply?
+                .map(|reply| message.into_delivery(private::redact_acceptance(attempt, reply))))
         }
         Err(not_sent) => {
             relay.return_to_pool(connection);
@@ -365,6 +367,7 @@ fn compose(
 
     let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
     let records_tracking = attempt.shard.iter().any(|shard| shard.has(Feature::BroadcastEmails));
+    broadcast::set_tested_subject(attempt, &mut action);
     action.utm_campaign = utm_campaign(attempt);
     action.web_version_url = links
         .as_ref()

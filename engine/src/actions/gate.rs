@@ -14,7 +14,7 @@ pub use forecast::{Forecast, Prediction, Refusal};
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use crate::batch::recipients::Recipients;
 use crate::catalog::View;
-use crate::catalog::broadcasts::withdrawal_reason;
+use crate::catalog::broadcasts::{hold_reason, withdrawal_reason};
 use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
@@ -60,6 +60,16 @@ pub trait AuthoritativeState: Send + Sync {
         &self,
         wanted: sojourn_proto::stored::EntryReservation,
     ) -> BoxFuture<'_, Result<bool, String>>;
+
+    /// Counts an email towards a relay's daily limit for broadcasts, and returns the time at which
+    /// it counts; `None` if the limit has been reached.
+    fn count_broadcast_email<'a>(
+        &'a self,
+        relay: &'a str,
+    ) -> BoxFuture<'a, Result<Option<Time>, String>>;
+
+    /// Stops counting an email that was counted at this time, and then not sent.
+    fn uncount_broadcast_email<'a>(&'a self, relay: &'a str, at: Time) -> BoxFuture<'a, ()>;
 
     /// Adds an entry to the suppression list.
     fn suppress<'a>(
@@ -138,7 +148,14 @@ pub fn screen_pending_action(
         let expired = SendStatus::Withdrawn("expired before it could be sent".into());
         return ScreeningResult::new(RecipientKind::Required, expired);
     }
-    screen.check_action(owed)
+
+    let mut result = screen.check_action(owed);
+    if result.send_status == SendStatus::Wanted
+        && let Some(why) = broadcast.and_then(|b| hold_reason(b, &owed.action, screen.now))
+    {
+        result.send_status = SendStatus::Paused(why);
+    }
+    result
 }
 
 /// Returns a copy of an email attempt with the customer's current address; `None` if the address
@@ -457,7 +474,7 @@ fn refusal_result(objection: &ConsentObjection, audience: RecipientKind) -> Atte
     }
 }
 
-fn postpone(why: &str) -> AttemptResult {
+pub(super) fn postpone(why: &str) -> AttemptResult {
     AttemptResult::Deferred {
         error: format!("the checks before sending could not be completed: {why}"),
         next: clock::wall().plus(RECHECK_DELAY),

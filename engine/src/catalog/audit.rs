@@ -214,6 +214,11 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         Change::NamedRelay(new) => row
             .set_definition("", DefinitionKind::NamedRelay, &new.name)
             .describe_difference(state.named_relays.get(&new.name), new.save.as_ref()),
+        Change::BroadcastLimit(new) => {
+            let old = state.broadcast_limits.get(&new.relay).map(|old| old.settings());
+            row.set_object("", "broadcast limit", &new.relay)
+                .describe_difference(old.as_ref(), new.save.as_ref())
+        }
         Change::EmailSettings(new) => row
             .set_definition("", DefinitionKind::EmailSettings, "")
             .describe_difference(state.email_settings.as_ref(), new.settings.as_ref()),
@@ -350,6 +355,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         | Change::QuotaUsage(_)
         | Change::ReserveEntry(_)
         | Change::ReserveEntries(_)
+        | Change::BroadcastLimitUse(_)
         | Change::EventStreamAdvance(_) => row,
     };
 }

@@ -8,6 +8,7 @@
 //! [`sojourn_journey::customers::broadcast`] has their rules.
 
 pub mod email;
+pub mod subject_test;
 
 use super::batches::{self, BatchControl, Batches};
 use super::{CatalogState, SavedTexts};
@@ -20,6 +21,7 @@ use sojourn_journey::customers::broadcast::{
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{BroadcastChange, CatalogBatch, CatalogBatches, CatalogBroadcast};
 use sojourn_proto::v1::batch_operation::Enrol;
@@ -186,15 +188,45 @@ pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     Schedule::from_stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
 }
 
-/// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts
-/// the allowed delay.
+/// Whether an email that was due at `due` is dropped for its delay. That happens only if the
+/// broadcast cannot be paused instead, because it has ended or is from before feature level 12.
 pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
-    now > send_deadline(broadcast, due)
+    !can_stall(broadcast) && now > send_deadline(broadcast, due)
 }
 
-/// The last time at which an email that is due at `due` may be sent.
+/// Whether a broadcast has been unable to send for so long that it must be paused.
+pub fn is_stalled(broadcast: &CatalogBroadcast, now: Time) -> bool {
+    can_stall(broadcast) && now > send_deadline(broadcast, schedule(broadcast).latest_due_time())
+}
+
+fn can_stall(broadcast: &CatalogBroadcast) -> bool {
+    broadcast.progress_at.is_some() && broadcast.ended_at.is_none()
+}
+
+/// The last time at which an email that is due at `due` may be sent, unless the broadcast makes
+/// progress or is resumed.
 pub fn send_deadline(broadcast: &CatalogBroadcast, due: Time) -> Time {
-    due.max(Time(broadcast.resumed_at)).plus(MAX_SEND_DELAY)
+    let latest_activity = broadcast.resumed_at.max(broadcast.progress_at());
+    due.max(Time(latest_activity)).plus(MAX_SEND_DELAY)
+}
+
+/// Whether the sender has asked that nothing be sent at this time.
+pub fn is_past_end_time(broadcast: &CatalogBroadcast, at: Time) -> bool {
+    broadcast.send_until.is_some_and(|end| at.0 > end)
+}
+
+/// Why a broadcast's pending email must wait, although nothing else stands in its way.
+pub(crate) fn hold_reason(
+    broadcast: &CatalogBroadcast,
+    email: &Action,
+    now: Time,
+) -> Option<&'static str> {
+    if subject_test::awaits_winner(broadcast, email) {
+        Some("paused: the broadcast's subject has not been picked yet")
+    } else {
+        // After an outage, the shards may start before the broadcast has been paused.
+        is_stalled(broadcast, now).then_some("paused: the broadcast could not send for a day")
+    }
 }
 
 /// Why a broadcast's pending email must never be sent.
@@ -209,6 +241,9 @@ pub(crate) fn withdrawal_reason(
     let archived = customer.archived_execution(broadcast.batch, &execution.journey);
     match broadcast.state() {
         BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled".into()),
+        _ if is_past_end_time(broadcast, now) => {
+            Some("withdrawn: the broadcast's end time has passed".into())
+        }
         BroadcastState::Dropped => Some(SkipReason::too_late()),
         _ if broadcast.closed => {
             Some("withdrawn: the broadcast had ended before the restore".into())
@@ -245,6 +280,13 @@ pub enum BroadcastStep {
     Finish,
     /// End the broadcast, because its deadline has passed.
     Drop,
+    /// Pause the broadcast and raise an alert, because it could not send for a day.
+    Stall,
+    /// End the broadcast, because the sender's end time has passed.
+    Expire {
+        /// Whether any email was sent.
+        has_sent: bool,
+    },
 }
 
 #[doc(hidden)] // the name in earlier releases
@@ -278,6 +320,7 @@ impl BroadcastStep {
             new.set_state(state);
             new.note.clear();
             new.needs_attention = false;
+            new.stalled = false;
         };
 
         let batch = match self {
@@ -321,15 +364,36 @@ impl BroadcastStep {
                 new.needs_attention = true;
                 control(BatchControl::Cancel)?
             }
+            BroadcastStep::Stall => {
+                enter(BroadcastState::Paused);
+                stall_reason(old).clone_into(&mut new.note);
+                new.needs_attention = true;
+                new.stalled = true;
+                control(BatchControl::Pause)?
+            }
+            BroadcastStep::Expire { has_sent } => {
+                enter(if has_sent { BroadcastState::Sent } else { BroadcastState::Dropped });
+                new.note = "its end time passed, so the remaining emails were not sent".to_owned();
+                new.needs_attention = !has_sent;
+                control(BatchControl::Cancel)?
+            }
         };
 
-        if matches!(self, BroadcastStep::Cancel | BroadcastStep::Finish | BroadcastStep::Drop) {
+        if !matches!(new.state(), BroadcastState::Sending | BroadcastState::Paused) {
             new.ended_at = Some(now.0);
         }
 
         let has_changed = new != *old || batch.iter().any(|batch| Some(batch) != running);
         let broadcast = Some(new);
         Ok(has_changed.then_some(BroadcastChange { broadcast, batch }))
+    }
+}
+
+fn stall_reason(broadcast: &CatalogBroadcast) -> &'static str {
+    if subject_test::awaits_sender(broadcast) {
+        "nobody has picked the subject for the remaining recipients"
+    } else {
+        "it could not send any email for a day"
     }
 }
 

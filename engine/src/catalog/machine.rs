@@ -11,6 +11,7 @@ mod transactional;
 
 use super::alerts::Alerts;
 use super::batches::Batches;
+use super::broadcast_limits::BroadcastLimits;
 use super::broadcasts::Broadcasts;
 use super::cluster::ClusterState;
 use super::consent::list_changes::ListJournal;
@@ -76,6 +77,8 @@ pub struct CatalogState {
     pub email_settings: Option<sojourn_proto::v1::EmailSettings>,
     /// The relays that carry some email instead of the one in `email_settings`.
     pub named_relays: NamedRelays,
+    /// The relays' daily limits for broadcasts.
+    pub broadcast_limits: BroadcastLimits,
     /// Caps and quiet hours.
     pub contact_policies: SavedTexts,
     /// Integrations that were set up from presets.

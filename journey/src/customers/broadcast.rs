@@ -2,6 +2,7 @@
 //! who is left out.
 
 mod archive;
+pub mod subject_test;
 
 pub use archive::{Archive, ArchivedRun};
 
@@ -31,7 +32,7 @@ pub const SHARED_ADDRESS_REASON: &str = "shares an address with another member";
 /// The reason for skipping a member whose address was not checked for duplicates, in a broadcast
 /// that goes to each address once.
 pub const CHANGED_RECIPIENT_REASON: &str = "merged or changed after the recipients were selected";
-/// How late an email may be.
+/// How long a broadcast may go without sending. Below feature level 12, how late an email may be.
 pub const MAX_SEND_DELAY: Span = Span::from_seconds(24 * 3_600);
 /// How long after their local send time a member can still be enrolled, since enrolling a large
 /// audience takes a while.
@@ -74,19 +75,7 @@ pub fn journey_text(
     topic: &str,
     is_local: bool,
 ) -> String {
-    let quoted = |text: &str| Value::String(text.to_owned()).to_json();
-    let mut lines = vec![
-        "journey: broadcast".to_owned(),
-        format!("title: {}", quoted(&format!("Broadcast {name}"))),
-        "reentry: { mode: never }".to_owned(),
-        format!("entry: [{{ on: {ENROLLED_SIGNAL_TYPE} }}]"),
-    ];
-    if !audience.is_empty() {
-        lines.push(format!("exit: [{{ leaves: {} }}]", quoted(audience)));
-    }
-    if !topic.is_empty() {
-        lines.push(format!("topic: {}", quoted(topic)));
-    }
+    let mut lines = journey_heading(name, audience, topic);
     if is_local {
         lines.push("variables: { send_at: { type: time, from: signal.data.send_at } }".to_owned());
     }
@@ -101,13 +90,39 @@ pub fn journey_text(
         "" => String::new(),
         text => format!(", subject: {}", quoted(text)),
     };
+    let email = email_action(template, &subject);
     lines.push(format!(
-        "  - stage: {SENDING_STAGE}\n    end: {SENDING_STAGE}\n    enter:\n      \
-         - email: {{ to: \"{{{{ customer.email }}}}\", template: {}{subject} }}\n",
-        quoted(template)
+        "  - stage: {SENDING_STAGE}\n    end: {SENDING_STAGE}\n    enter:\n      - {email}\n"
     ));
 
     lines.join("\n")
+}
+
+/// The lines that come before a generated journey's variables and stages.
+fn journey_heading(name: &str, audience: &str, topic: &str) -> Vec<String> {
+    let mut lines = vec![
+        "journey: broadcast".to_owned(),
+        format!("title: {}", quoted(&format!("Broadcast {name}"))),
+        "reentry: { mode: never }".to_owned(),
+        format!("entry: [{{ on: {ENROLLED_SIGNAL_TYPE} }}]"),
+    ];
+    if !audience.is_empty() {
+        lines.push(format!("exit: [{{ leaves: {} }}]", quoted(audience)));
+    }
+    if !topic.is_empty() {
+        lines.push(format!("topic: {}", quoted(topic)));
+    }
+    lines
+}
+
+/// The action that sends the email. Each of `more_keys` starts with a comma.
+fn email_action(template: &str, more_keys: &str) -> String {
+    let template = quoted(template);
+    format!("email: {{ to: \"{{{{ customer.email }}}}\", template: {template}{more_keys} }}")
+}
+
+fn quoted(text: &str) -> String {
+    Value::String(text.to_owned()).to_json()
 }
 
 /// Why a member gets no email, as far as their record shows.

@@ -139,6 +139,38 @@ pub fn compare(split: &Split, counts: &SplitTally) -> (Vec<GroupResult>, Option<
     (groups, winner)
 }
 
+/// The group with the highest rate, among groups of which none is a baseline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Leader {
+    /// Its position. Of several with the same rate, this is the first.
+    pub position: usize,
+    /// Whether another group has the same rate.
+    pub is_tied: bool,
+    /// Whether it is significantly ahead of every other group.
+    pub is_significant: bool,
+}
+
+/// Finds the group with the highest rate; `None` if no group has a success.
+pub fn leader(groups: &[GroupTally]) -> Option<Leader> {
+    let compare_rates = |a: &GroupTally, b: &GroupTally| {
+        (a.goals * b.customers.max(1)).cmp(&(b.goals * a.customers.max(1)))
+    };
+    let successful = groups.iter().enumerate().filter(|(_, group)| group.goals > 0);
+    let (position, best) = successful.min_by(|a, b| compare_rates(b.1, a.1))?;
+    let others = || groups.iter().enumerate().filter(|(other, _)| *other != position);
+
+    // Any two groups could have ended up in this comparison.
+    let pairs = groups.len() * (groups.len() - 1) / 2;
+    let is_behind = |other: &GroupTally| {
+        other.customers > 0 && difference(*best, *other, ALPHA / pairs as f64).significant
+    };
+    Some(Leader {
+        position,
+        is_tied: others().any(|(_, other)| compare_rates(best, other).is_eq()),
+        is_significant: others().all(|(_, other)| is_behind(other)),
+    })
+}
+
 /// Splits a version's counts by what counted as a success for those customers.
 fn counts_by_measure(
     compiled: &CompiledJourney,

@@ -1,5 +1,6 @@
 //! The flags that say what a broadcast sends, to whom and when.
 
+use super::subject_test::SubjectTestArgs;
 use crate::exit::CliError;
 use clap::builder::NonEmptyStringValueParser;
 use sojourn_proto::v1;
@@ -32,6 +33,8 @@ pub(super) struct BroadcastContentArgs {
     /// Subject to use instead of the email's
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     subject: Option<String>,
+    #[command(flatten)]
+    test: SubjectTestArgs,
     /// Add UTM tags to the email's web links
     #[arg(long)]
     utm_tags: bool,
@@ -47,6 +50,9 @@ pub(super) struct BroadcastContentArgs {
     /// Send at that time in each customer's own time zone
     #[arg(long, requires = "at")]
     local: bool,
+    /// Date and time in the workspace's zone after which the rest is not sent
+    #[arg(long, value_name = "TIME")]
+    send_until: Option<String>,
     /// Send only one email to members who share an address
     #[arg(long)]
     once_per_address: bool,
@@ -72,6 +78,12 @@ impl BroadcastContentArgs {
             content.local = self.local;
         }
 
+        let kept_test = content.subject_test.take().filter(|_| self.subject.is_none());
+        content.subject_test = self.test.apply_to(kept_test)?;
+        if content.subject_test.is_some() {
+            content.subject.clear();
+        }
+
         content.exclude.extend(self.exclude);
         content.exclude.sort();
         content.exclude.dedup();
@@ -79,6 +91,7 @@ impl BroadcastContentArgs {
             resend_of: self.resend_of.unwrap_or(content.resend_of),
             subject: self.subject.unwrap_or(content.subject),
             topic: self.topic.unwrap_or(content.topic),
+            send_until: self.send_until.unwrap_or(content.send_until),
             utm_tags: self.utm_tags || content.utm_tags,
             web_version: self.web_version || content.web_version,
             once_per_address: self.once_per_address || content.once_per_address,

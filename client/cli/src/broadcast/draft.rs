@@ -129,7 +129,12 @@ pub(super) async fn duplicate(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let original = fetch_content(client, &args.name).await?;
-    let content = v1::BroadcastContent { at: String::new(), local: false, ..original };
+    let content = v1::BroadcastContent {
+        at: String::new(),
+        local: false,
+        send_until: String::new(),
+        ..original
+    };
 
     if content.template.is_empty() && content.email.is_empty() {
         output.talk(format_args!("warning: {} has no email, or it was not kept", args.name));

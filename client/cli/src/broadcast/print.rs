@@ -1,5 +1,6 @@
 //! Prints broadcasts, as text or JSON.
 
+use super::subject_test;
 use crate::table::{Align, Table};
 use crate::{Output, json, show};
 use serde_json::{Value, json};
@@ -41,6 +42,8 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
         "subject": given(content.subject),
         "utm_tags": content.utm_tags,
         "web_version": content.web_version,
+        "send_until": given(content.send_until),
+        "subject_test": content.subject_test.as_ref().map(subject_test::settings_json),
     });
     if let (Value::Object(own), Value::Object(fields)) = (&mut own, fields) {
         own.extend(fields);
@@ -110,6 +113,8 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "untracked": broadcast.untracked,
         "web_version_url": Some(&web.url).filter(|url| !url.is_empty()),
         "web_version_taken_down": web.taken_down,
+        "continues_at": json::time_to_json(broadcast.continues_at),
+        "subject_test_result": broadcast.subject_test.as_ref().map(subject_test::result_json),
     });
     add_content_fields(own, broadcast.content.as_ref())
 }
@@ -133,7 +138,11 @@ pub(super) fn draft(draft: &v1::BroadcastDraft, output: &mut Output) {
     let mut rows = vec![("audience", recipients_text(&content))];
     rows.extend(content_rows(&content));
     rows.extend(content.web_version.then(|| ("web version", "on".to_owned())));
+    rows.extend(
+        content.subject_test.iter().map(|test| ("test", subject_test::describe_plan(test))),
+    );
     rows.push((if content.local { "local time" } else { "time" }, content.at));
+    rows.push(("send until", content.send_until));
     rows.push(("saved", format!("{} by {}", show::time(Some(draft.saved_at)), draft.actor)));
 
     let mut table = Table::new(&[("draft", Align::Left), (&draft.name, Align::Left)]);
@@ -182,6 +191,10 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     let ceiling = show::count(broadcast.at_most);
     row("state", state_name(broadcast));
     row("note", broadcast.note.clone());
+    if broadcast.continues_at.is_some() {
+        let time = show::time(broadcast.continues_at);
+        row("continues", format!("{time}, when the relay's daily limit allows"));
+    }
     row("audience", format!("{} (at most {ceiling})", recipients_text(&content)));
     for (name, value) in content_rows(&content) {
         row(name, value);
@@ -191,6 +204,9 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("local time", format!("{} (by default in {zone})", content.at));
     }
     row("start", show::time(Some(broadcast.starts_at)));
+    if broadcast.send_until.is_some() {
+        row("send until", show::time(broadcast.send_until));
+    }
     row("created by", broadcast.actor.clone());
     if broadcast.ended_at.is_some() {
         row("end", show::time(broadcast.ended_at));
@@ -222,6 +238,10 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     }
 
     output.data(table);
+    if let Some((test, result)) = content.subject_test.as_ref().zip(broadcast.subject_test.as_ref())
+    {
+        output.data(subject_test::result_text(test, result, broadcast.ended_at.is_some()));
+    }
 }
 
 pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {

@@ -111,6 +111,7 @@ pub(super) fn print(status: &EmailSetupStatus, output: &mut Output) {
             ("user", relay.user.clone()),
             ("carries", describe_relay_routing(relay, status.source())),
             ("return path", relay.return_path.clone()),
+            ("broadcasts", super::limit::describe(status, &relay.name)),
         ];
         rows.extend(
             relay.headers.iter().map(|one| ("header", format!("{}: {}", one.name, one.value))),

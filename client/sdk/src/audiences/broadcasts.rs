@@ -86,6 +86,12 @@ impl Client {
             let action = "give a broadcast its own email, subject or UTM tags";
             self.require_feature(Feature::BroadcastEmails, action).await?;
         }
+        if !content.send_until.is_empty() {
+            self.require_feature(Feature::LongBroadcasts, "give a broadcast an end time").await?;
+        }
+        if content.subject_test.is_some() {
+            self.require_feature(Feature::SubjectTests, "test a broadcast's subject").await?;
+        }
         if !content.tag.is_empty() {
             self.require_feature(Feature::Tags, "send to a tag").await?;
         }
@@ -105,6 +111,9 @@ impl Client {
         mut request: v1::RescheduleBroadcastRequest,
     ) -> Result<v1::Broadcast, Error> {
         request.workspace = self.workspace.to_string();
+        if !request.send_until().is_empty() {
+            self.require_feature(Feature::LongBroadcasts, "give a broadcast an end time").await?;
+        }
         self.call_patiently(rpc::audiences::RescheduleBroadcast, request).await
     }
 
@@ -145,6 +154,26 @@ impl Client {
             online,
         };
         self.call_patiently(rpc::audiences::SetBroadcastWebVersion, request).await
+    }
+
+    /// Ends a broadcast's subject test, and sends the rest the subject at this position, counted
+    /// from 0.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if it has no test in progress, or another subject has been picked.
+    pub async fn pick_broadcast_subject(
+        &self,
+        name: &str,
+        subject: u32,
+        actor: &str,
+    ) -> Result<v1::Broadcast, Error> {
+        let request = v1::PickBroadcastSubjectRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+            subject: Some(subject),
+        };
+        self.call_patiently(rpc::audiences::PickBroadcastSubject, request).await
     }
 
     /// Returns a broadcast and its counts.

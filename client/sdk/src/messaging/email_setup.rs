@@ -85,6 +85,25 @@ impl Client {
         self.call_patiently(rpc::emailsetup::DeleteRelay, request).await
     }
 
+    /// Sets a relay's daily limit for broadcasts, or removes it. `relay` is empty for the default
+    /// relay.
+    ///
+    /// # Errors
+    /// The limit is invalid, or there is no such named relay.
+    pub async fn put_broadcast_limit(
+        &self,
+        relay: &str,
+        limit: Option<v1::BroadcastLimit>,
+        actor: &str,
+    ) -> Result<v1::EmailSetupStatus, Error> {
+        let request = v1::PutBroadcastLimitRequest {
+            relay: relay.to_owned(),
+            limit,
+            actor: actor.to_owned(),
+        };
+        self.call_patiently(rpc::emailsetup::PutBroadcastLimit, request).await
+    }
+
     /// Sends a test email through a named relay that need not be saved, and returns its reply. An
     /// empty password stands for the saved one.
     ///

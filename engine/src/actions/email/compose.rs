@@ -18,6 +18,7 @@ use sojourn_email::address::{collapse_to_one_line, parse_mailbox};
 use sojourn_email::content::{RenderedContent, Sender};
 use sojourn_email::encoded_words::decode_words_from_source;
 use sojourn_email::template::{Library, Recipient, Source};
+use sojourn_journey::customers::broadcast::subject_test::SUBJECTS_KEY;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
@@ -118,6 +119,14 @@ impl EmailAction {
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Takes one of the subjects that a broadcast tests. `source` is that subject as it was written.
+    pub fn use_tested_subject(&mut self, position: usize, source: &str) {
+        if let Some(Value::List(subjects)) = self.with.remove(SUBJECTS_KEY) {
+            let rendered = subjects.get(position).map(Value::to_text);
+            self.subject = rendered.map(|subject| decode_words_from_source(&subject, source));
         }
     }
 

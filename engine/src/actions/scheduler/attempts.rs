@@ -143,6 +143,9 @@ impl Scheduler {
             context.outlet.queue(action.clone());
         }
         self.attempts.spawn(async move {
+            if runner.must_wait(&attempt) {
+                return (attempt, None);
+            }
             let made = AssertUnwindSafe(runner.make_attempt(&attempt, place)).catch_unwind();
             let result = tokio::select! {
                 biased;

@@ -6,23 +6,26 @@ use super::draft::Response;
 use crate::batch::mark::MarkSubject;
 use crate::batch::recipients::Recipients;
 use crate::batch::{members, once};
-use crate::catalog::broadcasts::{is_late, schedule};
+use crate::catalog::broadcasts::{is_late, schedule, subject_test};
 use crate::catalog::{View, WorkspaceView};
 use crate::messages;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::Exclusion;
+use sojourn_journey::customers::broadcast::subject_test::SUBJECT_FIELD;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, Enrolment};
 use sojourn_journey::customers::turn;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogBatch, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use sojourn_proto::v1::batch_operation::Enrol;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The answer if the record is frozen, merged or already enrolled. `entry` is the member's ID in
@@ -66,6 +69,20 @@ fn exclusion_reason(
         Some(why) => Some(why.skip_reason()),
         None => is_late(broadcast, schedule.due(customer), now).then(SkipReason::too_late),
     }
+}
+
+/// The fields of a member's entry signal, including the subject that they test.
+fn entry_data(
+    enrol: &Enrol,
+    broadcast: Option<&CatalogBroadcast>,
+    customer: &Customer,
+) -> BTreeMap<String, Value> {
+    let mut data = members::shared_data(enrol);
+    let tested = broadcast.and_then(|one| subject_test::tested_subject(one, &customer.key));
+    if let Some(position) = tested.and_then(|position| i64::try_from(position).ok()) {
+        data.insert(SUBJECT_FIELD.to_owned(), Value::Int(position));
+    }
+    data
 }
 
 impl AwakeCustomer {
@@ -131,7 +148,7 @@ impl AwakeCustomer {
         let space = view.workspace_or_empty(&self.state.customer_key.workspace);
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
-        let data = members::shared_data(enrol);
+        let data = entry_data(enrol, broadcast.map(Arc::as_ref), &record.customer);
         let enrolment = Enrolment {
             audience: &enrol.audience,
             journey: &enrol.journey,

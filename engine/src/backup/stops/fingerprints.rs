@@ -6,6 +6,7 @@
 //! Its `restore_name` must stay, because waiting decisions are stored under it.
 
 use crate::access::ALL_WORKSPACES;
+use crate::catalog::broadcast_limits::DailyLimit;
 use crate::catalog::retention::LATEST_RUN_SETTING;
 use crate::catalog::{CatalogState, SavedTexts, Titles};
 use crate::secrets::stored::StoredSecrets;
@@ -45,6 +46,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         alerts,
         email_settings,
         named_relays,
+        broadcast_limits,
         access,
         drafts,
         paths_drafts,
@@ -119,7 +121,8 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         }
         DefinitionKind::Secret => secrets.all().map(fingerprint_secret).collect(),
         DefinitionKind::EmailSettings => {
-            email_settings.iter().map(fingerprint_cluster_setting).collect()
+            let limits = broadcast_limits.all().map(fingerprint_broadcast_limit);
+            email_settings.iter().map(fingerprint_cluster_setting).chain(limits).collect()
         }
         DefinitionKind::NamedRelay => named_relays.all().map(fingerprint_named_relay).collect(),
         // People and tokens are not definitions. They are counted in `super::access`.
@@ -234,6 +237,11 @@ fn fingerprint_hook(saved: &stored::CatalogHook, secrets: &StoredSecrets) -> Fin
 /// when it is encrypted again.
 fn fingerprint_secret(secret: &stored::CatalogSecret) -> Fingerprint {
     fingerprint(&secret.workspace, &secret.name, &[&secret.at.to_le_bytes()])
+}
+
+fn fingerprint_broadcast_limit(limit: &DailyLimit) -> Fingerprint {
+    let name = format!("broadcast limit {}", limit.relay());
+    fingerprint(ALL_WORKSPACES, name.trim_end(), &[&limit.settings().encode_to_vec()])
 }
 
 fn fingerprint_named_relay(relay: &v1::NamedRelay) -> Fingerprint {

@@ -84,6 +84,39 @@ fn emails_miss_their_deadline_a_day_after_the_due_time_or_last_resume() {
 }
 
 #[test]
+fn a_broadcast_that_records_its_progress_is_paused_instead_of_dropping_emails() {
+    let mut state = catalog_with_broadcast();
+    let sending = CatalogBroadcast { progress_at: Some(70 * HOUR), ..news_broadcast(&state) };
+    assert!(!is_stalled(&sending, Time(94 * HOUR)));
+    assert!(is_stalled(&sending, Time(95 * HOUR)));
+    assert_eq!(withdrawn_at(&sending, 500), None);
+
+    state.broadcasts.put(sending);
+    apply_step(&mut state, BroadcastStep::Stall, 95);
+    let paused = news_broadcast(&state);
+    assert_eq!(paused.state(), BroadcastState::Paused);
+    assert!(paused.needs_attention && paused.ended_at.is_none());
+
+    apply_step(&mut state, BroadcastStep::Resume(None), 200);
+    let resumed = news_broadcast(&state);
+    assert!(!resumed.needs_attention && !is_stalled(&resumed, Time(224 * HOUR)));
+}
+
+#[test]
+fn nothing_is_sent_after_the_end_time() {
+    let mut state = catalog_with_broadcast();
+    let limited = CatalogBroadcast { send_until: Some(5 * HOUR), ..news_broadcast(&state) };
+    assert_eq!(withdrawn_at(&limited, 5), None);
+    assert!(withdrawn_at(&limited, 6).is_some());
+
+    state.broadcasts.put(limited);
+    apply_step(&mut state, BroadcastStep::Expire { has_sent: true }, 6);
+    let ended = news_broadcast(&state);
+    assert_eq!((ended.state(), ended.needs_attention), (BroadcastState::Sent, false));
+    assert!(withdrawn_at(&ended, 6).is_some());
+}
+
+#[test]
 fn only_the_oldest_finished_broadcast_loses_its_email_when_the_emails_exceed_the_limit() {
     let mut state = CatalogState::default();
     let email = "x".repeat(email::MAX_RETAINED_EMAIL_BYTES_PER_WORKSPACE / 2);

@@ -135,6 +135,7 @@ impl CatalogState {
             | Change::Secret(_)
             | Change::EmailSettings(_)
             | Change::NamedRelay(_)
+            | Change::BroadcastLimit(_)
             | Change::Access(_) => return Vec::new(),
             // These are not definitions.
             Change::Bootstrap(_)
@@ -154,6 +155,7 @@ impl CatalogState {
             | Change::QuotaUsage(_)
             | Change::ReserveEntry(_)
             | Change::ReserveEntries(_)
+            | Change::BroadcastLimitUse(_)
             | Change::Sending(_)
             | Change::MessageJourney(_)
             | Change::Batch(_)

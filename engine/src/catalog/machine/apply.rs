@@ -113,6 +113,8 @@ impl CatalogState {
             }
             Change::EmailSettings(c) => self.change_email_settings(at, actor, c),
             Change::NamedRelay(c) => self.change_named_relay(at, actor, c),
+            Change::BroadcastLimit(c) => self.change_broadcast_limit(at, c),
+            Change::BroadcastLimitUse(c) => self.use_broadcast_limit(&c),
             Change::View(c) => self.change_view(index, at, actor, c)?,
             Change::Titles(c) => {
                 self.titles.apply_change(c);
@@ -346,10 +348,27 @@ impl CatalogState {
         actor: String,
         change: stored::NamedRelayChange,
     ) -> CatalogPositionChange {
+        if change.save.is_none() {
+            self.broadcast_limits.save_or_delete(change.name.clone(), None, Time(at));
+        }
         self.named_relays.save_or_delete(change.name, change.save);
         if let Some(password) = change.password {
             self.secrets.apply_change(at, actor, password);
         }
+        Keep
+    }
+
+    fn change_broadcast_limit(
+        &mut self,
+        at: i64,
+        change: stored::BroadcastLimitChange,
+    ) -> CatalogPositionChange {
+        self.broadcast_limits.save_or_delete(change.relay, change.save, Time(at));
+        Keep
+    }
+
+    fn use_broadcast_limit(&mut self, change: &stored::BroadcastLimitUse) -> CatalogPositionChange {
+        self.broadcast_limits.record_use(change);
         Keep
     }
 

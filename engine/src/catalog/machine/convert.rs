@@ -1,9 +1,9 @@
 //! Converts the catalog's state to and from its stored form.
 
 use super::{
-    AccessState, Alerts, Batches, Broadcasts, CatalogParts, CatalogState, ClusterState, EntryCaps,
-    EventStreams, HookData, Hooks, NamedRelays, PathDefinitions, SavedTexts, SavedViews,
-    SendingPauses, StoredSecrets, SuppressionFeed, Titles, Workspaces,
+    AccessState, Alerts, Batches, BroadcastLimits, Broadcasts, CatalogParts, CatalogState,
+    ClusterState, EntryCaps, EventStreams, HookData, Hooks, NamedRelays, PathDefinitions,
+    SavedTexts, SavedViews, SendingPauses, StoredSecrets, SuppressionFeed, Titles, Workspaces,
 };
 use sojourn_proto::stored;
 use std::sync::Arc;
@@ -51,6 +51,7 @@ impl CatalogState {
             pictures: self.pictures.to_stored(),
             email_settings: self.email_settings.clone(),
             named_relays: self.named_relays.all().cloned().collect(),
+            broadcast_limits: self.broadcast_limits.to_stored(),
             templates: self.templates.to_stored(),
             hooks: self.hooks.to_stored(),
             hook_data: self.hook_data.to_stored(),
@@ -123,6 +124,7 @@ impl CatalogState {
             pictures: SavedTexts::from_stored(from.pictures),
             email_settings: from.email_settings,
             named_relays: NamedRelays::from_stored(from.named_relays),
+            broadcast_limits: BroadcastLimits::from_stored(from.broadcast_limits),
             templates: SavedTexts::from_stored(from.templates),
             meanings: SavedTexts::from_stored(from.meanings),
             contact_policies: SavedTexts::from_stored(from.contact_policies),

@@ -1,6 +1,7 @@
 //! The EmailSetup service, which saves the cluster's relays, sender, public URL and tracking in the
 //! catalog.
 
+mod broadcast_limits;
 mod login;
 mod named_relays;
 mod register;

@@ -13,6 +13,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         SendTest => EmailSetupService::send_test, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
         PutRelay => EmailSetupService::put_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
         DeleteRelay => EmailSetupService::delete_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
+        PutBroadcastLimit => EmailSetupService::put_broadcast_limit, CatalogOwner, ClusterAccess, needs LongBroadcasts, limit MAX_SMALL_MESSAGE_BYTES;
         TestRelay => EmailSetupService::test_relay, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -18,6 +18,7 @@ pub(super) fn stopped_broadcast_counts(
     let counts = state.broadcasts.in_workspace(workspace).filter(|b| b.needs_attention).filter_map(
         |broadcast| {
             let kind = match broadcast.ended_at {
+                None if broadcast.stalled => AlertKind::Late,
                 None => AlertKind::Ceiling,
                 Some(at) if now < Time(at).plus(DROP_ALERT_DURATION) => AlertKind::Late,
                 Some(_) => return None,

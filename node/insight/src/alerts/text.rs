@@ -5,7 +5,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
-use sojourn_proto::v1::{Alert, AlertKind};
+use sojourn_proto::v1::{Alert, AlertKind, BroadcastState};
 
 /// The kind's name in commands, metrics and notifications.
 pub(crate) fn kind_name(kind: AlertKind) -> String {
@@ -22,6 +22,31 @@ fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
          even if they still have no address."
     );
     (format!("Opt-outs from {hook} have no address"), description)
+}
+
+fn describe_late_broadcast(state: &CatalogState, workspace: &str, name: &str) -> (String, String) {
+    let paused = format!("Broadcast {name} was paused");
+    let dropped = format!("Broadcast {name} was dropped");
+    match state.broadcasts.get(workspace, name).filter(|one| one.progress_at.is_some()) {
+        Some(one) if one.stalled => (
+            paused,
+            format!(
+                "Its remaining emails are waiting, because {}. Check it with `sojourn broadcast \
+                 show {name}`, then resume or cancel it.",
+                one.note
+            ),
+        ),
+        Some(one) if one.state() == BroadcastState::Dropped => {
+            (dropped, "Its end time passed before any email was sent.".to_owned())
+        }
+        Some(_) => (paused, "It had sent no email for a day.".to_owned()),
+        None => (
+            dropped,
+            "Some or all of its emails were more than 24 hours late, as after an outage, and were \
+             not sent."
+                .to_owned(),
+        ),
+    }
 }
 
 /// Fills in the title and description.
@@ -100,10 +125,7 @@ pub(crate) fn with_title_and_description(
                 _ => "Its list of members was too long, or could not be made.".to_owned(),
             },
         ),
-        AlertKind::Late if !broadcast.is_empty() => (
-            format!("Broadcast {broadcast} was dropped"),
-            "Some or all of its emails were more than 24 hours late, as after an outage, and were not sent.".to_owned(),
-        ),
+        AlertKind::Late if !broadcast.is_empty() => describe_late_broadcast(state, workspace, broadcast),
         AlertKind::Ceiling => (
             format!("{subject} has reached its daily entry limit"),
             format!(

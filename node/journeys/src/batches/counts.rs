@@ -54,6 +54,7 @@ fn request_key(wanted: &CountMembers) -> Vec<u8> {
     if let Some(broadcast) = &mut wanted.broadcast {
         broadcast.created_at = 0;
         broadcast.starts_at = 0;
+        broadcast.progress_at = None;
     }
     wanted.encode_to_vec()
 }

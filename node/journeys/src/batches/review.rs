@@ -9,7 +9,7 @@ use sojourn_email::template::Library;
 use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::batch::recipients::{RecipientVerdict, Recipients};
 use sojourn_engine::batch::{members, once};
-use sojourn_engine::catalog::broadcasts::{schedule, send_deadline};
+use sojourn_engine::catalog::broadcasts::{is_past_end_time, schedule, send_deadline};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::owner::Shard;
@@ -247,13 +247,9 @@ impl<'a> BroadcastReview<'a> {
             Err(Refusal::new(why.code(), why.reason()))
         } else {
             let deadline = Some(send_deadline(self.record, due));
-            // The last stage sends the email.
-            let start = ExecutionStart {
-                version: 1,
-                instance: None,
-                run: 1,
-                stage: self.journey.stages.len() - 1,
-            };
+            // Skip the stage that waits for the local time.
+            let stage = usize::from(self.content.local);
+            let start = ExecutionStart { version: 1, instance: None, run: 1, stage };
             let member = Forecast { at, deadline, ..*member };
             let data = BTreeMap::new();
             let enrolment = Enrolment {
@@ -267,6 +263,14 @@ impl<'a> BroadcastReview<'a> {
             let email = member.predict_messages(&self.journey, started.as_ref())?.pop();
             email.unwrap_or_else(|| Err(Exclusion::NoAddress.into()))
         };
+
+        let prediction = prediction.and_then(|leaves| {
+            if is_past_end_time(self.record, leaves) {
+                Err(Refusal::new("end_time", "the email would be due after the end time"))
+            } else {
+                Ok(leaves)
+            }
+        });
 
         match &prediction {
             Ok(leaves) => self.add_delivery_notes(customer, *leaves > at, answer),

@@ -1,7 +1,7 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
-use super::duration::expected_duration;
-use super::{email, find, read, resend};
+use super::duration::expected_finish;
+use super::{email, find, read, resend, subject_test};
 use crate::batches::change::{rate_or_default, require_accepting_work};
 use crate::batches::estimate::count_or_estimate_reach;
 use crate::batches::read::committed_catalog;
@@ -13,9 +13,11 @@ use sojourn_email::content_checks::content_warnings;
 use sojourn_email::template::is_layout;
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::BroadcastStep;
+use sojourn_engine::catalog::broadcasts::{BroadcastStep, is_past_end_time};
 use sojourn_engine::clock;
+use sojourn_journey::customers::broadcast::subject_test::SUBJECTS_KEY;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::problem::{Code as ProblemCode, Severity};
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
@@ -25,6 +27,7 @@ use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::stored::{BroadcastChange, CatalogBroadcast, catalog_change::Change};
 use sojourn_proto::v1;
+use std::collections::BTreeSet;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
@@ -128,28 +131,14 @@ async fn validate_and_build_record(
     let schedule = Schedule::new(&content.at, content.local, zone, now)
         .map_err(|why| invalid_field("content.at", why))?;
 
-    let v1::BroadcastContent { audience, subject, topic, local, .. } = content;
-    let template = match content.template.as_str() {
-        "" => broadcast::own_email_name(name),
-        saved => saved.to_owned(),
-    };
-    let text = broadcast::journey_text(name, audience, &template, subject, topic, *local);
-    let journeys = JourneysService::from(api.api.clone());
-    let checked = journeys.compile_text(space, text.clone()).await?.map_err(|problems| {
-        let is_subject = problems.iter().any(|problem| problem.path.ends_with(".subject"));
-        let errors = problems.into_iter().filter(|problem| problem.severity != Severity::Warning);
-        let messages = Vec::from_iter(errors.map(|problem| problem.message));
-        invalid_field(if is_subject { "content.subject" } else { "content" }, messages.join("; "))
-    })?;
+    subject_test::validate(content)?;
+    let send_until = end_time(content, zone, schedule.starts_at)?;
 
-    // Only the email is the user's choice, and it need not be a saved template.
-    let warnings = checked
-        .warnings
-        .into_iter()
-        .filter(|w| w.path.contains(".enter") && w.code != Some(ProblemCode::MissingTemplate));
-    let mut warnings = Vec::from_iter(warnings.map(|warning| warning.message));
+    let (text, mut warnings) = generate_journey(api, space, name, content).await?;
+    let tested = content.subject_test.iter().flat_map(|test| &test.subjects);
+    let subjects = Vec::from_iter(tested.chain([&content.subject]).map(String::as_str));
     warnings.extend(resend_warning);
-    warnings.extend(content_warnings(&[subject.as_str()], ""));
+    warnings.extend(content_warnings(&subjects, ""));
     warnings.extend(email::subject_override_warning(api, space, content));
     warnings.extend(tracking::broadcast_audience_warnings(api, space, content));
 
@@ -161,11 +150,81 @@ async fn validate_and_build_record(
         starts_at: schedule.starts_at.0,
         time_zone: zone.to_owned(),
         journey_text: text,
+        progress_at: api.catalog.level().has(Feature::LongBroadcasts).then_some(now.0),
+        send_until: send_until.map(|end| end.0),
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
     email::validate_inline_email(state, &record).await?;
     Ok((record, warnings))
+}
+
+/// The time after which a broadcast sends nothing, if it has one.
+fn end_time(
+    content: &v1::BroadcastContent,
+    zone: &str,
+    starts_at: Time,
+) -> Result<Option<Time>, Status> {
+    if content.send_until.is_empty() {
+        return Ok(None);
+    }
+    let invalid = |why: String| invalid_field("content.send_until", why);
+    let end = Schedule::new(&content.send_until, false, zone, clock::wall()).map_err(invalid)?;
+
+    let wait = content.subject_test.as_ref().map_or(Span(0), subject_test::automatic_wait);
+    if end.starts_at <= starts_at {
+        Err(invalid("the end time must be after the start".to_owned()))
+    } else if end.starts_at <= starts_at.plus(wait) {
+        Err(invalid("the end time must be after the subject test has ended".to_owned()))
+    } else {
+        Ok(Some(end.starts_at))
+    }
+}
+
+/// The text of a broadcast's journey, and the warnings about its email.
+async fn generate_journey(
+    api: &BatchesService,
+    space: &str,
+    name: &str,
+    content: &v1::BroadcastContent,
+) -> Result<(String, Vec<String>), Status> {
+    let v1::BroadcastContent { audience, subject, topic, local, .. } = content;
+    let template = match content.template.as_str() {
+        "" => broadcast::own_email_name(name),
+        saved => saved.to_owned(),
+    };
+    let text = match &content.subject_test {
+        Some(test) => {
+            broadcast::subject_test::journey_text(name, audience, &template, &test.subjects, topic)
+        }
+        None => broadcast::journey_text(name, audience, &template, subject, topic, *local),
+    };
+
+    let journeys = JourneysService::from(api.api.clone());
+    let checked = journeys.compile_text(space, text.clone()).await?.map_err(|problems| {
+        let field = if problems.iter().any(|problem| problem.path.contains(SUBJECTS_KEY)) {
+            "content.subject_test.subjects"
+        } else if problems.iter().any(|problem| problem.path.ends_with(".subject")) {
+            "content.subject"
+        } else {
+            "content"
+        };
+        let errors = problems.into_iter().filter(|problem| problem.severity != Severity::Warning);
+        invalid_field(field, without_repeats(errors.map(|problem| problem.message)).join("; "))
+    })?;
+
+    // Only the email is the user's choice, and it need not be a saved template.
+    let warnings = checked
+        .warnings
+        .into_iter()
+        .filter(|w| w.path.contains(".enter") && w.code != Some(ProblemCode::MissingTemplate));
+    Ok((text, without_repeats(warnings.map(|warning| warning.message))))
+}
+
+/// A subject test has the same email in several stages, and so the same problems.
+fn without_repeats(messages: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    messages.filter(|message| seen.insert(message.clone())).collect()
 }
 
 /// The catalog's owner may run an earlier version, which would ignore the email's options.
@@ -200,7 +259,7 @@ pub(super) async fn preview(
     let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
-    let (record, warnings) =
+    let (record, mut warnings) =
         validate_and_build_record(api, call, &state, space, "preview", &content).await?;
     let entry_rate = rate_or_default(request.rate)?;
     let mut wanted = reach::broadcast_request(&state, &record)?;
@@ -208,18 +267,28 @@ pub(super) async fn preview(
 
     let starts_at = record.starts_at;
     let time_zone = record.time_zone.clone();
-    let sample = Box::pin(email::render_sample(api.api.clone(), record)).await?;
+    let sample = Box::pin(email::render_sample(api.api.clone(), record.clone())).await?;
     let (reach, estimate) = count_or_estimate_reach(api, call, wanted).await?;
-    let duration = match &reach {
-        // With local times, the recipients' time zones decide when sending ends.
-        Some(reach) if !content.local => expected_duration(api, space, reach, entry_rate),
-        _ => None,
+    let finish = match &reach {
+        Some(reach) => expected_finish(api, call, (&*state, &record), reach, entry_rate).await?,
+        None => None,
     };
+
+    if let Some(test) = &content.subject_test {
+        let reached = reach.as_ref().map(|reach| reach.reached);
+        warnings.extend(subject_test::warnings(api, space, test, (sample.email.as_ref(), reached)));
+    }
+    if finish.iter().any(|finish| is_past_end_time(&record, finish.last_email_at)) {
+        let warning = "sending may last beyond the end time, and the rest would not be sent";
+        warnings.push(warning.to_owned());
+    }
     Ok(v1::PreviewBroadcastResponse {
         sample: Some(sample),
         untracked: !tracking::is_email_tracking_enabled(api, space),
         tracks_only_agreed: tracking::tracks_only_agreed(api, space),
-        duration,
+        duration: finish.as_ref().and_then(|finish| finish.duration),
+        last_email_at: finish.as_ref().map(|finish| finish.last_email_at.0),
+        daily_limit: finish.and_then(|finish| finish.daily_limit).unwrap_or(0),
         reach,
         estimate,
         starts_at,
@@ -279,6 +348,7 @@ async fn create(
         ..record
     };
 
+    subject_test::require_tracking(api, space, &content)?;
     require_accepting_work(api)?;
     let wanted = reach::broadcast_request(state, &record)?;
     reach::check_recipient_limit(api, call, wanted, request.at_most).await?;
@@ -317,6 +387,18 @@ fn check_broadcast_limits(state: &CatalogState, space: &str) -> Result<(), Strin
     Ok(())
 }
 
+/// See [`check_preview`].
+pub(super) async fn check_reschedule(
+    api: &BatchesService,
+    _: &CallContext,
+    request: &v1::RescheduleBroadcastRequest,
+) -> Result<(), Status> {
+    match request.send_until() {
+        "" => Ok(()),
+        _ => api.require_feature(Feature::LongBroadcasts),
+    }
+}
+
 pub(super) async fn reschedule(
     api: &BatchesService,
     call: &CallContext,
@@ -333,10 +415,14 @@ pub(super) async fn reschedule(
     require_accepting_work(api)?;
 
     let state = committed_catalog(api, call).await?;
-    let with_new_time = |old: &CatalogBroadcast| v1::BroadcastContent {
-        at: request.at.clone(),
-        local: request.local,
-        ..old.content.clone().unwrap_or_default()
+    let with_new_time = |old: &CatalogBroadcast| {
+        let old = old.content.clone().unwrap_or_default();
+        v1::BroadcastContent {
+            at: request.at.clone(),
+            local: request.local,
+            send_until: request.send_until.as_ref().unwrap_or(&old.send_until).clone(),
+            ..old
+        }
     };
     let content = with_new_time(find(&state, space, name)?);
     let (new, _) = validate_and_build_record(api, call, &state, space, name, &content).await?;
@@ -347,6 +433,7 @@ pub(super) async fn reschedule(
             broadcast: Some(CatalogBroadcast {
                 content: Some(with_new_time(old)),
                 starts_at: new.starts_at,
+                send_until: new.send_until,
                 time_zone: new.time_zone.clone(),
                 journey_text: new.journey_text.clone(),
                 ..CatalogBroadcast::clone(old)

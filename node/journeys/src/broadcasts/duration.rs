@@ -1,13 +1,24 @@
 //! Predicts how long a broadcast takes to send. Each node sends the emails of the shards that it
-//! owns, so the slowest node decides.
+//! owns, so the slowest node decides, unless the relay's daily limit or a subject test takes longer.
 
+use super::{read, subject_test};
+use crate::batches::BatchesService;
 use sojourn_cluster::NodeId;
 use sojourn_engine::actions::email::Relay;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcast_limits::DailyLimit;
+use sojourn_engine::catalog::broadcasts::schedule;
+use sojourn_engine::catalog::broadcasts::subject_test::settings;
+use sojourn_engine::clock;
 use sojourn_journey::customers::contact::class::MessageClass;
+use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::membership::topology::Owner;
+use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+use tonic::Status;
 
 /// A node's part in a broadcast.
 struct SendingNode {
@@ -17,9 +28,83 @@ struct SendingNode {
     measured_rate: Option<f64>,
 }
 
+/// When a broadcast is expected to end.
+pub(super) struct Finish {
+    pub last_email_at: Time,
+    /// Absent with local times, because the recipients' time zones decide.
+    pub duration: Option<v1::SendingDuration>,
+    /// The relay's daily limit, if the broadcast has to wait for it.
+    pub daily_limit: Option<u32>,
+}
+
 /// `entry_rate` is the number of members who enter the broadcast per second. Returns `None` if
 /// nothing would be sent.
-pub(super) fn expected_duration(
+pub(super) async fn expected_finish(
+    api: &BatchesService,
+    call: &CallContext,
+    (state, record): (&CatalogState, &CatalogBroadcast),
+    reach: &v1::AudienceReach,
+    entry_rate: u32,
+) -> Result<Option<Finish>, Status> {
+    let Some(sending) = duration_without_waiting(api, &record.workspace, reach, entry_rate) else {
+        return Ok(None);
+    };
+    let start = Time(record.starts_at);
+    let wait = settings(record).map_or(Span(0), subject_test::automatic_wait);
+    let seconds = Span::from_seconds(i64::from(u32::try_from(sending.seconds).unwrap_or(u32::MAX)));
+    let unlimited = start.plus(wait).plus(seconds).max(schedule(record).latest_due_time());
+
+    let mut finish = Finish { last_email_at: unlimited, duration: None, daily_limit: None };
+    if let Some(limit) = api.actions.broadcast_limit(state, &record.workspace) {
+        let ahead = emails_ahead(api, call, state, limit).await?;
+        let percent = settings(record).map_or(0, |test| test.percent);
+        let tested = reach.reached * u64::from(percent) / 100;
+
+        let mut forecast = limit.clone();
+        let clear = forecast.simulate_sending(ahead, clock::wall());
+        let test_sent = forecast.simulate_sending(tested, clear.max(start));
+        let last = forecast.simulate_sending(reach.reached - tested, test_sent.plus(wait));
+        if last > unlimited {
+            finish.last_email_at = last;
+            finish.daily_limit = Some(limit.current(start));
+        }
+    }
+
+    if record.content.iter().all(|content| !content.local) {
+        let seconds = finish.last_email_at.since(start).seconds().ceil() as u64;
+        let at_least = sending.at_least && finish.daily_limit.is_none();
+        finish.duration = Some(v1::SendingDuration { seconds, at_least });
+    }
+    Ok(Some(finish))
+}
+
+/// The waiting emails of the broadcasts that are already being sent under a limit.
+async fn emails_ahead(
+    api: &BatchesService,
+    call: &CallContext,
+    state: &CatalogState,
+    limit: &DailyLimit,
+) -> Result<u64, Status> {
+    let shares_limit = |other: &CatalogBroadcast| {
+        let theirs = api.actions.broadcast_limit(state, &other.workspace);
+        theirs.is_some_and(|theirs| theirs.relay() == limit.relay())
+    };
+    let mut sending = Vec::new();
+    for other in state.broadcasts.all() {
+        if other.state() == v1::BroadcastState::Sending && other.batch != 0 && shares_limit(other) {
+            sending.push(other.clone());
+        }
+    }
+
+    let mut waiting = 0;
+    for other in sending {
+        let shown = Box::pin(read::with_counts(api, call, state, &other)).await?;
+        waiting += shown.counts.unwrap_or_default().waiting;
+    }
+    Ok(waiting)
+}
+
+fn duration_without_waiting(
     api: &ApiContext,
     workspace: &str,
     reach: &v1::AudienceReach,

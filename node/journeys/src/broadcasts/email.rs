@@ -11,6 +11,7 @@ use sojourn_email::template::{
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::email::template_name;
+use sojourn_engine::catalog::broadcasts::subject_test::main_subject;
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_journey::customers::customer::Customer;
@@ -38,6 +39,12 @@ pub(super) fn check_feature_support_and_limits(
     }
     if content.web_version {
         api.require_feature(Feature::WebVersions)?;
+    }
+    if !content.send_until.is_empty() {
+        api.require_feature(Feature::LongBroadcasts)?;
+    }
+    if content.subject_test.is_some() {
+        api.require_feature(Feature::SubjectTests)?;
     }
     if !content.email.is_empty() && !content.template.is_empty() {
         return Err(invalid_field("content.email", "expected either an email or a template"));
@@ -86,7 +93,7 @@ pub(super) fn subject_override_warning(
 ) -> Option<String> {
     let library = api.actions.templates(space);
     let languages = library.with_variants(&content.template).count();
-    (languages > 1 && !content.subject.is_empty())
+    (languages > 1 && (!content.subject.is_empty() || content.subject_test.is_some()))
         .then(|| format!("the email has {languages} languages, and all of them get this subject"))
 }
 
@@ -127,10 +134,9 @@ fn render_variant_sample(
     let relay = api.actions.relay_for(space);
     let mut sample = preview::render(relay.as_deref(), library, variant, None, to, BTreeMap::new());
 
-    if let Some((email, content)) = sample.email.as_mut().zip(record.content.as_ref())
-        && !content.subject.is_empty()
-    {
-        email.subject.clone_from(&content.subject);
+    let subject = main_subject(record);
+    if let Some(email) = sample.email.as_mut().filter(|_| !subject.is_empty()) {
+        subject.clone_into(&mut email.subject);
     }
     sample
 }

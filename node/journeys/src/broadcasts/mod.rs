@@ -11,6 +11,7 @@ mod progress;
 mod read;
 mod register;
 mod resend;
+mod subject_test;
 mod web_version;
 
 pub(crate) use register::register;

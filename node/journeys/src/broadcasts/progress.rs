@@ -3,9 +3,15 @@
 use sojourn_engine::convert::reason::skip_reason_from_proto;
 use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
 use sojourn_journey::data::reason::SkipCode;
-use sojourn_journey::reports::tally::{MessageTally, Tally};
+use sojourn_journey::reports::tally::{JourneyTally, MessageTally, Tally};
 use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
+
+/// The counters of a broadcast's journey.
+pub(super) fn journey_tally(broadcast: &CatalogBroadcast, tally: &Tally) -> JourneyTally {
+    let key = (broadcast.workspace.clone(), journey_name(&broadcast.name), 1);
+    tally.0.get(&key).cloned().unwrap_or_default()
+}
 
 /// How far a broadcast has got.
 pub(super) struct BroadcastProgress {
@@ -24,8 +30,7 @@ impl BroadcastProgress {
         batch: Option<&v1::Batch>,
         tally: &Tally,
     ) -> BroadcastProgress {
-        let key = (broadcast.workspace.clone(), journey_name(&broadcast.name), 1);
-        let journey = tally.0.get(&key).cloned().unwrap_or_default();
+        let journey = journey_tally(broadcast, tally);
         let mut emails = MessageTally::default();
         for counts in journey.messages.values() {
             emails.merge(counts);

@@ -1,7 +1,7 @@
 //! Reads broadcasts with their progress, on the catalog's owner.
 
-use super::find;
 use super::progress::BroadcastProgress;
+use super::{find, subject_test};
 use crate::batches::BatchesService;
 use crate::batches::read::{self as batches, committed_catalog};
 use crate::journeys::figures;
@@ -32,6 +32,9 @@ async fn to_proto(
     let were_all_untracked = counts.sent > 0 && counts.sent_untracked == counts.sent;
     let started_untracked = crate::tracking::broadcast_started_without_tracking(state, broadcast);
     let untracked = counts.opened == 0 && (were_all_untracked || started_untracked);
+    let continues_at = (api.actions.broadcast_limit(state, &broadcast.workspace))
+        .filter(|_| broadcast.state() == BroadcastState::Sending && counts.waiting > 0)
+        .and_then(|limit| limit.continues_at(clock::wall()));
     let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
     let (state, note) = match (broadcast.state(), &batch) {
         (BroadcastState::Sending, None) if is_scheduled => {
@@ -58,6 +61,9 @@ async fn to_proto(
         untracked,
         sent_emails: Vec::new(),
         web_version: super::web_version::to_proto(api, broadcast),
+        send_until: broadcast.send_until,
+        subject_test: subject_test::result(broadcast, tally),
+        continues_at: continues_at.map(|at| at.0),
         missing_shards: missing_shards.to_vec(),
     }
 }

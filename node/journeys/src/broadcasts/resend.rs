@@ -1,8 +1,9 @@
 //! Completes and checks a broadcast that resends another to those who did not open it.
 
-use super::{find, read};
+use super::{find, read, subject_test};
 use crate::batches::BatchesService;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::subject_test::main_subject;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::BroadcastContent;
@@ -17,8 +18,8 @@ pub(super) fn content_with_defaults(
 ) -> Result<BroadcastContent, Status> {
     let mut content = given.cloned().unwrap_or_default();
     if !content.resend_of.is_empty() {
-        let mut original =
-            find(state, space, &content.resend_of)?.content.clone().unwrap_or_default();
+        let record = find(state, space, &content.resend_of)?;
+        let mut original = record.content.clone().unwrap_or_default();
         if content.audience.is_empty() && content.tag.is_empty() && !content.everyone {
             content.tag = original.tag;
             content.audience = original.audience;
@@ -38,8 +39,8 @@ pub(super) fn content_with_defaults(
             content.email = original.email;
             content.utm_tags |= original.utm_tags;
             content.web_version |= original.web_version;
-            if content.subject.is_empty() {
-                content.subject = original.subject;
+            if content.subject.is_empty() && content.subject_test.is_none() {
+                main_subject(record).clone_into(&mut content.subject);
             }
         }
         if content.topic.is_empty() {
@@ -47,6 +48,7 @@ pub(super) fn content_with_defaults(
         }
     }
 
+    content.subject_test.iter_mut().for_each(subject_test::fill_in_defaults);
     content.exclude.sort();
     content.exclude.dedup();
     Ok(content)

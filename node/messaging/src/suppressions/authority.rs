@@ -1,8 +1,10 @@
 //! Gives the check before sending its up-to-date view of the cluster.
 
+use super::broadcast_limit::BroadcastCounter;
 use futures::future::BoxFuture;
 use sojourn_engine::actions::gate::AuthoritativeState;
 use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_journey::data::time::Time;
 use sojourn_node_journeys::journeys::entry_caps;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -20,6 +22,7 @@ pub(super) const SYSTEM_ACTOR: &str = "sojourn";
 pub struct ClusterAuthority {
     api: OnceLock<Weak<ApiContext>>,
     reservations: entry_caps::Reservations,
+    broadcast_emails: BroadcastCounter,
 }
 
 impl ClusterAuthority {
@@ -73,6 +76,25 @@ impl AuthoritativeState for ClusterAuthority {
         Box::pin(async move {
             let (api, _) = self.internal_call()?;
             self.reservations.reserve(&api, wanted).await
+        })
+    }
+
+    fn count_broadcast_email<'a>(
+        &'a self,
+        relay: &'a str,
+    ) -> BoxFuture<'a, Result<Option<Time>, String>> {
+        Box::pin(async move {
+            let (api, _) = self.internal_call()?;
+            self.broadcast_emails.change(api, relay, None).await
+        })
+    }
+
+    fn uncount_broadcast_email<'a>(&'a self, relay: &'a str, at: Time) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            // A failure only leaves some of the limit unused.
+            if let Ok((api, _)) = self.internal_call() {
+                drop(self.broadcast_emails.change(api, relay, Some(at)).await);
+            }
         })
     }
 

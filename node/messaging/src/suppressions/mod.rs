@@ -2,6 +2,7 @@
 //! too, so that they include every acknowledged change.
 
 pub(super) mod authority;
+mod broadcast_limit;
 mod capacity;
 pub(super) mod consent;
 pub(super) mod entries;

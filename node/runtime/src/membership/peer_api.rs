@@ -362,6 +362,15 @@ impl PeerApi {
         Ok(Response::new(wire::ReserveEntriesResponse { results: results.collect() }))
     }
 
+    async fn use_broadcast_limit(
+        &self,
+        request: Request<stored::BroadcastLimitUse>,
+    ) -> RpcResult<stored::BroadcastLimitUse> {
+        let deadline = crate::limits::DEFAULT_REQUEST_DEADLINE;
+        let counted = self.membership.catalog.use_broadcast_limit(request.into_inner(), deadline);
+        counted.await.map(Response::new).map_err(|error| Status::unavailable(error.to_string()))
+    }
+
     async fn exchange_usage(
         &self,
         request: Request<stored::UsageReport>,
@@ -442,6 +451,7 @@ serve! {
         fn mark_folder(wire::MarkFolderRequest) -> wire::MarkFolderResponse;
         fn reserve_entry(wire::ReserveEntryRequest) -> wire::ReserveEntryResponse;
         fn reserve_entries(wire::ReserveEntriesRequest) -> wire::ReserveEntriesResponse;
+        fn use_broadcast_limit(stored::BroadcastLimitUse) -> stored::BroadcastLimitUse;
         fn exchange_usage(stored::UsageReport) -> stored::UsageReport;
         fn seen_signals(wire::SeenSignalsRequest) -> stored::SeenSignals;
         fn recent_signals(v1::ListRecentSignalsRequest) -> v1::ListRecentSignalsResponse;

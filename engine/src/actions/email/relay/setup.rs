@@ -138,6 +138,8 @@ impl Relays {
         };
         let config = relay.as_ref().map_or(&self.config, |relay| &relay.config);
         let password = relay.as_ref().and_then(|relay| relay.password.as_ref());
+        let state = self.catalog.state();
+        let now = crate::clock::wall();
         EmailSetupStatus {
             source: source.into(),
             settings: Some(EmailSettings {
@@ -150,6 +152,7 @@ impl Relays {
             public_url_is_configured: self.config.public_url.is_some(),
             has_password: password.is_some_and(|password| password.read().is_ok()),
             named_relays: self.named_statuses(),
+            broadcast_limits: state.broadcast_limits.all().map(|one| one.status(now)).collect(),
             ..Default::default()
         }
     }
