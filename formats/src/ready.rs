@@ -43,6 +43,8 @@ pub struct Workspace {
     pub can_show_pictures: bool,
     /// Whether the contact policy sends ordinary messages only to subscribers.
     pub requires_consent: bool,
+    /// The hosts that attachments may come from.
+    pub attachment_hosts: Vec<String>,
     /// The names of the attributes that customers have.
     pub attributes: BTreeSet<String>,
     /// Whether it has a write key for Segment's libraries.
@@ -82,6 +84,15 @@ pub enum Error {
     /// One of the built-in files is faulty.
     #[error("{0}; this is a bug in Sojourn")]
     Bug(String),
+}
+
+/// Says how to list the hosts that a journey's attachments need; `None` if none is missing.
+pub fn attachment_hosts_warning(journey: &v1::ReadyJourney) -> Option<String> {
+    let hosts = &journey.missing_attachment_hosts;
+    let flags = Vec::from_iter(hosts.iter().map(|host| format!("--allow-attachment-host {host}")));
+    (!hosts.is_empty()).then(|| {
+        format!("Its emails fail until you run `sojourn workspace update {}`.", flags.join(" "))
+    })
 }
 
 /// The names of the ready journeys, in the order of the gallery.

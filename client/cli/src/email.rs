@@ -13,12 +13,19 @@ pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
         }
         return;
     }
+    let cc = email.cc.join(", ");
+    let bcc = email.bcc.join(", ");
+    let files = email.attachments.iter().map(|file| format!("{} ({} bytes)", file.name, file.size));
+    let attachments = Vec::from_iter(files).join(", ");
     for (name, value) in [
         ("From", &email.from),
         ("To", &email.to),
+        ("Cc", &cc),
+        ("Bcc", &bcc),
         ("Reply-To", &email.reply_to),
         ("Subject", &email.subject),
         ("Preheader", &email.preheader),
+        ("Attachments", &attachments),
     ] {
         if !value.is_empty() {
             output.data(format_args!("{name}: {}", replace_control_characters(value)));
@@ -29,6 +36,9 @@ pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
         "\n{}",
         replace_control_characters(body.unwrap_or_default().trim_end())
     ));
+    if !email.calendar.is_empty() {
+        output.data(format_args!("\n{}", replace_control_characters(email.calendar.trim_end())));
+    }
 }
 
 pub(super) fn print_warnings(warnings: &[String], output: &mut Output) {
@@ -53,6 +63,21 @@ pub(super) fn to_json(email: Option<&Email>) -> Value {
             "unsubscribe_url": email.unsubscribe_url,
         })
     })
+}
+
+/// Like [`to_json`], with the fields that only a delivered email has.
+pub(super) fn delivered_to_json(email: Option<&Email>) -> Value {
+    let mut value = to_json(email);
+    if let Some(email) = email {
+        let files = email.attachments.iter().map(|file| {
+            json!({ "name": file.name, "content_type": file.content_type, "size": file.size })
+        });
+        value["cc"] = json!(email.cc);
+        value["bcc"] = json!(email.bcc);
+        value["attachments"] = files.collect();
+        value["calendar"] = json!(email.calendar);
+    }
+    value
 }
 
 /// Replaces control characters, so that customer data cannot inject terminal escape sequences.

@@ -79,6 +79,9 @@ pub struct UpdateArgs {
     /// Stop accepting events from this website; can be repeated
     #[arg(long, value_name = "URL")]
     remove_origin: Vec<String>,
+    /// Stop fetching email attachments from this host; can be repeated
+    #[arg(long, value_name = "HOST")]
+    remove_attachment_host: Vec<String>,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -310,10 +313,24 @@ async fn update(
         allowed.remove(place);
     }
 
+    for host in &args.remove_attachment_host {
+        let listed = &mut current.attachment_hosts;
+        let Some(place) = listed.iter().position(|one| one.eq_ignore_ascii_case(host)) else {
+            return Err(CliError::failure(format!(
+                "{host} is not an attachment host of workspace {name}; `sojourn workspace show {name}` lists them"
+            )));
+        };
+        listed.remove(place);
+    }
+
     let origins = current.allowed_origins.clone();
+    let entries = current.attachment_hosts.clone();
     let mut settings = args.settings.into_settings_update(current);
     if !args.remove_origin.is_empty() {
         settings.allowed_origins.get_or_insert(Origins { origins });
+    }
+    if !args.remove_attachment_host.is_empty() {
+        settings.attachment_hosts.get_or_insert(AllowList { entries });
     }
     if settings == WorkspaceSettings::default() {
         return Err(CliError::usage(

@@ -14,3 +14,4 @@ own_reminders:
   appointment.booked: >-
     Calendly sends its own calendar invitations, and can send reminders. Turn its reminders off in each event type’s notifications
     and workflows, or invitees will get both.
+sends_invitations: true

@@ -39,3 +39,7 @@ own_reminders:
     may get both.
   payment.failed: >-
     Stripe can send its own emails when a card payment fails. Turn them off in its billing settings, or customers will get both.
+  payment.received: >-
+    Stripe can send its own receipts. Turn them off in its settings for customer emails, or customers will get both.
+# An invoice's PDF link is on the first host, and redirects to the second.
+attachment_hosts: [pay.stripe.com, stripe-upload-api.s3.us-west-1.amazonaws.com]

@@ -6,8 +6,18 @@ reorder_within: 7d
 instance_key: ${instance_key}
 reentry: { mode: never }
 variables:
+#if invitation
+  # These come first, so that they still see the values from before a change.
+  previous_start: { on: ${booking.on}, from: vars.start }
+#if booking.location
+  previous_location: { on: ${booking.on}, from: 'has(vars.location) ? vars.location : null' }
+#end
+#end
   title: ${booking.title?}
   start: ${booking.start}
+#if invitation
+  end: ${booking.end?}
+#end
   time_zone: ${booking.time_zone?}
   location: ${booking.location?}
 #if booking.location
@@ -22,13 +32,27 @@ entry:
   - on: ${cancellation.on}
     where: ${cancellation.where?}
     stage: cancelled
+#if invitation
+#else
 exit:
   - on: ${cancellation.on}
     where: ${cancellation.where?}
     outcome: cancelled
+#end
 stages:
   - stage: booked
     title: Booked
+#if invitation
+    enter:
+      - email:
+          to: "{{ customer.email }}"
+          template: ${email.booked}
+          required: true
+          only_in_stage: true
+          track: false
+          calendar:
+            ${calendar}
+#end
     remind:
       - before: vars.start
         by: 24h
@@ -39,6 +63,37 @@ stages:
         do:
           - email: { to: "{{ customer.email }}", template: ${email.hour}, required: true }
     transitions:
+#if invitation
+      - to: called_off
+        on: ${cancellation.on}
+        where: ${cancellation.where?}
+      - on: ${booking.on}
+        where: ${booking.where?}
+        when: ${has_changed}
+        do:
+          - email:
+              to: "{{ customer.email }}"
+              template: ${email.moved}
+              required: true
+              only_in_stage: true
+              track: false
+              calendar:
+                ${calendar}
+#end
       - { to: started, at: vars.start }
+#if invitation
+  - stage: called_off
+    title: Cancelled
+    enter:
+      - email:
+          to: "{{ customer.email }}"
+          template: ${email.cancelled}
+          required: true
+          track: false
+          calendar:
+            ${calendar}
+            cancelled: true
+    end: cancelled
+#end
   - { stage: started, title: Appointment started, end: neutral }
   - { stage: cancelled, title: Already cancelled, end: neutral }

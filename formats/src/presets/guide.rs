@@ -35,6 +35,10 @@ pub struct Guide {
     pub exports: String,
     /// The messages that it can send itself, by the meaning of the event that causes them.
     pub own_reminders: BTreeMap<String, String>,
+    /// Whether it sends calendar invitations for its bookings.
+    pub sends_invitations: bool,
+    /// The hosts of the files that its events link to, including those that the links redirect to.
+    pub attachment_hosts: Vec<String>,
 }
 
 /// The secret with which an application signs its webhooks.

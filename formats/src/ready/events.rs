@@ -75,7 +75,7 @@ impl Plan<'_> {
         let chosen = self.choose(role, candidates)?;
         let event = self.require(role, meanings.first().copied().unwrap_or_default(), chosen);
 
-        let guide = self.source_of(&event).and_then(|source| Guide::built_in(&source.preset));
+        let guide = self.guide_of(&event);
         if let Some(warning) = guide.and_then(|guide| guide.own_reminders.get(&event.meaning)) {
             self.warn(warning.as_str());
         }
@@ -218,6 +218,19 @@ impl Plan<'_> {
 
     pub(super) fn source_of(&self, event: &BusinessEvent) -> Option<&v1::MeaningSource> {
         self.workspace.meanings.sources.iter().find(|source| source.name == event.source)
+    }
+
+    /// The instructions for the application that reports an event, if it has a built-in preset.
+    pub(super) fn guide_of(&self, event: &BusinessEvent) -> Option<&'static Guide> {
+        self.source_of(event).and_then(|source| Guide::built_in(&source.preset))
+    }
+
+    /// Notes the hosts that serve an event's files, if the workspace does not list them yet.
+    pub(super) fn propose_attachment_hosts(&mut self, event: &BusinessEvent) {
+        let listed = &self.workspace.attachment_hosts;
+        let hosts = self.guide_of(event).into_iter().flat_map(|guide| &guide.attachment_hosts);
+        self.summary.missing_attachment_hosts =
+            hosts.filter(|host| !listed.contains(host)).cloned().collect();
     }
 
     fn source_title(&self, event: &BusinessEvent) -> String {

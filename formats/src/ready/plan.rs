@@ -58,8 +58,14 @@ impl<'w> Plan<'w> {
             summary.questions.clear();
             summary.omitted.clear();
             summary.warnings.clear();
+            summary.missing_attachment_hosts.clear();
         }
         summary
+    }
+
+    /// Whether the journey's emails ignore opt-outs.
+    pub fn is_transactional(&self) -> bool {
+        self.recipe.journey.contains("required: true")
     }
 
     pub(super) fn is_available(&self) -> bool {

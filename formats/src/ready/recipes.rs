@@ -1,4 +1,4 @@
-//! The nine ready journeys: their files, and what each needs from a workspace.
+//! The ten ready journeys: their files, and what each needs from a workspace.
 
 mod services;
 mod shop;
@@ -54,7 +54,7 @@ macro_rules! folder {
     };
 }
 
-pub(super) static ALL: [Recipe; 9] = [
+pub(super) static ALL: [Recipe; 10] = [
     Recipe {
         title: "Welcome series",
         description: "Greets new subscribers, however they signed up.",
@@ -111,12 +111,24 @@ pub(super) static ALL: [Recipe; 9] = [
         ..folder!("failed_payment", ["first", "second", "last"], [])
     },
     Recipe {
+        title: "Receipt",
+        description: "Thanks customers for each payment, with the invoice attached.",
+        business: "software",
+        applications: "Stripe",
+        prepare: software::receipt,
+        ..folder!("receipt", ["email"], [])
+    },
+    Recipe {
         title: "Appointment reminder",
         description: "Reminds people of their booking, in their own time zone.",
         business: "services",
         applications: "Calendly",
         prepare: services::appointment_reminder,
-        ..folder!("appointment_reminder", ["day", "hour"], ["details"])
+        ..folder!(
+            "appointment_reminder",
+            ["booked", "moved", "day", "hour", "cancelled"],
+            ["details"]
+        )
     },
     Recipe {
         title: "Onboarding after a won deal",

@@ -16,6 +16,7 @@ pub(crate) mod flow;
 mod habits;
 mod happened;
 mod instances;
+mod invitations;
 mod names;
 mod order;
 mod overwritten;
@@ -52,6 +53,7 @@ pub(crate) fn lint(
     stranded::lint(definition, compiled, problems);
     signal::lint(definition, compiled, problems);
     action::lint(definition, compiled, problems);
+    invitations::lint(definition, compiled, problems);
     task::lint(definition, compiled, problems);
     if let Some(seen) = seen {
         overwritten::lint(definition, compiled, seen, problems);

@@ -55,6 +55,7 @@ use std::sync::Arc;
 
 mod audiences;
 mod compare;
+mod extras;
 mod form;
 mod found;
 mod goal;

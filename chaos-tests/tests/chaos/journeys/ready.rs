@@ -56,6 +56,7 @@ async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() ->
         ("birthday", "birthday=born_on"),
         ("trial_ending", "account_link=https://fern.test/account"),
         ("failed_payment", ""),
+        ("receipt", ""),
         ("appointment_reminder", ""),
         ("onboarding", "owner_email=sam@fern.test"),
     ] {

@@ -172,7 +172,7 @@ fn show(journey: &v1::ReadyJourney, output: &mut Output) {
         ("emails", indented(&subjects)),
         ("questions", journey.questions.iter().map(describe_question).collect()),
         ("left out", indented(&journey.omitted)),
-        ("warnings", indented(&journey.warnings)),
+        ("warnings", indented(&all_warnings(journey))),
     ];
     for (heading, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
         output.data(format_args!("\n{heading}:\n{}", lines.join("\n")));
@@ -238,11 +238,11 @@ async fn write(args: &WriteArgs, global: &GlobalOpts, output: &mut Output) -> Re
     let names = Vec::from_iter(paths.iter().map(|path| path.display().to_string()));
     if output.json() {
         let omitted = &journey.omitted;
-        let warnings = &journey.warnings;
+        let warnings = all_warnings(&journey);
         output.value(&json!({ "files": names, "omitted": omitted, "warnings": warnings }));
     } else {
         output.data(names.join("\n"));
-        print_remarks(&journey.omitted, &journey.warnings, output);
+        print_remarks(&journey.omitted, &all_warnings(&journey), output);
     }
     Ok(())
 }
@@ -262,6 +262,11 @@ fn free_path(directory: &Path, file: &v1::ReadyFile) -> Result<PathBuf, CliError
         )));
     }
     Ok(path)
+}
+
+fn all_warnings(journey: &v1::ReadyJourney) -> Vec<String> {
+    let hosts = sojourn_formats::ready::attachment_hosts_warning(journey);
+    hosts.into_iter().chain(journey.warnings.iter().cloned()).collect()
 }
 
 fn print_remarks(omitted: &[String], warnings: &[String], output: &mut Output) {
@@ -292,6 +297,6 @@ fn journey_to_json(journey: &v1::ReadyJourney) -> Value {
         "business": journey.business, "unavailable": journey.unavailable,
         "missing_meanings": journey.missing_meanings, "existing": journey.existing,
         "outline": journey.outline, "questions": questions, "emails": emails,
-        "omitted": journey.omitted, "warnings": journey.warnings,
+        "omitted": journey.omitted, "warnings": all_warnings(journey),
     })
 }

@@ -82,6 +82,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         ("reply to", brand.reply_to),
         ("privacy policy", brand.privacy_url.unwrap_or_default()),
         ("allowed origins", workspace.allowed_origins.join(", ")),
+        ("attachment hosts", workspace.attachment_hosts.join(", ")),
         ("allowed senders", restricted(workspace.allowed_senders.as_ref())),
         ("allowed destinations", restricted(workspace.allowed_destinations.as_ref())),
         ("audit reads", audit_reads.to_owned()),
@@ -149,7 +150,8 @@ pub(super) fn restrictions(workspace: &Workspace, warnings: &[String], output: &
     let destinations = workspace.allowed_destinations.as_ref();
     if output.json() {
         return output.value(&serde_json::json!({
-            "allowed_senders": allow_list_entries(senders),
+            "attachment_hosts": workspace.attachment_hosts,
+        "allowed_senders": allow_list_entries(senders),
             "allowed_destinations": allow_list_entries(destinations),
             "warnings": warnings,
         }));

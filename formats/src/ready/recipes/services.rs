@@ -1,10 +1,19 @@
 //! The ready journeys about appointments and deals.
 
-use crate::ready::answers::question;
+use crate::ready::answers::{choice, question};
 use crate::ready::events::{NO_RECORD, Relation, key_of};
 use crate::ready::text::{as_clause, count_of_days, is_plain_address, literal, yaml};
 use crate::ready::{Error, Plan};
-use sojourn_proto::v1::ReadyQuestion;
+use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
+
+/// The lengths that are offered for a booking without an end, each with its title.
+const LENGTHS: [(&str, &str); 5] = [
+    ("15m", "15 minutes"),
+    ("30m", "30 minutes"),
+    ("45m", "45 minutes"),
+    ("1h", "1 hour"),
+    ("2h", "2 hours"),
+];
 
 pub(super) fn appointment_reminder(plan: &mut Plan<'_>) -> Result<(), Error> {
     let booking = plan.trigger("booking", &["appointment.booked"])?;
@@ -26,10 +35,64 @@ pub(super) fn appointment_reminder(plan: &mut Plan<'_>) -> Result<(), Error> {
         "Starts once for each booking, when someone {}.",
         as_clause(&booking.sentence)
     ));
+    offer_invitation(plan, &booking)?;
     plan.describe("Sends reminders 24 hours and 1 hour before the start. A late booking gets only those that are still ahead.");
     plan.describe("Stops if the booking is cancelled. After a rescheduling, only the new time gets reminders.");
     plan.describe("Goes to everyone, even if they have unsubscribed from marketing.");
     Ok(())
+}
+
+/// Sets `invitation`, `calendar` and `has_changed`, unless the booking's application invites people
+/// itself.
+fn offer_invitation(plan: &mut Plan<'_>, booking: &BusinessEvent) -> Result<(), Error> {
+    if let Some(guide) = plan.guide_of(booking).filter(|guide| guide.sends_invitations) {
+        let application = &guide.title;
+        plan.omit(format!("It sends no calendar invitation, because {application} sends its own."));
+        return Ok(());
+    }
+
+    let choices = vec![
+        choice("send", "Yes", "It follows the booking if that is moved or cancelled."),
+        choice("skip", "No", "Choose this if your booking system sends its own."),
+    ];
+    let asked = question("invitation", "Send a calendar invitation?", "");
+    if plan.ask_choice(ReadyQuestion { choices, default: "send".to_owned(), ..asked })? != 0 {
+        return Ok(());
+    }
+
+    let title = if plan.has("booking.title") {
+        r#"{{ vars.title | default: "Your appointment" }}"#
+    } else {
+        "Your appointment"
+    };
+    let mut keys =
+        vec![format!("title: {}", yaml(title)), r#"starts: "{{ vars.start }}""#.to_owned()];
+    if plan.has("booking.end") {
+        keys.push(r#"ends: "{{ vars.end }}""#.to_owned());
+    } else {
+        keys.push(format!("lasts: {}", ask_length(plan)?));
+    }
+
+    let mut has_changed = "vars.start != vars.previous_start".to_owned();
+    if plan.has("booking.location") {
+        keys.push(format!("location: {}", yaml(r#"{{ vars.location | default: "" }}"#)));
+        has_changed.push_str(" || (has(vars.location) && vars.location != vars.previous_location)");
+    }
+
+    plan.set("invitation", "true");
+    plan.set("calendar", keys.join("\n"));
+    plan.set_expression("has_changed", Some(has_changed));
+    plan.describe("Confirms the booking with a calendar invitation, and updates or cancels that if the booking changes.");
+    Ok(())
+}
+
+fn ask_length(plan: &mut Plan<'_>) -> Result<&'static str, Error> {
+    let asked = ReadyQuestion {
+        choices: LENGTHS.iter().map(|(value, title)| choice(value, title, "")).collect(),
+        default: "30m".to_owned(),
+        ..question("length", "How long is an appointment?", "")
+    };
+    Ok(LENGTHS[plan.ask_choice(asked)?].0)
 }
 
 pub(super) fn onboarding(plan: &mut Plan<'_>) -> Result<(), Error> {

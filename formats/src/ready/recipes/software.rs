@@ -99,6 +99,31 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
     Ok(())
 }
 
+pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let payment = plan.trigger("payment", &["payment.received"])?;
+    plan.run_once_per_record(&[(&payment, key_of(&payment))]);
+
+    let has = |field: &str| payment.fields.contains_key(field);
+    plan.set_if("payment.has_variables", ["total", "currency", "link", "pdf"].into_iter().any(has));
+    if !has("total") || !has("currency") {
+        plan.omit("The email shows no amount, because the payment has no total or no currency.");
+    }
+
+    plan.describe(format!(
+        "Starts once for each invoice, when a customer {}.",
+        as_clause(&payment.sentence)
+    ));
+    if has("pdf") {
+        plan.describe("Sends a receipt at once, with the invoice as a PDF.");
+        plan.propose_attachment_hosts(&payment);
+    } else {
+        plan.describe("Sends a receipt at once.");
+        plan.omit("The email has no attachment, because the payment has no link to a PDF.");
+    }
+    plan.describe("Goes to everyone, even if they have unsubscribed from marketing. Its opens and clicks are not tracked.");
+    Ok(())
+}
+
 fn ask_account_link(plan: &mut Plan<'_>) -> Result<(), Error> {
     let help =
         "The button opens this page, where customers can change their payment method or cancel.";

@@ -72,13 +72,13 @@ fn segment() {
 
 #[test]
 fn stripe() {
-    assert_supports(&workspace(&["stripe"], ""), &["trial_ending", "failed_payment"]);
+    assert_supports(&workspace(&["stripe"], ""), &["trial_ending", "failed_payment", "receipt"]);
 }
 
 #[test]
 fn zoho_and_calendly() {
     let workspace = workspace(&["zoho_crm", "zoho_books", "zoho_desk", "calendly"], "");
-    assert_supports(&workspace, &["appointment_reminder", "onboarding"]);
+    assert_supports(&workspace, &["appointment_reminder", "onboarding", "receipt"]);
 }
 
 #[test]
@@ -96,6 +96,31 @@ fn a_shop_with_signals_of_its_own() {
 #[test]
 fn signals_without_any_optional_field() {
     assert_supports(&workspace(&[], BARE), &Vec::from_iter(names()));
+}
+
+#[test]
+fn an_invitation_is_sent_unless_the_application_sends_its_own() {
+    let start = "start: timestamp(signal.data.at)";
+    let details =
+        "end: timestamp(signal.data.until), title: signal.data.what, location: signal.data.place";
+    let own = workspace(&[], &BARE.replace(start, &format!("{start}, {details}")));
+    for (workspace, given, has_invitation) in [
+        (&own, "send", true),
+        (&own, "skip", false),
+        (&workspace(&["calendly"], ""), "send", false),
+    ] {
+        let draft = draft(workspace, "appointment_reminder", &[("invitation", given)]);
+        assert_eq!(draft.text.contains("calendar:"), has_invitation, "{}", draft.text);
+        assert_tests_pass(&draft);
+    }
+}
+
+#[test]
+fn the_receipt_proposes_the_hosts_that_are_not_listed_yet() {
+    let attachment_hosts = vec!["pay.stripe.com".to_owned()];
+    let company = Workspace { attachment_hosts, ..workspace(&["stripe"], "") };
+    let missing = summary(&company, "receipt").missing_attachment_hosts;
+    assert_eq!(missing, ["stripe-upload-api.s3.us-west-1.amazonaws.com"]);
 }
 
 #[test]

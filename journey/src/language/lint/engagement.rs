@@ -20,6 +20,10 @@ pub(super) fn lint(
         return;
     }
 
+    let mut emails =
+        compiled.actions().filter(|action| action.kind.has_destination(Destination::Relay));
+    let tracks_nothing = emails.all(|email| email.options.is_untracked);
+
     let mut check = |place: &Location,
                      kinds: &[String],
                      tests: [&Option<Expression>; 2],
@@ -28,7 +32,15 @@ pub(super) fn lint(
             let tests = tests.into_iter().chain(filters.get(*entry));
             SIGNALS.contains(&kind.as_str()) && !tests.flatten().any(identifies_email)
         });
-        if let Some((_, kind)) = unfiltered {
+        let needs_tracking =
+            |kind: &&String| ["email.opened", "email.clicked"].contains(&kind.as_str());
+        if let Some(kind) = kinds.iter().find(needs_tracking).filter(|_| tracks_nothing) {
+            problems.warning(
+                place,
+                format!("this journey's emails are not tracked, so they never cause `{kind}`"),
+                "remove `track: false`, `cc` and `bcc` from the email that this waits for",
+            );
+        } else if let Some((_, kind)) = unfiltered {
             problems.warning(
                 place,
                 format!("`{kind}` from any email counts here, including those of other journeys and broadcasts"),

@@ -218,7 +218,7 @@ pub(super) struct Migrate {
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "expected a kind, place, subject, template or address, or a map with `action`, `subject`, `template` and `to`"
+    expecting = "expected a kind, place, subject, template or address, or a map with `action`, `subject`, `template`, `to`, `cc`, `bcc`, `attach`, `calendar` and `track`"
 )]
 pub(super) enum ExpectedMessage {
     /// Matches the message's kind, place, subject, template or recipient.
@@ -232,7 +232,37 @@ pub(super) enum ExpectedMessage {
         template: Option<String>,
         #[serde(skip_serializing_if = "Option::is_none")]
         to: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        cc: Option<Vec<String>>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        bcc: Option<Vec<String>>,
+        /// The name or URL of each attachment, in order.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        attach: Option<Vec<String>>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        calendar: Option<Box<ExpectedInvitation>>,
+        /// Whether the email may be tracked.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        track: Option<bool>,
     },
+}
+
+/// A calendar invitation. Only the given keys are compared.
+#[derive(Deserialize, JsonSchema, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ExpectedInvitation {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) title: Option<String>,
+    /// A time with an offset, or the first day.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) starts: Option<String>,
+    /// A time with an offset, or the last day.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ends: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) location: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) cancelled: Option<bool>,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -2,9 +2,10 @@
 
 use super::form::{Expect, ExpectedMessage};
 use super::write::Fields;
-use super::{StepEffects, TestRun};
+use super::{StepEffects, TestRun, extras};
 use crate::data::value::Value;
 use crate::executions::event::Action;
+use crate::language::email_extras::EmailExtras;
 use crate::testing::simulate::Message;
 use serde_json::json;
 
@@ -65,11 +66,27 @@ fn is_match(expected: &ExpectedMessage, found: &Action) -> bool {
         ExpectedMessage::Any(text) => {
             is_action(text) || is_subject(text) || is_template(text) || *text == found.to
         }
-        ExpectedMessage::Each { action, subject, template, to } => {
+        ExpectedMessage::Each {
+            action,
+            subject,
+            template,
+            to,
+            cc,
+            bcc,
+            attach,
+            calendar,
+            track,
+        } => {
+            let extras = EmailExtras::read(&found.fields()).unwrap_or_default();
             action.iter().all(is_action)
                 && subject.iter().all(is_subject)
                 && template.iter().all(is_template)
                 && to.iter().all(|to| *to == found.to)
+                && cc.iter().all(|cc| *cc == extras.cc)
+                && bcc.iter().all(|bcc| *bcc == extras.bcc)
+                && attach.iter().all(|names| extras::attachments_match(names, &extras.attachments))
+                && calendar.iter().all(|wanted| extras::invitation_matches(wanted, &extras))
+                && track.iter().all(|track| *track != extras.is_untracked)
         }
     }
 }
@@ -84,5 +101,6 @@ fn describe(message: &Message) -> String {
         .or_else(|| field(action, "template"))
         .map_or_else(String::new, |text| format!(" {text:?}"));
     let why = withdrawn.as_ref().map_or_else(String::new, |why| format!("; {why}"));
-    format!("{}{subject} to {} ({}{why})", action.kind, action.to, action.place)
+    let extras = extras::describe(&EmailExtras::read(&action.fields()).unwrap_or_default());
+    format!("{}{subject} to {}{extras} ({}{why})", action.kind, action.to, action.place)
 }

@@ -3,6 +3,7 @@
 //! The catalog is read locally and changed on its owner. Endpoint state is collected from all
 //! nodes.
 
+mod attachment_warnings;
 mod copy;
 mod copy_templates;
 mod date_warnings;
@@ -162,6 +163,7 @@ impl JourneysService {
 
             let mut checked = Journey::compile(&text, &known)?;
             known_names::remove_type_warnings(&mut checked.warnings, &meanings);
+            attachment_warnings::add_to_journey(&api, &space, &text, &mut checked);
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
             order_warnings::add_to_journey(&api, &space, &text, &mut checked);

@@ -77,7 +77,9 @@ fn write_draft(
         let plan = plan.map_err(to_status)?;
         let draft = plan.draft().map_err(to_status)?;
         if saved_drafts.get(space, &name).is_none_or(|saved| saved.text == draft.text) {
-            let mut warnings = plan.summary().warnings;
+            let summary = plan.summary();
+            let mut warnings = Vec::from_iter(ready::attachment_hosts_warning(&summary));
+            warnings.extend(summary.warnings);
             warnings.extend(stop_warnings(api, space, &draft)?);
             return Ok((draft, warnings));
         }

@@ -34,7 +34,8 @@ pub(super) fn render(
 
     let mut previews = Vec::new();
     for Definition { name, text } in emails {
-        let to = Recipient::new(&customer, &execution, &base, now);
+        let to = Recipient::new(&customer, &execution, &base, now)
+            .with_required_email(plan.is_transactional());
         let text = Some(text.as_str());
         let rendered =
             preview::render(relay.as_deref(), &library, name, text, to, variables.clone());

@@ -43,6 +43,7 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
         can_show_pictures: relay
             .is_some_and(|relay| relay.inbox().is_some() || relay.public_url().is_some()),
         requires_consent: policy.require_consent == Some(RequiredConsent::All),
+        attachment_hosts: settings.attachment_hosts,
         attributes: attribute_names(api, space),
         has_write_key: has_write_key(api, space),
         welcomes: welcomes(api, space),

@@ -35,6 +35,7 @@ pub(super) enum Correction {
     SameSecond,
     AwaitedActions,
     Totals,
+    EmailExtras,
     JoinedAccounts,
     SampleLayout,
     ExitRules,
@@ -66,6 +67,7 @@ impl Correction {
             Self::SameSecond => "same_second",
             Self::AwaitedActions => "awaited_actions",
             Self::Totals => "totals",
+            Self::EmailExtras => "email_extras",
             Self::JoinedAccounts => "joined_accounts",
             Self::SampleLayout => "sample_layout",
             Self::ExitRules => "exit_rules",
@@ -98,6 +100,10 @@ impl Correction {
             Self::Totals => {
                 "With `reorder_within`, a signal of an entry type that arrives late counts \
                  towards the totals of the run that receives it, and no other."
+            }
+            Self::EmailExtras => {
+                "An email's `attach`, `cc`, `bcc`, `calendar` and `track` are still ignored in this \
+                 version, but apply once you publish an edit after --finish. Check them first."
             }
             Self::JoinedAccounts => {
                 "Merging two contacts no longer merges two accounts. After the restarts, run \
@@ -185,6 +191,7 @@ pub(super) fn corrections_for_journey(
         (Correction::SameSecond, catches_up),
         (Correction::AwaitedActions, catches_up && awaits_action_result(journey)),
         (Correction::Totals, catches_up && uses_entry_type_during_run(journey)),
+        (Correction::EmailExtras, journey.actions().any(|action| action.options.has_extras)),
         (Correction::ExitRules, has_signal_exit_rule_without_types(journey)),
         (Correction::QuietChanges, !audiences_affected_by_quiet_changes(journey).is_empty()),
         (Correction::MessagesBetweenStages, has_only_in_stage_on_transition_or_leave(journey)),

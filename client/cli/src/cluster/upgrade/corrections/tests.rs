@@ -130,3 +130,13 @@ fn a_journey_with_reorder_within_is_reported_under_the_corrections_to_catching_u
     }
     assert_eq!([JoinedAccounts.level(), MergedRepeats.level()], [11, 11]);
 }
+
+#[test]
+fn a_journey_with_a_key_that_emails_used_to_ignore_is_reported() {
+    for (keys, expected) in [("", vec![]), (", bcc: books@example.org", vec![EmailExtras])] {
+        let email =
+            format!("to: '{{{{ customer.email }}}}', template: receipt, required: true{keys}");
+        let stage = format!("enter: [{{ email: {{ {email} }} }}], {WAIT_FOR_PAYMENT}");
+        assert_eq!(journey_corrections("", &stage, true), expected, "{keys}");
+    }
+}
