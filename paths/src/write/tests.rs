@@ -5,6 +5,7 @@ use super::{Format, LogSchema, Writer};
 use crate::read::{Attribute, Case, Event, Kind, Objects, Ocel, Xes, key};
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use std::sync::Arc;
 
 fn write_to_string(events: &[Event], schema: LogSchema) -> String {
@@ -95,6 +96,8 @@ fn read_ocel(log: &str) -> Vec<Event> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { cases: 256, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
     fn events_round_trip_through_xes(events in arbitrary_events()) {
         let text = write_to_string(&events, LogSchema::new(Format::Xes));
