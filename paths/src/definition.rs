@@ -6,7 +6,7 @@ use crate::query::{PathEnds, Query, one_or_many};
 use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, de::Error as _};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 mod merge;
 mod view;
@@ -42,6 +42,10 @@ pub struct Definition {
     /// The stage or touchpoint that counts as a conversion.
     #[serde(default)]
     pub goal: Option<String>,
+    /// The stages and touchpoints that lead to the goal, from the earliest to the furthest. The
+    /// default is the order of `stages`.
+    #[serde(default, deserialize_with = "deserialize_order")]
+    pub order: Option<Vec<String>>,
     /// Where a path ends, and the next touchpoint begins another.
     #[serde(default)]
     pub ends: Ends,
@@ -153,6 +157,11 @@ fn deserialize_silence<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>
     }
 }
 
+/// Keeps an empty `order` apart from a missing one, because earlier releases cannot read the key.
+fn deserialize_order<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
+    one_or_many(from).map(Some)
+}
+
 fn deserialize_within<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     let text = String::deserialize(from)?;
     parse_duration_micros(&text)
@@ -243,7 +252,13 @@ impl Definition {
             }
         }
 
-        for named in self.ends.at.iter().chain(&self.goal) {
+        let order = self.order.as_deref().unwrap_or_default();
+        let mut ordered = BTreeSet::new();
+        if let Some(step) = order.iter().find(|step| !ordered.insert(*step)) {
+            return Err(format!("order: {step} is named twice"));
+        }
+
+        for named in self.ends.at.iter().chain(&self.goal).chain(order) {
             let touchpoint = || self.touchpoints.iter().any(|t| matches_pattern(t, named));
             if !names.contains(&named.as_str()) && !touchpoint() {
                 return Err(format!("{named}: there is no such stage or touchpoint"));
@@ -318,9 +333,21 @@ impl Definition {
         definition
     }
 
-    /// Fills in the goal, ends and variables that a query does not set itself.
+    /// The steps in their order, including the goal.
+    fn ordered_steps(&self) -> Vec<String> {
+        let mut steps = self.order.clone().unwrap_or_default();
+        if steps.is_empty() {
+            steps.extend(self.stages.iter().map(|stage| stage.stage.clone()));
+        }
+        let unlisted_goal = self.goal.clone().filter(|goal| !steps.contains(goal));
+        steps.extend(unlisted_goal);
+        steps
+    }
+
+    /// Fills in the goal, order, ends and variables that a query does not set itself.
     pub fn apply_defaults(&self, mut query: Query) -> Query {
         query.repeats_of_definition = Some(self.repeats);
+        query.order_of_definition = self.ordered_steps();
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
@@ -422,6 +449,8 @@ touchpoints: desk.*
             ("paths: loan\ntouchpoints:\u{a0}a", "line 2 has a no-break space"),
             ("paths: loan\ntouchpoints: a b", "expected a signal type"),
             ("paths: loan\ntouchpoints: a\ngoal: b", "b: there is no such stage"),
+            ("paths: loan\ntouchpoints: a\norder: [a, b]", "b: there is no such stage"),
+            ("paths: loan\ntouchpoints: a\norder: [a, a]", "order: a is named twice"),
             (
                 "paths: loan\ntouchpoints: a\nends: { after: soon }",
                 "expected a duration such as 30d",

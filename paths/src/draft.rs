@@ -12,7 +12,7 @@ mod triggers;
 mod write;
 mod yaml;
 
-pub use nudge::Nudge;
+pub use nudge::{Nudge, NudgeOptions, NudgeReplay, RevenueRule};
 pub use replay::ReplayResult;
 pub use sliced::SlicedDraft;
 
@@ -20,6 +20,7 @@ use crate::definition::Definition;
 use crate::log::Log;
 use crate::query::Query;
 use crate::report::fold::SliceFoldState;
+use crate::report::order::StepOrder;
 use crate::report::step_names::StepNamer;
 use crate::report::{self, QueryScope, ReportError, Warning};
 use routes::ChosenRoutes;
@@ -162,6 +163,7 @@ struct ObservedPaths<'a> {
     query_warnings: Vec<Warning>,
     triggers: StepTriggers,
     goals: Vec<String>,
+    order: StepOrder,
 }
 
 impl<'a> ObservedPaths<'a> {
@@ -178,6 +180,7 @@ impl<'a> ObservedPaths<'a> {
         let all_steps = scope.with_namespace("all").fold_activity_names();
         let selected_steps = source.scope(&selected).fold_activity_names();
         let query_warnings = report::query_warnings(scope.with_namespace("warnings"));
+        let order = StepOrder::new(scope);
         let [all_count, selected_count] =
             scope.fold("paths", || [&all, &selected].map(|log| log.case_count() as u64))?;
 
@@ -202,6 +205,7 @@ impl<'a> ObservedPaths<'a> {
             query_warnings: query_warnings?,
             triggers,
             goals,
+            order: order?,
         })
     }
 

@@ -120,6 +120,10 @@ pub struct Query {
     /// The activities that are a goal.
     #[serde(deserialize_with = "one_or_many")]
     pub goals: Vec<String>,
+    /// The steps that lead to the goal, from the earliest to the furthest. By default, they come
+    /// from the definition, or else from the paths.
+    #[serde(deserialize_with = "one_or_many")]
+    pub order: Vec<String>,
     /// The steps of a funnel.
     pub funnel: Option<Funnel>,
     /// Where `paths_from` begins.
@@ -144,6 +148,9 @@ pub struct Query {
     /// Set by [`crate::Definition::apply_defaults`].
     #[serde(skip)]
     pub repeats_of_definition: Option<Repeats>,
+    /// Set by [`crate::Definition::apply_defaults`]. It includes the definition's goal.
+    #[serde(skip)]
+    pub order_of_definition: Vec<String>,
     /// Whether `goals` are the ends of a journey, which count only for executions that converted
     /// there.
     #[serde(skip)]

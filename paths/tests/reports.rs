@@ -14,6 +14,10 @@ mod first_times;
 mod funnel_laws;
 #[path = "reports/lower_bounds.rs"]
 mod lower_bounds;
+#[path = "reports/nudges.rs"]
+mod nudges;
+#[path = "reports/order.rs"]
+mod order;
 #[path = "reports/pitfalls.rs"]
 mod pitfalls;
 #[path = "reports/properties.rs"]
@@ -35,6 +39,7 @@ mod split_rows;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 use sojourn_paths::{
     CaseId, CaseRows, Event, EventFilter, Funnel, Log, LogBuilder, Query, Step, report,
@@ -122,7 +127,7 @@ fn best_funnel_attempt(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(256))]
+    #![proptest_config(ProptestConfig { cases: 256, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     /// Cases may come in any order, and be mixed: only the order within each counts.
     #[test]
@@ -338,6 +343,8 @@ fn naive_comparison(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { cases: 256, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
     fn a_group_comparison_matches_a_naive_count_of_each_group(rows in arbitrary_rows()) {
         let (with, without): (Vec<_>, Vec<_>) = group_into_cases(&rows)

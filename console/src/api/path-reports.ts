@@ -414,6 +414,12 @@ export interface GoalProgress {
   converted: number;
   /** The query's goals, or else the first suggestion. */
   goals: string[];
+  /** The steps that lead to the goal, from the earliest to the furthest. */
+  order: string[];
+  /** Where `order` comes from: `query`, `definition` or `paths`. */
+  order_source: string;
+  /** The steps of the busiest route to the goal, which follows the last of them. */
+  route: string[];
   steps: Record<string, StepProgress>;
   /** The steps that could be the goal, the likeliest first. */
   suggestions: string[];
@@ -602,6 +608,8 @@ export interface StepProgress {
   converted: number;
   /** The cases that ended here for good, without reaching a goal. */
   lost: number;
+  /** The cases that ended for good without reaching a goal, and got no further than this step. */
+  stopped: number;
 }
 
 /** The size and time span of a log. */

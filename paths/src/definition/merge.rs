@@ -5,8 +5,8 @@ use super::{Definition, Repeats, Source, Stage};
 use std::fmt::Write as _;
 
 impl Definition {
-    /// Combines the stages and touchpoints of all definitions, in order. The goal and title come
-    /// from the first that has one, `repeats` comes from the first definition, and the longest
+    /// Combines the stages and touchpoints of all definitions, in order. The title, and the goal
+    /// with its order, come from the first that has one, `repeats` comes from the first definition, and the longest
     /// inactivity timeout applies.
     ///
     /// # Errors
@@ -49,7 +49,10 @@ impl Definition {
             extend_unique(&mut merged.ends.at, &other.ends.at);
             // `None` means no timeout, so it wins over any duration.
             merged.ends.after = merged.ends.after.zip(other.ends.after).map(|(a, b)| a.max(b));
-            merged.goal = merged.goal.or_else(|| other.goal.clone());
+            if merged.goal.is_none() && other.goal.is_some() {
+                merged.goal.clone_from(&other.goal);
+                merged.order.clone_from(&other.order);
+            }
             if merged.title.is_empty() {
                 merged.title.clone_from(&other.title);
             }
@@ -69,6 +72,9 @@ impl Definition {
         }
         if let Some(goal) = &self.goal {
             line(format!("goal: {}", yaml_string(goal)));
+        }
+        if let Some(order) = &self.order {
+            line(format!("order: {}", yaml_list(order)));
         }
 
         if !self.stages.is_empty() {
@@ -156,6 +162,7 @@ mod tests {
     const WEB_DEFINITION: &str = "
 paths: web
 goal: paid
+order: [seen]
 stages:
   - { stage: seen, on: web.seen }
   - { stage: paid, on: shop.paid, where: 'signal.data.amount > 10' }

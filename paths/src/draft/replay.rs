@@ -172,13 +172,13 @@ fn sample_paths<'a>(
 }
 
 /// Returns a function that says, for each of `total` paths in turn, whether to replay it.
-fn even_sampler(total: u64) -> impl FnMut() -> bool {
+pub(super) fn even_sampler(total: u64) -> impl FnMut() -> bool {
     let mut positions = (0..total.div_ceil(MAX_PATHS_PER_SAMPLE)).cycle();
     move || positions.next() == Some(0)
 }
 
 /// A customer's signals in the query's period, with the data that a draft's conditions read.
-fn recorded_signals<'a>(
+pub(super) fn recorded_signals<'a>(
     source: DraftSource<'a>,
     customer: &Case<'_>,
     values: &[&str],

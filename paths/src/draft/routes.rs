@@ -1,4 +1,5 @@
-//! Chooses the routes that a draft follows. A *route* is a path up to its goal, without repeats.
+//! Chooses the routes that a draft follows. A *route* is a path up to its goal, without repeats
+//! and without returns to earlier steps.
 
 use super::{ObservedPaths, PathSelection};
 use crate::log::{Activity, Log};
@@ -113,6 +114,17 @@ pub(super) fn route_of<'a>(
     let mut route = Vec::from_iter(recognised.skip_while(|step| paths.is_goal(step)));
     if let Some(goal) = route.iter().position(|step| paths.is_goal(step)) {
         route.truncate(goal + 1);
+    }
+
+    // Without a goal, nothing says that a return is no progress.
+    if !paths.goals.is_empty() {
+        let mut furthest = None;
+        route.retain(|step| {
+            let rank = paths.order.rank(step);
+            let is_return = rank.is_some() && rank <= furthest;
+            furthest = furthest.max(rank);
+            !is_return
+        });
     }
     route.dedup();
     route

@@ -11,6 +11,9 @@ use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Keeps a condition within the size limit of expressions.
+const MAX_VALUES_PER_CONDITION: usize = 10;
+
 /// One way to reach a step. Entry rules and transitions write it alike.
 #[derive(Clone, Default)]
 pub(super) struct Trigger {
@@ -46,7 +49,7 @@ impl Trigger {
 }
 
 /// Combines the triggers that have the same conditions.
-fn merge_triggers(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
+pub(super) fn merge_triggers(triggers: impl IntoIterator<Item = Trigger>) -> Vec<Trigger> {
     let mut combined: Vec<Trigger> = Vec::new();
     for trigger in triggers {
         let is_alike =
@@ -124,15 +127,17 @@ impl StepTriggers {
             by_activity.insert(stage.stage.clone(), triggers);
         }
 
-        // A goal that nobody has reached yet is taken for a signal type.
-        let unseen_goals = source.query.goals.iter().filter(|goal| {
-            is_name(goal) && paths.find_activity(goal).is_none() && !origins.contains_key(*goal)
+        // A goal or an ordered step that nobody has reached yet is taken for a signal type.
+        let query = source.query;
+        let named = query.goals.iter().chain(&query.order).chain(&query.order_of_definition);
+        let unseen = named.filter(|step| {
+            is_name(step) && paths.find_activity(step).is_none() && !origins.contains_key(*step)
         });
         let seen = known_types.iter().filter_map(|kind| {
             let activity = paths.find_activity(kind)?;
             Some((paths.name(activity), *kind))
         });
-        for (activity, kind) in seen.chain(unseen_goals.map(|goal| (&**goal, &**goal))) {
+        for (activity, kind) in seen.chain(unseen.map(|step| (&**step, &**step))) {
             let triggers = Vec::from_iter(trigger_for_signals_no_stage_matches(kind, stages));
             by_activity.entry(activity.to_owned()).or_insert(triggers);
         }
@@ -163,16 +168,25 @@ impl StepTriggers {
         )
     }
 
-    /// The signals that show that a customer has moved on from a step towards any of the `later`
-    /// ones. Any other value of the naming property counts, and so does a part of an `all`.
-    pub fn triggers_to_leave(&self, step: &str, later: &BTreeSet<&str>) -> Vec<Trigger> {
-        let origins = later.iter().filter_map(|step| self.origins.get(*step));
-        let activities: BTreeSet<&String> = origins.flat_map(BTreeMap::keys).collect();
-        let triggers = activities.into_iter().flat_map(|activity| {
-            let is_repeat = self.origins.get(step).and_then(|own| own.get(activity)?.as_deref());
-            self.triggers_for_activity(activity, is_repeat.map(negate_condition).as_deref())
-        });
-        merge_triggers(triggers.map(|trigger| Trigger { when: Vec::new(), ..trigger }))
+    /// The ways to reach any of these steps. Those that one activity's values name share triggers.
+    pub fn triggers_to_reach_any(&self, steps: &[&str]) -> Vec<Trigger> {
+        let mut by_activity: BTreeMap<&str, Vec<Option<&str>>> = BTreeMap::new();
+        for (activity, only) in steps.iter().filter_map(|step| self.origins.get(*step)).flatten() {
+            by_activity.entry(activity.as_str()).or_default().push(only.as_deref());
+        }
+
+        let mut triggers = Vec::new();
+        for (activity, conditions) in by_activity {
+            let Some(conditions) = conditions.into_iter().collect::<Option<Vec<&str>>>() else {
+                triggers.extend(self.triggers_for_activity(activity, None));
+                continue;
+            };
+            for alternatives in conditions.chunks(MAX_VALUES_PER_CONDITION) {
+                let condition = alternatives.join(" || ");
+                triggers.extend(self.triggers_for_activity(activity, Some(&condition)));
+            }
+        }
+        merge_triggers(triggers)
     }
 
     fn triggers_for_activity(&self, activity: &str, condition: Option<&str>) -> Vec<Trigger> {

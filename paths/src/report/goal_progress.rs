@@ -2,6 +2,8 @@
 
 use super::counts::{FirstOccurrences, key_by_activity_name};
 use super::merge::merge_fields;
+use super::order::{StepOrder, first_visits, shown_name};
+use super::step_words::outcome_score;
 use super::types::{GoalProgress, StepProgress};
 use super::{QueryScope, ReportError};
 use crate::log::Log;
@@ -10,21 +12,6 @@ use std::collections::BTreeMap;
 
 const MAX_GOAL_SUGGESTIONS: usize = 100;
 
-/// Words in a step's name that suggest how it went, the most decisive first, each with its score.
-/// A trailing `*` matches any ending.
-const OUTCOME_WORDS_BY_SCORE: [(i8, &str); 4] = [
-    (
-        -2,
-        "abandon* bounce* cancel* churn* declin* delet* error expir* fail* lost not refund* refus* reject* return* unsubscrib* withdr*",
-    ),
-    (-1, "added clicked opened reminder requested sent started viewed visited"),
-    (2, "activated bought converted paid pay placed purchase* redeemed sold won"),
-    (
-        1,
-        "accepted approved booked complete* confirmed order* payment renewed signed subscri* succe* upgrade*",
-    ),
-];
-
 #[derive(Clone, Default)]
 struct ProgressCounts {
     cases: u64,
@@ -32,7 +19,7 @@ struct ProgressCounts {
     steps: BTreeMap<String, StepProgress>,
 }
 merge_fields!(ProgressCounts { cases, converted, steps });
-merge_fields!(StepProgress { cases, converted, lost });
+merge_fields!(StepProgress { cases, converted, lost, stopped });
 
 /// What suggests that a step is a goal.
 #[derive(Clone, Default)]
@@ -49,16 +36,31 @@ pub(super) fn report(scope: QueryScope<'_>) -> Result<GoalProgress, ReportError>
     if query.goals.is_empty() && !query.goals_of_journey {
         query.goals.extend(suggestions.clone()?.first().cloned());
     }
-    let ProgressCounts { cases, converted, steps } =
-        scope.fold("progress", || count_progress(scope.with_query(&query)))?;
+
+    // These folds share a pass.
+    let scope = scope.with_query(&query);
+    let progress = scope.fold("progress", || count_progress(scope));
+    let collect_visits = || first_visits(scope, &*scope.drop_off_condition());
+    let visits = scope.fold_and_finish("first visits", collect_visits, |visits| visits);
+    let order = StepOrder::new(scope)?;
+    let visits = visits?;
+
+    let ProgressCounts { cases, converted, mut steps } = progress?;
+    for (step, stopped) in order.count_stops(&visits) {
+        steps.entry(step).or_default().stopped = stopped;
+    }
 
     let names = names?;
-    let shown_name = |goal: &String| match names.find_activity(goal) {
-        Some(activity) => names.name(activity).to_owned(),
-        None => goal.clone(),
-    };
-    let goals = query.goals.iter().map(shown_name).collect();
-    Ok(GoalProgress { goals, suggestions: suggestions?.to_vec(), cases, converted, steps })
+    Ok(GoalProgress {
+        goals: query.goals.iter().map(|goal| shown_name(&names, goal)).collect(),
+        suggestions: suggestions?.to_vec(),
+        cases,
+        converted,
+        steps,
+        route: order.main_route(&visits),
+        order_source: order.source.to_owned(),
+        order: order.steps,
+    })
 }
 
 fn count_progress(scope: QueryScope<'_>) -> ProgressCounts {
@@ -114,30 +116,7 @@ fn goal_evidence(log: &Log) -> BTreeMap<String, GoalEvidence> {
 /// the total length of the paths that end with them.
 fn suggest_goals(steps: BTreeMap<String, GoalEvidence>) -> Vec<String> {
     let mut ranked = Vec::from_iter(steps.into_iter().filter(|(_, step)| step.follows_another));
-    ranked.sort_by_cached_key(|(name, step)| {
-        Reverse((outcome_score_from_step_name(name), step.events_leading_to))
-    });
+    ranked
+        .sort_by_cached_key(|(name, step)| Reverse((outcome_score(name), step.events_leading_to)));
     ranked.into_iter().take(MAX_GOAL_SUGGESTIONS).map(|(name, _)| name).collect()
-}
-
-/// Turns `OrderPaid` into `Order Paid`.
-fn split_camel_case(name: &str) -> String {
-    let mut words = String::new();
-    for letter in name.chars() {
-        if letter.is_uppercase() && words.ends_with(char::is_lowercase) {
-            words.push(' ');
-        }
-        words.push(letter);
-    }
-    words
-}
-
-fn outcome_score_from_step_name(step: &str) -> i8 {
-    let name = split_camel_case(step).to_lowercase();
-    let is_in_name = |pattern: &str| {
-        name.split(|c: char| !c.is_alphanumeric()).any(|word| super::matches_pattern(pattern, word))
-    };
-    let found =
-        OUTCOME_WORDS_BY_SCORE.iter().find(|(_, patterns)| patterns.split(' ').any(is_in_name));
-    found.map_or(0, |(score, _)| *score)
 }

@@ -24,13 +24,32 @@ pub(crate) struct PathMap<V> {
 pub(crate) type PathCounts = PathMap<u64>;
 
 impl<V: Default> PathMap<V> {
+    /// A map without paths, for those of this log.
+    pub fn empty(log: &Log) -> PathMap<V> {
+        PathMap { names: log.names().to_vec(), paths: HashMap::new() }
+    }
+
     fn collect(log: &Log, add: impl Fn(&mut V, &Case<'_>)) -> PathMap<V> {
-        let mut paths: HashMap<Box<[Activity]>, V> = HashMap::new();
-        log.for_each_case(|case| match paths.get_mut(case.activities) {
-            Some(value) => add(value, case),
-            None => add(paths.entry(case.activities.into()).or_default(), case),
-        });
-        PathMap { names: log.names().to_vec(), paths }
+        let mut map = PathMap::empty(log);
+        log.for_each_case(|case| map.update(case.activities, |value| add(value, case)));
+        map
+    }
+
+    /// Changes a path's value, which starts as the default.
+    pub fn update(&mut self, path: &[Activity], change: impl FnOnce(&mut V)) {
+        match self.paths.get_mut(path) {
+            Some(value) => change(value),
+            None => change(self.paths.entry(path.into()).or_default()),
+        }
+    }
+
+    /// The name of each activity number in [`Self::paths`], in no particular order.
+    pub fn names(&self) -> &[Box<str>] {
+        &self.names
+    }
+
+    pub fn paths(&self) -> impl Iterator<Item = (&[Activity], &V)> {
+        self.paths.iter().map(|(path, value)| (&**path, value))
     }
 
     /// Ranks the paths, and returns their values in the same order.

@@ -194,7 +194,8 @@ fn activity_warnings(log: &Log, query: &Query) -> Vec<Warning> {
     let groups = query.compare.iter().flat_map(|two| two.group.iter().chain(&two.with));
     // The user did not write a journey's goals, so they cannot be misspelt.
     let goals = || query.goals.iter().filter(|_| !query.goals_of_journey);
-    let others = goals().chain(anchors).chain(steps).chain(groups.flat_map(Filter::activity_names));
+    let others = goals().chain(&query.order).chain(anchors).chain(steps);
+    let others = others.chain(groups.flat_map(Filter::activity_names));
 
     // Each name, and whether the filter depends on it.
     let mut names: BTreeMap<&String, bool> = others.map(|name| (name, false)).collect();

@@ -2,23 +2,24 @@
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::simulate::Simulation;
-use sojourn_paths::draft::{DraftSource, Nudge, PathSelection, SignalOrder};
+use sojourn_paths::draft::{DraftSource, PathSelection, SignalOrder};
 use sojourn_paths::{Definition, Draft, Event, Log, LogBuilder, Query, report};
 use std::sync::Arc;
 
 /// One customer's steps, each with its hour. `view:home` is a `view` whose page is `home`.
-type Path<'a> = Vec<(&'a str, i64)>;
+pub(super) type Path<'a> = Vec<(&'a str, i64)>;
 
-fn time_at(hour: i64) -> Time {
+pub(super) fn time_at(hour: i64) -> Time {
     Time((1_772_323_260 + hour * 3_600) * 1_000_000)
 }
 
-fn log_of(paths: &[Path<'_>]) -> Log {
+pub(super) fn log_of(paths: &[Path<'_>]) -> Log {
     let mut log = LogBuilder::default();
     log.declare_event_properties(["event.page".to_owned()]);
     for (number, path) in paths.iter().enumerate() {
@@ -34,11 +35,11 @@ fn log_of(paths: &[Path<'_>]) -> Log {
 }
 
 /// A log in which each path has one step an hour.
-fn hourly_log(paths: &[&str]) -> Log {
+pub(super) fn hourly_log(paths: &[&str]) -> Log {
     log_of(&Vec::from_iter(paths.iter().map(|path| path.split(' ').zip(0..).collect::<Path<'_>>())))
 }
 
-fn query(config: Value) -> Query {
+pub(super) fn query(config: Value) -> Query {
     serde_json::from_value(config).unwrap()
 }
 
@@ -56,7 +57,7 @@ fn simulation_of(text: &str) -> Simulation<'static> {
     Simulation::new([Arc::new(checked.compiled)], "test")
 }
 
-fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal {
+pub(super) fn signal(customer: usize, id: usize, kind: &str, time: Option<Time>) -> Signal {
     Signal {
         time,
         identifiers: vec![Identifier::new("email", &format!("c{customer}@example.org")).unwrap()],
@@ -80,7 +81,7 @@ fn random_path() -> impl Strategy<Value = Path<'static>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn a_journey_drafted_from_any_log_records_every_conversion_that_follows_an_entry(
@@ -186,8 +187,14 @@ fn the_suggested_goal_is_a_step_with_a_name_that_suggests_success_even_if_more_p
     let progress = report::compute("goal_progress", &log, &Query::default()).unwrap();
 
     assert_eq!(progress["goals"], json!(["order.paid"]));
-    assert_eq!(progress["steps"]["cart"], json!({ "cases": 3, "converted": 1, "lost": 0 }));
-    assert_eq!(progress["steps"]["review"], json!({ "cases": 1, "converted": 0, "lost": 0 }));
+    assert_eq!(
+        progress["steps"]["cart"],
+        json!({ "cases": 3, "converted": 1, "lost": 0, "stopped": 2 })
+    );
+    assert_eq!(
+        progress["steps"]["review"],
+        json!({ "cases": 1, "converted": 0, "lost": 0, "stopped": 0 })
+    );
     assert_eq!(progress["steps"]["payment.failed"]["lost"], 2);
 }
 
@@ -199,58 +206,10 @@ fn a_goal_is_suggested_from_names_in_camel_case() {
 }
 
 #[test]
-fn a_nudge_waits_a_day_if_the_log_has_only_dates() {
-    let log = log_of(&[vec![("lead", 0), ("won", 0)], vec![("lead", 24)]]);
-    let without_goal = Query::default();
-    let source = DraftSource::new(&log, None, &without_goal);
-    assert_eq!(Nudge::new(source, "nudge", "lead", None).unwrap().wait_seconds, 86_400);
-}
+fn a_draft_has_no_transition_back_to_an_earlier_step() {
+    let log = hourly_log(&["shop cart paid", "shop cart shop cart paid", "shop cart shop"]);
+    let draft = draft_of(&log, None, json!({ "goals": "paid" })).unwrap();
 
-/// How many of 20 customers a nudge at `cart` emails. Each signal has its hour of arrival, and
-/// perhaps the hour that it reports.
-fn nudged_customers(signals: &[(&str, i64, Option<i64>)]) -> usize {
-    let log = hourly_log(&["view cart address paid", "view cart view", "view cart email.opened"]);
-    let query = query(json!({ "goals": "paid" }));
-    let source = DraftSource::new(&log, None, &query);
-    let nudge = Nudge::new(source, "nudge", "cart", None).unwrap();
-    assert_eq!(nudge.wait_seconds, 7_200);
-
-    let mut simulation = simulation_of(&nudge.text);
-    for (id, &(kind, arrival, hour)) in signals.iter().enumerate() {
-        simulation.advance(time_at(arrival));
-        for customer in 0..20 {
-            simulation.signal(&signal(customer, id, kind, hour.map(time_at)));
-        }
-    }
-    simulation.advance(time_at(1_000));
-    simulation.actions().len()
-}
-
-#[test]
-fn a_nudge_sends_one_email_to_each_stalled_customer_outside_the_holdout() {
-    let emails = nudged_customers(&[("view", 0, Some(0)), ("cart", 1, None), ("cart", 9, None)]);
-    assert!((10..20).contains(&emails), "{emails}");
-}
-
-#[test]
-fn a_nudge_does_not_count_an_email_open_as_progress() {
-    assert!(nudged_customers(&[("cart", 0, None), ("email.opened", 1, None)]) > 0);
-}
-
-#[test]
-fn a_nudge_skips_customers_who_continued_even_if_their_signals_arrive_out_of_order() {
-    for next in ["address", "paid", "view"] {
-        assert_eq!(nudged_customers(&[("cart", 0, Some(0)), (next, 1, Some(1))]), 0, "{next}");
-        for late in [1, 47, 49, 500] {
-            let swapped = [(next, 1, Some(1)), ("cart", late, Some(0))];
-            assert_eq!(nudged_customers(&swapped), 0, "{swapped:?}");
-        }
-        let retried = [("cart", 1, Some(0)), (next, 2, Some(2)), ("cart", 3, Some(1))];
-        assert_eq!(nudged_customers(&retried), 0, "{retried:?}");
-    }
-    for next in ["address", "paid"] {
-        for hour in [None, Some(0)] {
-            assert_eq!(nudged_customers(&[(next, 0, hour), ("cart", 1, hour)]), 0, "{next}");
-        }
-    }
+    assert!(!draft.text.contains("to: shop"), "{}", draft.text);
+    assert_eq!((draft.paths, draft.replay.same, draft.replay.kept_conversions), (2, 3, 2));
 }

@@ -6,7 +6,8 @@ use crate::exit::CliError;
 use crate::show::{count, duration_from_seconds};
 use crate::{GlobalOpts, Output};
 use sojourn_paths::draft::{
-    Draft, DraftError, DraftSource, Nudge, PathSelection, ReplayResult, SignalOrder,
+    Draft, DraftError, DraftSource, Nudge, NudgeOptions, NudgeReplay, PathSelection, ReplayResult,
+    SignalOrder,
 };
 use sojourn_proto::v1;
 use std::path::Path;
@@ -35,6 +36,13 @@ pub struct NudgeArgs {
     /// Template of the email [default: a short text in the journey]
     #[arg(long, value_name = "NAME")]
     template: Option<String>,
+    /// Web address that the short text leads back to [default: the company's website]
+    #[arg(long, value_name = "URL", conflicts_with = "template")]
+    link: Option<String>,
+    /// Revenue of a goal's signal, such as signal.data.total [default: the total in that signal's
+    /// meaning]
+    #[arg(long, value_name = "EXPRESSION")]
+    amount: Option<String>,
     /// Name of the generated journey
     #[arg(long, default_value = "nudge", value_name = "NAME")]
     journey: String,
@@ -83,25 +91,38 @@ pub(super) async fn nudge(
     output: &mut Output,
 ) -> Result<(), CliError> {
     check_source(&args.log)?;
-    let (text, warnings, wait_seconds) = if let Some(path) = &args.log.log {
+    let (text, warnings, wait_seconds, replay) = if let Some(path) = &args.log.log {
+        let options = NudgeOptions {
+            template: args.template.as_deref(),
+            link: args.link.as_deref(),
+            amount: args.amount.as_deref(),
+            ..NudgeOptions::default()
+        };
         let nudge = generate_from_file(&args.log, path, global, output, |source| {
-            Nudge::new(source, &args.journey, &args.step, args.template.as_deref())
+            Nudge::with_options(source, &args.journey, &args.step, options)
         })
         .await?;
-        (nudge.text, nudge.warnings, nudge.wait_seconds)
+        (nudge.text, nudge.warnings, nudge.wait_seconds, Some(nudge.replay))
     } else {
-        let template = args.template.clone().unwrap_or_default();
         let request = v1::PathDraftRequest {
             journey: args.journey.clone(),
             nudge: Some(v1::NudgeOptions {
                 step: args.step.clone(),
-                template,
-                ..Default::default()
+                template: args.template.clone().unwrap_or_default(),
+                link: args.link.clone().unwrap_or_default(),
+                amount: args.amount.clone().unwrap_or_default(),
             }),
             ..Default::default()
         };
         let response = generate_on_server(&args.log, request, global, output).await?;
-        (response.text, response.warnings, response.nudge.unwrap_or_default().wait_seconds)
+        let summary = response.nudge.unwrap_or_default();
+        let replay = summary.replay.map(|replay| NudgeReplay {
+            customers: replay.customers,
+            stalled: replay.stalled,
+            emailed: replay.emailed,
+            is_estimated: replay.estimated,
+        });
+        (response.text, response.warnings, summary.wait_seconds, replay)
     };
 
     print_journey(&text, &warnings, output);
@@ -110,7 +131,20 @@ pub(super) async fn nudge(
         "the journey emails customers who have not continued {wait} after {}",
         args.step
     ));
+    if let Some(replay) = replay {
+        output.talk(describe_nudge_replay(replay));
+    }
     Ok(())
+}
+
+fn describe_nudge_replay(replay: NudgeReplay) -> String {
+    format!(
+        "in a replay, {}{} of the {} customers who reached it stall; about {} would get the email, if they have an address",
+        if replay.is_estimated { "about " } else { "" },
+        count(replay.stalled),
+        count(replay.customers),
+        count(replay.emailed)
+    )
 }
 
 fn check_source(args: &LogArgs) -> Result<(), CliError> {

@@ -92,6 +92,10 @@ pub(super) struct LogArgs {
     /// Count this activity as a conversion, instead of the configured goals
     #[arg(long, value_name = "ACTIVITY", help_heading = HELP_HEADING)]
     goal: Vec<String>,
+    /// The steps that lead to the goal, earliest first and separated by commas [default: as in the
+    /// definition, or else as customers progress]
+    #[arg(long, value_name = "ACTIVITIES", value_delimiter = ',', help_heading = HELP_HEADING)]
+    step_order: Vec<String>,
     /// Sum and average this variable or property, such as event.amount, in the totals, pivot and
     /// attribution reports
     #[arg(long, value_name = "PROPERTY", help_heading = HELP_HEADING)]
@@ -166,6 +170,9 @@ impl LogArgs {
         }
         if !self.goal.is_empty() {
             config["goals"] = json!(self.goal);
+        }
+        if !self.step_order.is_empty() {
+            config["order"] = self.step_order.iter().map(|step| step.trim()).collect();
         }
         for (key, flag) in
             [("measure", &self.measure), ("step_name", &self.step_name), ("repeats", &self.repeats)]

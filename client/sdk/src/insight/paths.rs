@@ -167,10 +167,16 @@ impl Client {
         request.workspace = self.workspace.to_string();
         let has_definition = !request.definition.is_empty() || !request.definition_text.is_empty();
         let is_nudge = request.nudge.is_some();
+        let has_link_or_amount =
+            request.nudge.iter().any(|nudge| !nudge.link.is_empty() || !nudge.amount.is_empty());
 
         let response = self.call_patiently(rpc::paths::Draft, request).await?;
         if response.used_definition != has_definition || response.nudge.is_some() != is_nudge {
             let text = "the server runs an earlier version, which cannot generate a nudge or use a path definition";
+            return Err(Error::new(Code::Unsupported, text));
+        }
+        if has_link_or_amount && response.nudge.iter().any(|nudge| nudge.replay.is_none()) {
+            let text = "the server runs an earlier version, whose nudges have no link or amount";
             return Err(Error::new(Code::Unsupported, text));
         }
         Ok(response)

@@ -2,6 +2,7 @@
 //! owner.
 
 use crate::limits::MAX_PATH_DEFINITIONS;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -23,7 +24,11 @@ pub(crate) async fn publish(
     request: &v1::PublishDefinitionRequest,
 ) -> Result<v1::PublishDefinitionResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let name = super::parse_definition(&request.text, "text").await?.paths;
+    let definition = super::parse_definition(&request.text, "text").await?;
+    if definition.order.is_some() {
+        api.require_feature(Feature::StepOrder)?;
+    }
+    let name = definition.paths;
 
     let mut unchanged = false;
     let change = |change| {

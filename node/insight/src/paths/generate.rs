@@ -1,6 +1,7 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::PathsService;
+use super::nudges::NudgeContext;
 use super::passes::fold_slices;
 use super::reports::{load_definition, required_columns};
 use super::snapshot::{Snapshot, ViewSpec};
@@ -14,7 +15,7 @@ use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::draft::{
-    Draft, DraftError, DraftSource, Nudge, PathSelection, SignalOrder, SlicedDraft,
+    Draft, DraftError, DraftSource, PathSelection, SignalOrder, SlicedDraft,
 };
 use sojourn_paths::report::Warning;
 use sojourn_paths::{Definition, Log, Model, Query, SeenSignalTypes};
@@ -35,8 +36,10 @@ pub(crate) async fn draft(
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
+    let mut nudges = NudgeContext::default();
     if request.nudge.is_some() {
         api.require_feature(Feature::EventOrder)?;
+        nudges = NudgeContext::read(&api.api, space).await?;
     }
 
     let mut query = parse_query(&request.config)?;
@@ -75,7 +78,7 @@ pub(crate) async fn draft(
     let order = if can_reorder { SignalOrder::EventTime } else { SignalOrder::Arrival };
 
     let used_definition = definition.is_some();
-    let spec = Box::new(DraftSpec { request, definition, query, view, columns, order });
+    let spec = Box::new(DraftSpec { request, definition, query, view, columns, order, nudges });
     let generated = match log {
         LoadedLog::InMemory(snapshot) => {
             api.compute_with_permit(call, move || spec.generate_in_memory(&snapshot)).await?
@@ -98,6 +101,7 @@ struct DraftSpec {
     view: ViewSpec,
     columns: Vec<(String, Column)>,
     order: SignalOrder,
+    nudges: NudgeContext,
 }
 
 impl DraftSpec {
@@ -105,7 +109,7 @@ impl DraftSpec {
         let request = &self.request;
         let name = if request.journey.is_empty() { "draft" } else { request.journey.as_str() };
         match &request.nudge {
-            Some(options) => generate_nudge(source, name, options),
+            Some(options) => self.nudges.generate(source, name, options),
             None => generate_draft(source, name, request, self.order),
         }
     }
@@ -183,35 +187,12 @@ fn draft_error_status(error: &DraftError) -> Status {
     }
 }
 
-fn warning_code(warning: Warning) -> v1::WarningCode {
+pub(super) fn warning_code(warning: Warning) -> v1::WarningCode {
     v1::WarningCode {
         warning: warning.message,
         kind: warning.kind.to_owned(),
         name: warning.name.unwrap_or_default(),
     }
-}
-
-fn generate_nudge(
-    source: DraftSource<'_>,
-    name: &str,
-    options: &v1::NudgeOptions,
-) -> Result<v1::PathDraftResponse, DraftError> {
-    let template = Some(options.template.as_str()).filter(|template| !template.is_empty());
-    let nudge = Nudge::new(source, name, &options.step, template)?;
-    Ok(v1::PathDraftResponse {
-        text: nudge.text,
-        warnings: nudge.warnings,
-        warning_codes: nudge.query_warnings.into_iter().map(warning_code).collect(),
-        nudge: Some(v1::NudgeSummary {
-            wait_seconds: nudge.wait_seconds,
-            continued: nudge.continued,
-            continued_in_time: nudge.continued_in_time,
-            holdout_percent: Nudge::HOLDOUT_PERCENT,
-            later_steps: nudge.later_steps,
-            ..Default::default()
-        }),
-        ..Default::default()
-    })
 }
 
 fn generate_draft(

@@ -9,6 +9,7 @@ pub(crate) mod generate;
 mod joined;
 mod loading;
 mod members;
+mod nudges;
 mod passes;
 mod progress;
 mod register;

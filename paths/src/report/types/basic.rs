@@ -169,6 +169,12 @@ pub struct GoalProgress {
     pub cases: u64,
     pub converted: u64,
     pub steps: BTreeMap<String, StepProgress>,
+    /// The steps that lead to the goal, from the earliest to the furthest.
+    pub order: Vec<String>,
+    /// Where `order` comes from: `query`, `definition` or `paths`.
+    pub order_source: String,
+    /// The steps of the busiest route to the goal, which follows the last of them.
+    pub route: Vec<String>,
 }
 
 /// What became of the cases that have a step.
@@ -180,6 +186,8 @@ pub struct StepProgress {
     pub converted: u64,
     /// The cases that ended here for good, without reaching a goal.
     pub lost: u64,
+    /// The cases that ended for good without reaching a goal, and got no further than this step.
+    pub stopped: u64,
 }
 
 /// How often cases repeat an activity.
