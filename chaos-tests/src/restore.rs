@@ -6,11 +6,19 @@ use serde_json::Value;
 
 /// Restores and starts a server, which stays suspended. Also returns the output of `restore`.
 pub async fn restore_server(from: &str, setup: Setup) -> Result<(Server, Value)> {
+    restore_server_with(from, &[], setup).await
+}
+
+/// Like [`restore_server`], with more flags for `restore`.
+pub async fn restore_server_with(
+    from: &str,
+    flags: &[&str],
+    setup: Setup,
+) -> Result<(Server, Value)> {
     let mut server = Server::new(setup)?;
-    let summary = server
-        .commands()
-        .json(&["restore", from, "--data", &server.data().display().to_string()])
-        .await?;
+    let data = server.data().display().to_string();
+    let args = [&["restore", from, "--data", &data][..], flags].concat();
+    let summary = server.commands().json(&args).await?;
     server.launch()?;
     server.wait_until_listening().await?;
     Ok((server, summary))

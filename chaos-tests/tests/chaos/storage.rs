@@ -9,6 +9,7 @@ mod damaged_disks;
 mod encrypted_backups;
 mod history_damage;
 mod passivation;
+mod replay;
 mod restarts;
 mod restores;
 mod survivors;

@@ -61,8 +61,9 @@ struct Break {
 #[derive(Default)]
 struct Headers {
     ranges: BTreeMap<GroupKey, Vec<Range>>,
-    /// The furthest index that each node has shipped of each group, within each folder.
-    furthest: BTreeMap<(String, u64), BTreeMap<GroupKey, u64>>,
+    /// By folder and node: the furthest index that the node has stated for each group, with the
+    /// time at which the group ended there.
+    furthest: BTreeMap<(String, u64), BTreeMap<GroupKey, (u64, i64)>>,
     breaks: Vec<Break>,
 }
 
@@ -168,12 +169,14 @@ impl Headers {
         // Any other range may end before its group's log did.
         for range in header.ranges.iter().filter(|range| range.complete_at > 0) {
             let index = range.last.map_or(0, |last| last.index);
-            let known = furthest.entry(range.shard).or_insert(index);
-            if index < *known {
+            let stated = (index, range.complete_at);
+            let known = furthest.entry(range.shard).or_insert(stated);
+            // A restarted node may state an old position of another node's group, with its time.
+            if index < known.0 && range.complete_at > known.1 {
                 behind = Some(range.shard);
             }
-            is_ahead |= index > *known;
-            *known = index.max(*known);
+            is_ahead |= index > known.0;
+            *known = stated.max(*known);
         }
 
         if let Some(group) = behind.filter(|_| is_ahead) {
