@@ -1,6 +1,8 @@
 import { variable } from "./credentials.js";
 import type { CredentialOptions } from "./credentials.js";
 import { BatchError, RefusedError, SojournError, warn } from "./errors.js";
+import { encodeMessage, toMessage, toMessageReceipt } from "./message.js";
+import type { Message, MessageFields, MessageReceipt } from "./message.js";
 import { toExecution, toExplanation } from "./models.js";
 import type { Execution, Explanation, Receipt, Status } from "./models.js";
 import { Sender } from "./sender.js";
@@ -103,6 +105,29 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
     const message = `${errors.length} of ${results.length} signals have no receipt; ${first.signalId}: ${first.message}`;
     const identified = batch.map((one, index) => ({ ...one, id: encoded[index]!.id }));
     throw new BatchError(message, identified, results, first);
+  }
+
+  /**
+   * Has the server send one transactional email, and returns once the request is durable.
+   *
+   * @throws {RefusedError} Nothing is sent.
+   * @throws {UnknownOutcomeError} The message may have been accepted. Send it again with `id: error.signalId`.
+   */
+  async sendMessage(template: string, fields: MessageFields, { signal }: RequestOptions = {}): Promise<MessageReceipt> {
+    const { id, json } = encodeMessage(this.#workspace, template, fields);
+    const policy = { timeoutMs: this.#timeoutMs, signal, changes: true, repeatable: true, id };
+    return toMessageReceipt(await this.#transport.request("messages/send", json, policy));
+  }
+
+  /** Returns the record of a message from `sendMessage`, or null if there is none. */
+  async message(messageId: string, { signal }: RequestOptions = {}): Promise<Message | null> {
+    const request = { workspace: this.#workspace, message_id: messageId };
+    try {
+      return toMessage((await this.#read<{ message: wire.MessageRecord }>("messages/get", request, signal)).message);
+    } catch (error) {
+      if (error instanceof RefusedError && error.reason === "not_found") return null;
+      throw error;
+    }
   }
 
   /** Returns a customer's latest execution of a journey, or null if there is none. */

@@ -22,7 +22,7 @@ export class SojournError extends Error {
   readonly fields: Record<string, string>;
   /** How long the server asked the client to wait. */
   readonly retryAfterMs: number | undefined;
-  /** The ID of the signal that failed, if the request sent one. */
+  /** The `id` of the signal or message that failed, if the request sent one. */
   readonly signalId: string | undefined;
 
   constructor(message: string, details: ErrorDetails = {}) {

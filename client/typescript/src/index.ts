@@ -9,6 +9,7 @@ export {
   UnknownOutcomeError,
   WebhookError,
 } from "./errors.js";
+export type { Message, MessageFields, MessageReceipt, MessageStatus } from "./message.js";
 export { parseTime } from "./models.js";
 export type { Call, Execution, Explanation, Fate, Position, Receipt, ReceiptPart, Status } from "./models.js";
 export type { AnySignals, Customer, Signal, SignalFields } from "./signal.js";

@@ -17,6 +17,10 @@ const MARGIN_MS = 500;
 const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 2000;
 const IDLE_CONNECTION_MS = 5000;
+const EXPECTED_FIELDS = new Map([
+  ["signals/send-batch", "results"],
+  ["messages/send", "message_id"],
+]);
 
 /** Waits for this long, or until the signal is aborted. */
 export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
@@ -60,6 +64,8 @@ export interface RetryPolicy {
   changes: boolean;
   /** Whether it is safe to repeat after an unknown outcome. */
   repeatable: boolean;
+  /** The ID with which the caller can repeat the request, for the error. */
+  id?: string;
 }
 
 function parseUrl(text: string): URL {
@@ -107,7 +113,7 @@ export class Transport {
       if (!changes) signal?.throwIfAborted();
       maybeApplied ||= changes && response.uncertain;
       const mayRetry = response.retryable && (repeatable || !maybeApplied);
-      if (!mayRetry || !(await retries.wait([response], signal))) throw response.toError(maybeApplied);
+      if (!mayRetry || !(await retries.wait([response], signal))) throw response.toError(maybeApplied, policy.id);
     }
   }
 
@@ -190,12 +196,13 @@ export class Transport {
   }
 }
 
-/** Returns undefined if the URL belongs to another service, so that a signal is not taken for sent. */
+/** Returns undefined if the URL belongs to another service, so that a signal or message is not taken for sent. */
 function parseResponse(operation: string, text: string): object | undefined {
   try {
     const json: unknown = JSON.parse(text);
     if (typeof json !== "object" || json === null) return undefined;
-    return operation !== "signals/send-batch" || "results" in json ? json : undefined;
+    const expected = EXPECTED_FIELDS.get(operation);
+    return expected === undefined || expected in json ? json : undefined;
   } catch {
     return undefined;
   }

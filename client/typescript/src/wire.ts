@@ -83,3 +83,21 @@ export interface Call {
   execution: string;
   traceparent?: string;
 }
+
+export interface SendMessageResponse {
+  message_id: string;
+  duplicate: boolean;
+  content_differs: boolean;
+}
+
+export interface MessageRecord {
+  execution: string;
+  customer: Identifier;
+  template: string;
+  address: string;
+  subject: string;
+  status: string;
+  reason: string;
+  created_at: Int64;
+  sent_at?: Int64;
+}

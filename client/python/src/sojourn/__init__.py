@@ -1,4 +1,4 @@
-"""Send signals to Sojourn, query executions, run workers and verify webhooks."""
+"""Send signals and emails through Sojourn, query executions, run workers and verify webhooks."""
 
 from pkgutil import extend_path
 
@@ -6,6 +6,7 @@ from . import webhooks
 from ._async_client import AsyncSojourn
 from ._client import Sojourn
 from ._errors import BatchError, PermanentError, RefusedError, SojournError, UnavailableError, UnknownOutcomeError, WebhookError
+from ._message import Message, MessageReceipt, MessageStatus
 from ._models import Call, Execution, Explanation, Position, Receipt, ReceiptPart, Status, parse_time
 from ._signal import Customer, Signal
 from .webhooks import Webhook
@@ -20,6 +21,9 @@ __all__ = [
     "Customer",
     "Execution",
     "Explanation",
+    "Message",
+    "MessageReceipt",
+    "MessageStatus",
     "PermanentError",
     "Position",
     "Receipt",

@@ -7,7 +7,7 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
-from datetime import datetime
+from datetime import datetime, timedelta
 from time import monotonic
 from typing import Any, Self, TypeVar
 from uuid import UUID
@@ -15,6 +15,7 @@ from uuid import UUID
 from . import _sending
 from ._base import BaseClient
 from ._errors import UnavailableError
+from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
 from ._signal import Customer, Key, Signal, encode_signal, new_id
 from ._transport import Steps
@@ -140,6 +141,26 @@ class AsyncSojourn(BaseClient):
             else:
                 # A send that was cancelled while it waited keeps its place, so that no later one overtakes those before it.
                 asyncio.gather(*earlier).add_done_callback(release)
+
+    async def send_message(
+        self,
+        template: str,
+        *,
+        customer: Customer,
+        to: str | None = None,
+        data: Mapping[str, Any] | None = None,
+        private_data: Mapping[str, Any] | None = None,
+        expires_in: timedelta | float | None = None,
+        attachments: Mapping[str, str] | None = None,
+        id: str | int | UUID | None = None,
+    ) -> MessageReceipt:
+        """Has the server send one transactional email, like `Sojourn.send_message`."""
+        request = message_request(template, customer, to, data, private_data, expires_in, attachments, id)
+        return await self._run(self._send_message(request))
+
+    async def message(self, message_id: str) -> Message | None:
+        """Returns the record of a message, like `Sojourn.message`."""
+        return await self._run(self._message(message_id))
 
     async def execution(
         self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None

@@ -5,7 +5,8 @@ from typing import Any
 
 from . import webhooks
 from ._credentials import FilePath, Token, variable
-from ._errors import RefusedError, log
+from ._errors import RefusedError, SojournError, log
+from ._message import Message, MessageReceipt
 from ._models import Execution, Explanation, Json, Receipt, Status
 from ._signal import Customer, Key, identifiers, to_json, to_text
 from ._transport import Steps, Transport
@@ -112,6 +113,24 @@ class BaseClient:
     def _why(self, journey: str, customer: Customer, instance: Key | None, after: Receipt | None) -> Steps[Explanation | None]:
         found = yield from self._find("executions/why", journey, customer, instance, after)
         return Explanation._parse(found) if found else None
+
+    def _send_message(self, request: Json) -> Steps[MessageReceipt]:
+        body = to_json({"workspace": self._workspace, **request})
+        try:
+            response = yield from self._transport.request("messages/send", body, self._timeout, changes=True, repeatable=True)
+        except SojournError as error:
+            error.signal_id = request["id"]
+            raise
+        return MessageReceipt._parse(response)
+
+    def _message(self, message_id: str) -> Steps[Message | None]:
+        try:
+            found = yield from self._read("messages/get", {"workspace": self._workspace, "message_id": message_id})
+        except RefusedError as error:
+            if error.reason == "not_found":
+                return None
+            raise
+        return Message._parse(found["message"])
 
     def _list_request(
         self, journey: str | None, stage: str | None, status: Status | Iterable[Status] | None, where: str | None

@@ -4,12 +4,13 @@ import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import nullcontext
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Self, TypeVar
 from uuid import UUID
 
 from . import _sending
 from ._base import BaseClient
+from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
 from ._signal import Customer, Key, Signal, encode_signal, new_id
 from ._transport import run
@@ -65,6 +66,40 @@ class Sojourn(BaseClient):
     def _send(self, signals: Iterable[Signal]) -> list[_sending.Result]:
         encoded = [encode_signal(signal, self._source) for signal in signals]
         return run(_sending.send(self._transport, self._workspace, encoded, self._timeout))
+
+    def send_message(
+        self,
+        template: str,
+        *,
+        customer: Customer,
+        to: str | None = None,
+        data: Mapping[str, Any] | None = None,
+        private_data: Mapping[str, Any] | None = None,
+        expires_in: timedelta | float | None = None,
+        attachments: Mapping[str, str] | None = None,
+        id: str | int | UUID | None = None,
+    ) -> MessageReceipt:
+        """Has the server send one transactional email, and returns once the request is durable.
+
+        Args:
+            customer: One identifier of the customer whose record shows the message.
+            to: The recipient. The default is the customer's identifier, if that is an `email`.
+            data: The values that the template reads under `vars`.
+            private_data: Like `data`, for values such as reset links. The server decrypts them only to render the body.
+            expires_in: The time or seconds that the email may wait for the relay. With private data, the default is an hour.
+            attachments: The URL of each file to attach, by its name.
+            id: Requests with the same customer and ID create one message. The default is a random ID.
+
+        Raises:
+            RefusedError: Nothing is sent.
+            UnknownOutcomeError: The message may have been accepted. Send it again with `id=error.signal_id`.
+        """
+        request = message_request(template, customer, to, data, private_data, expires_in, attachments, id)
+        return run(self._send_message(request))
+
+    def message(self, message_id: str) -> Message | None:
+        """Returns the record of a message from `send_message`, or `None` if there is none."""
+        return run(self._message(message_id))
 
     def execution(
         self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None

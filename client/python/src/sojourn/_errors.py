@@ -31,7 +31,7 @@ class SojournError(Exception):
         self.retry_after = retry_after
         """The number of seconds that the server asked the client to wait."""
         self.signal_id = signal_id
-        """The ID of the signal that failed, if the request sent one."""
+        """The `id` of the signal or message that failed, if the request sent one."""
 
 
 class RefusedError(SojournError):

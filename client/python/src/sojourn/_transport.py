@@ -30,6 +30,7 @@ MARGIN_SECONDS = 0.5
 FIRST_PAUSE_SECONDS = 0.05
 MAX_PAUSE_SECONDS = 2
 MAX_IDLE_CONNECTIONS = 64
+EXPECTED_FIELDS = {"signals/send-batch": "results", "messages/send": "message_id"}
 
 
 def run(steps: Steps[T]) -> T:
@@ -209,5 +210,5 @@ class Transport:
 
 
 def _is_expected(operation: str, response: Json) -> bool:
-    """Catches a URL at which another service responds, before a signal is taken for sent."""
-    return operation != "signals/send-batch" or "results" in response
+    """Catches a URL at which another service responds, before a signal or message is taken for sent."""
+    return operation not in EXPECTED_FIELDS or EXPECTED_FIELDS[operation] in response
