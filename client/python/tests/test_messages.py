@@ -7,7 +7,7 @@ from support import URLS, Case, Received, Reply, api_error, forward, until
 
 from sojourn import AsyncSojourn, Message, RefusedError, UnknownOutcomeError
 
-TEMPLATE = "subject: Reset your password, {{ vars.name }}\ntext: Your code is {{ vars.code }}.\n"
+TEMPLATE = "Subject: Reset your password, {{ vars.name }}\n\nYour code is {{ vars.code }}.\n"
 
 
 class Messages(Case):

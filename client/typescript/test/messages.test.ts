@@ -5,7 +5,7 @@ import { before, test } from "node:test";
 import { RefusedError, UnknownOutcomeError } from "sojourn-client";
 import { apiError, connect, forward, rejection, serve, sojourn, until } from "./support.js";
 
-const TEMPLATE = "subject: Reset your password, {{ vars.name }}\ntext: Your code is {{ vars.code }}.\n";
+const TEMPLATE = "Subject: Reset your password, {{ vars.name }}\n\nYour code is {{ vars.code }}.\n";
 const customer = { email: "ada@example.com" };
 
 before(() => sojourn.request("templates/put", { name: "reset", text: TEMPLATE }));

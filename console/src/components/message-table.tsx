@@ -41,7 +41,8 @@ interface Props<T> {
 }
 
 export function MessageTable<T extends Message>({ page: { items, from, next }, pager, caption, columns }: Props<T>) {
-  if (items.length === 0 && from === "") return <EmptyState title="No matches">No message has this result.</EmptyState>;
+  if (items.length === 0 && from === "" && next === "")
+    return <EmptyState title="No matches">No message has this result.</EmptyState>;
   return (
     <>
       <Table<T> caption={caption} columns={[...columns, ...commonColumns]} rows={items} keyOf={messageKey} />

@@ -1,11 +1,14 @@
 import { useRead } from "../api";
 import { Audiences } from "../api/audiences/audiences";
 import type { Template } from "../api/messaging/templates";
+import { useMessageTemplates } from "../api/messaging/transactional";
 
-/** The journeys and broadcasts that can still send a template. */
+/** The journeys and broadcasts that can still send a template, and its transactional emails if it has had any. */
 export function useSenders(workspace: string, template: Template | undefined): { journey: string; title?: string }[] {
   const broadcasts = useRead(Audiences.method.listBroadcasts, { workspace }, { every: 30_000 }).data?.broadcasts ?? [];
+  const requested = useMessageTemplates(workspace, 30_000).data?.templates ?? [];
   if (!template) return [];
   const own = broadcasts.filter(({ content, endedAt }) => endedAt === undefined && content?.template === template.name);
-  return [...template.usedBy, ...own];
+  const isRequested = requested.some((one) => one.template === template.name);
+  return [...template.usedBy, ...own, ...(isRequested ? [{ journey: `message.${template.name}` }] : [])];
 }

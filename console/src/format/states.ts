@@ -18,6 +18,8 @@ export function journeyTitle({ name, title = "" }: { name: string; title?: strin
   if (broadcast !== undefined) return `Broadcast “${broadcastTitle(broadcast)}”`;
   const form = formOfJourney(name);
   if (form !== undefined) return `Sign-up form “${humaniseId(form)}”`;
+  const template = templateOfJourney(name);
+  if (template !== undefined) return `Transactional email “${humaniseId(template)}”`;
   return title === "" || title === name ? humaniseId(name) : title;
 }
 
@@ -27,8 +29,11 @@ export const broadcastOfJourney = (journey: string) => /^broadcast\.(.+)/.exec(j
 /** The sign-up form whose confirmation email a journey sends, if any. */
 export const formOfJourney = (journey: string) => /^form\.(.+)/.exec(journey)?.[1];
 
+/** The template whose transactional emails a journey sends, if any. */
+export const templateOfJourney = (journey: string) => /^message\.(.+)/.exec(journey)?.[1];
+
 export const isGeneratedJourney = (journey: string) =>
-  (broadcastOfJourney(journey) ?? formOfJourney(journey)) !== undefined;
+  (broadcastOfJourney(journey) ?? formOfJourney(journey) ?? templateOfJourney(journey)) !== undefined;
 
 /** `spring_sale-2027-03-01`, as the console names broadcasts, becomes "Spring sale, 2027-03-01". */
 export function broadcastTitle(name: string): string {

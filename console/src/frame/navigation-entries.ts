@@ -29,7 +29,13 @@ export const workspaceEntries: NavigationEntry[] = [
     ],
   },
   { to: { page: "broadcasts" }, label: "Broadcasts", icon: "send", also: ["new-broadcast"] },
-  { to: { page: "templates" }, label: "Templates", icon: "email", also: ["template"] },
+  {
+    to: { page: "templates" },
+    label: "Templates",
+    icon: "email",
+    also: ["template"],
+    nested: [{ to: { page: "transactional" }, label: "Transactional", icon: "send" }],
+  },
   { to: { page: "inbox" }, label: "Inbox", icon: "inbox" },
   {
     to: { page: "customers" },

@@ -30,6 +30,12 @@ const searchablePages: readonly SearchablePage[] = [
   ["Customers", { page: "customers" }, "customers", "contacts, subscribers, people, profiles, leads, tags"],
   ["Import customers", { page: "customer-import" }, "customers", "upload contacts, subscribers, lists, CSV, Excel"],
   ["Email templates", { page: "templates" }, "email", "emails, designs, layouts, content, editor, MJML"],
+  [
+    "Transactional email",
+    { page: "transactional" },
+    "send",
+    "password resets, receipts, one-time codes, messages, API",
+  ],
   ["Sign-up forms", { page: "forms" }, "form", "signup, subscribe, double opt-in, landing pages"],
   [
     "Suppression list",

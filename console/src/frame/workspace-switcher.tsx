@@ -22,6 +22,7 @@ function equivalentRoute(route: Route): Route {
     case "tasks":
     case "templates":
     case "suppressions":
+    case "transactional":
     case "catalogue":
     case "feed":
     case "integrations":

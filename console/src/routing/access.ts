@@ -29,6 +29,7 @@ const pagePermissions: Partial<Record<Route["page"], string>> = {
   "new-broadcast": "executions.act",
   inbox: "executions.read",
   suppressions: "executions.read",
+  transactional: "executions.read",
   executions: "executions.read",
   execution: "executions.read",
   batches: "executions.read",

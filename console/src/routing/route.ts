@@ -201,6 +201,7 @@ export type Route =
       local?: boolean;
     }
   | { page: "forms"; name?: string }
+  | { page: "transactional"; template?: string }
   | { page: "customers"; search?: string }
   | { page: "customer-import" }
   | { page: "enrol"; journey?: string }
@@ -298,6 +299,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       const message = { template, subject: place.subject, utm: place.utmTags, topic };
       return ["/new-broadcast", paramsToPairs({ draft: place.draft, step, ...recipients, ...message, at, local })];
     }
+    case "transactional":
+      return [place.template === undefined ? "/transactional" : `/transactional/${name(place.template)}`, []];
     case "forms":
       return [place.name === undefined ? "/forms" : `/forms/${name(place.name)}`, []];
     case "customer": {
@@ -458,6 +461,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       ? { page: "audiences" }
       : { page: "audience", name: second, customer: taker.text("customer") };
   if (first === "new-audience" && second === undefined) return { page: "audience-editor" };
+  if (first === "transactional") return { page: "transactional", template: second };
   if (first === "forms") return { page: "forms", name: second };
   if (first === "broadcasts") return { page: "broadcasts", name: second };
   if (first === "new-broadcast" && second === undefined) {

@@ -99,6 +99,7 @@ const routes = (): Route[] => [
   { page: "template", name: "hello" },
   { page: "inbox" },
   { page: "suppressions" },
+  { page: "transactional" },
   { page: "executions", filter: {} },
   { page: "records" },
   { page: "export" },

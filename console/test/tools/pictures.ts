@@ -42,6 +42,7 @@ const commonPages: Record<string, PageVisit> = {
   draw: `${basePath}/draw`,
   templates: `${basePath}/templates`,
   template: `${basePath}/templates/welcome`,
+  transactional: `${basePath}/transactional`,
   inbox: `${basePath}/inbox`,
   suppressions: `${basePath}/suppressions`,
   messaging: `${basePath}/settings/messaging`,

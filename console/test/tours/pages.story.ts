@@ -31,6 +31,7 @@ const pages = {
   "Sign-up forms": `${basePath}/forms`,
   "Email templates": `${basePath}/templates`,
   welcome: `${basePath}/templates/welcome`,
+  "Transactional email": `${basePath}/transactional`,
   Inbox: `${basePath}/inbox`,
   "Suppression list": `${basePath}/suppressions`,
   Tasks: `${basePath}/tasks`,

@@ -11,7 +11,7 @@ export const readsByPermission: Record<string, string> = {
   "executions.read":
     "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +
     "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
-    "Customers.GetConsentCounts Customers.ListMessages Customers.ListTags Executions.CountByWeek Goals.ListConversions Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
+    "Customers.GetConsentCounts Customers.ListMessages Customers.ListTags Executions.CountByWeek Goals.ListConversions Messages.List Messages.ListTemplates Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read":
     "Audiences.List Audiences.ListBroadcastDrafts Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
   "reports.read":

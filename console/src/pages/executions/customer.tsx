@@ -4,7 +4,14 @@ import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../rout
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import { broadcastOfJourney, formOfJourney, isGeneratedJourney, journeyTitle, humaniseId } from "../../format/states";
+import {
+  broadcastOfJourney,
+  formOfJourney,
+  templateOfJourney,
+  isGeneratedJourney,
+  journeyTitle,
+  humaniseId,
+} from "../../format/states";
 import {
   type CustomerRun,
   getCustomer,
@@ -44,6 +51,7 @@ const sortExecutions = (runs: readonly CustomerRun[]) =>
 function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
   if (endedAt === undefined) return "In progress";
   if (formOfJourney(journey) !== undefined) return "Submitted";
+  if (templateOfJourney(journey) !== undefined) return "Requested";
   // A broadcast's record ends as "sent" even if its email is then skipped.
   return broadcastOfJourney(journey) === undefined
     ? humaniseId(outcome || toStatusKeyword(status))

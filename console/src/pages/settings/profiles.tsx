@@ -24,7 +24,11 @@ import { useSettingsScope } from "./scope";
 import type { SectionProps } from "./sections";
 
 /** For a permission that is part of another, that other permission. The server lists only the wider one. */
-const parentPermission = (permission: string) => (permission === "journeys.propose" ? "journeys.draft" : undefined);
+const parentPermissions = new Map([
+  ["journeys.propose", "journeys.draft"],
+  ["messages.send", "journeys.publish"],
+]);
+const parentPermission = (permission: string) => parentPermissions.get(permission);
 
 interface EditProfileDialogProps {
   workspace: string;

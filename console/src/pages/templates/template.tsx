@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link, navigate, type WorkspaceRoute } from "../../routing";
 import { Button, buttonClass, ConfirmDialog, Dialog, Icon, Menu, Time, useActorFields } from "../../components";
-import { humaniseId } from "../../format/states";
+import { humaniseId, templateOfJourney } from "../../format/states";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { draftNames, isLayout, loadDraft, storeDraft } from "../../email/draft";
@@ -22,7 +22,9 @@ function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: T
   const { name } = saved;
   const kind = saved.language ? "language" : saved.isLayout ? "layout" : "template";
   const who = useActorFields({ why: false });
-  const senders = useSenders(workspace, saved);
+  const uses = useSenders(workspace, saved);
+  // Sojourn cannot know whether an application still asks for the template.
+  const senders = uses.filter(({ journey }) => templateOfJourney(journey) === undefined);
   if (senders.length > 0) {
     return (
       <Dialog title={`${templateTitle(name)} is in use`} close={close}>
@@ -60,6 +62,12 @@ function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: T
             : "No live journey names this template. One that computes its template’s name may still need it."}{" "}
         Its history is deleted too.
       </p>
+      {uses.length > 0 && (
+        <p>
+          <strong>Your application has sent this template as a transactional email.</strong> Once it is deleted, those
+          requests are refused.
+        </p>
+      )}
       {who.fields}
     </ConfirmDialog>
   );
