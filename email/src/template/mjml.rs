@@ -3,9 +3,11 @@
 //!
 //! `parse` reads the elements and checks them against `grammar`, `cascade` works out their
 //! attributes, `render` has `mrml` generate the HTML, and `nesting` puts a template in a layout.
+//! `inline_styles` stands in for a CSS inliner.
 
 mod cascade;
 mod grammar;
+mod inline_styles;
 mod nesting;
 mod parse;
 mod render;

@@ -88,6 +88,13 @@ impl Source {
     /// The newest cluster feature that this template or layout uses, which every node must support
     /// to render it.
     pub fn required_feature(&self) -> Option<Feature> {
+        let has_inline_styles = match self {
+            Source::Template(t) => t.mjml.iter().any(MjmlTemplate::has_inline_styles),
+            Source::Layout(layout) => layout.mjml.iter().any(MjmlLayout::has_inline_styles),
+        };
+        if has_inline_styles {
+            return Some(Feature::InlineStyles);
+        }
         if self.is_mjml() {
             return Some(Feature::Mjml);
         }

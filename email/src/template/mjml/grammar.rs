@@ -160,11 +160,6 @@ pub(super) fn check_attributes(element: &Element) -> Result<(), SyntaxError> {
         return Err(element.error(&format!("has `{attribute}`, which is not supported: remove it")));
     }
 
-    if element.name == "mj-style" && element.attribute("inline") == "inline" {
-        return Err(element.error(
-            "cannot be inlined: remove `inline` to send it as a style sheet, or use `style` attributes",
-        ));
-    }
     if element.attribute("thumbnails") == "supported" {
         return Err(element.error("can only have `thumbnails` that are `visible` or `hidden`"));
     }

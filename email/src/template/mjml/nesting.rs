@@ -3,6 +3,7 @@
 //! each keeps its own Liquid variables.
 
 use super::cascade::AttributeDefaults;
+use super::inline_styles::{self, is_inline_style};
 use super::parse::{self, DocumentRole};
 use super::{CONTENT_SLOT_ELEMENT_NAME, Document, Element, SyntaxError, render};
 use crate::entities::decode;
@@ -73,7 +74,11 @@ impl MjmlLayout {
     }
 
     pub fn warnings(&self) -> Vec<String> {
-        unlinked_button_warnings(&self.0)
+        [unlinked_button_warnings(&self.0), inline_styles::warnings(&self.0.head)].concat()
+    }
+
+    pub fn has_inline_styles(&self) -> bool {
+        self.0.head.iter().any(is_inline_style)
     }
 }
 
@@ -116,7 +121,12 @@ impl MjmlTemplate {
     }
 
     pub fn warnings(&self) -> Vec<String> {
-        unlinked_button_warnings(&self.document)
+        let document = &self.document;
+        [unlinked_button_warnings(document), inline_styles::warnings(&document.head)].concat()
+    }
+
+    pub fn has_inline_styles(&self) -> bool {
+        self.document.head.iter().any(is_inline_style)
     }
 }
 

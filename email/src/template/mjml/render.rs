@@ -3,6 +3,7 @@
 //! tags.
 
 use super::cascade::AttributeDefaults;
+use super::inline_styles::{InlineStyles, is_inline_style};
 use super::{Document, Element, SyntaxError};
 use mrml::prelude::render::RenderOptions;
 use sojourn_journey::language::template::MAX_MARKUP_BYTES;
@@ -17,7 +18,8 @@ const OUTLOOK_ONLY_END: &str = "<![endif]-->";
 
 /// The HTML of a document without its preamble, with Liquid left as it is written.
 pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
-    let root = root_with_defaults_applied(document)?;
+    let inline_styles = InlineStyles::from_head(&document.head);
+    let root = root_with_defaults_applied(document, &inline_styles)?;
     let mut skeleton = MjmlWithPlaceholders::default();
     skeleton.write_element(&root);
 
@@ -30,17 +32,32 @@ pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
     // An unknown language would hide the one that is set when the email is sent.
     let html = html.replace(" lang=\"und\"", "").replace(" dir=\"auto\"", "");
     let html = html.replace(&[OUTLOOK_ONLY_END, OUTLOOK_ONLY_START].concat(), "");
-    Ok(skeleton.fill_placeholders(&html)?)
+    let html = inline_styles.add_ranking_sheets(skeleton.fill_placeholders(&html)?);
+    check_size(&html)?;
+    Ok(html)
+}
+
+fn check_size(html: &str) -> Result<(), String> {
+    if html.len() > MAX_MARKUP_BYTES {
+        let limit = MAX_MARKUP_BYTES / 1024;
+        return Err(format!("the MJML compiles to more than {limit} KiB of HTML: shorten it"));
+    }
+    Ok(())
 }
 
 /// The `<mjml>` element, with its defaults applied.
-fn root_with_defaults_applied(mut document: Document) -> Result<Element, SyntaxError> {
+fn root_with_defaults_applied(
+    mut document: Document,
+    inline_styles: &InlineStyles,
+) -> Result<Element, SyntaxError> {
     let cascade = AttributeDefaults::from_head(&document.head);
     cascade.apply(&mut document.body)?;
 
     let mut head = vec![Element::with_children("mj-attributes", vec![cascade.mj_all_element()])];
+    head.extend(inline_styles.plain_sheet());
     head.extend(document.head.into_iter().filter_map(|element| match element.name.as_str() {
         "mj-attributes" => None,
+        "mj-style" if is_inline_style(&element) => None,
         "mj-font" => Some(font_link(element.attribute("href"))),
         _ => Some(element),
     }));
@@ -127,13 +144,7 @@ impl MjmlWithPlaceholders {
             let original = number.and_then(|number| self.originals.get(number));
             restored.push_str(generated.trim_start_matches("-->").trim_end_matches("<!--"));
             restored.push_str(original.map_or("", String::as_str));
-
-            if restored.len() > MAX_MARKUP_BYTES {
-                let limit = MAX_MARKUP_BYTES / 1024;
-                return Err(format!(
-                    "the MJML compiles to more than {limit} KiB of HTML: shorten it"
-                ));
-            }
+            check_size(&restored)?;
         }
         Ok(restored)
     }

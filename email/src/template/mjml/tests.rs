@@ -130,7 +130,6 @@ fn invalid_mjml_is_refused_with_a_reason_and_line_number() {
         format!("<mj-attributes><mj-all color='{}' /></mj-attributes>", "a".repeat(9_000));
     for (head, blocks, reason, end) in [
         ("<mj-include path='a.mjml' />", "", "not supported", "(line 4)"),
-        ("<mj-style inline='inline'>a {}</mj-style>", "", "cannot be inlined", "(line 4)"),
         ("{% if a %}{% endif %}", "", "directly inside <mj-head>", "(line 4)"),
         ("", "{% assign a =\n1 %}\n<mj-txt />", "check its spelling", "(line 8)"),
         ("", "<mj-text>\n{{ 1 | nope }}</mj-text>", "nope", "(line 7)"),
@@ -216,4 +215,31 @@ fn a_button_without_a_link_gets_a_warning() {
     let text = template("", "<mj-button href=''>Buy</mj-button>");
     let warnings = Source::read(&text, Syntax::Liquid).expect("a template").warnings();
     assert_eq!(warnings, ["the button \"Buy\" has no link: add the address that it should open"]);
+}
+
+#[test]
+fn inline_styles_are_sent_as_a_sheet_without_the_rules_that_an_inliner_drops() {
+    let css = r#"/* a { */ .a, a:hover, a[href="x:link,{"] { color: {{ vars.no | default: "red" }} }
+        @import "more.css"; @media (max-width: 480px) { .small { color: blue } }
+        {% if false %} .hidden { color: green } {% endif %} p::before { content: "}" }
+        .b { background: url(https://a.test/*.png) }"#;
+    let text = template(&format!("<mj-style inline='inline'>{css}</mj-style>"), "");
+
+    for header in ["", "Layout: brand\n"] {
+        let content = render(&format!("{header}{text}"), "");
+        for kept in [
+            r#".a, a[href="x:link,{"] { color: red }"#,
+            ".b { background: url(https://a.test/*.png) }",
+        ] {
+            assert!(html(&content).contains(kept), "{kept}: {content:?}");
+        }
+        for dropped in [":hover", "more.css", ".small", ".hidden", "::before", "@layer"] {
+            assert!(!html(&content).contains(dropped), "{dropped}");
+        }
+    }
+
+    let source = Source::read(&text, Syntax::Liquid).expect("a template");
+    let warnings = source.warnings();
+    assert!(warnings[0].contains("is sent as a style sheet") && warnings[1].contains("left out"));
+    assert_eq!(source.required_feature(), Some(Feature::InlineStyles));
 }

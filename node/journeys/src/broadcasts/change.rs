@@ -155,7 +155,7 @@ async fn validate_and_build_record(
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
-    email::validate_inline_email(state, &record).await?;
+    email::validate_inline_email(api, state, &record).await?;
     Ok((record, warnings))
 }
 

@@ -32,7 +32,7 @@ pub(super) async fn replace_email(
     email::check_feature_support_and_limits(api, &content)?;
     let state = committed_catalog(api, call).await?;
     let edited = broadcast_with_email(find(&state, space, name)?, &request.email);
-    email::validate_inline_email(&state, &edited).await?;
+    email::validate_inline_email(api, &state, &edited).await?;
 
     let replace = |state: &CatalogState| prepare_email_replacement(state, space, request);
     api.catalog

@@ -71,6 +71,7 @@ pub(super) fn check_layout(state: &CatalogState, record: &CatalogBroadcast) -> R
 
 /// Checks a broadcast's own email as saving a template would.
 pub(super) async fn validate_inline_email(
+    api: &ApiContext,
     state: &CatalogState,
     record: &CatalogBroadcast,
 ) -> Result<(), Status> {
@@ -81,8 +82,9 @@ pub(super) async fn validate_inline_email(
     }
     check_layout(state, record).map_err(invalid)?;
 
-    run_blocking_read(move || Source::read(&own.text, Syntax::Liquid).map(drop).map_err(invalid))
-        .await
+    let read = move || Source::read(&own.text, Syntax::Liquid).map_err(invalid);
+    let feature = run_blocking_read(read).await?.required_feature();
+    feature.map_or(Ok(()), |feature| api.require_feature(feature))
 }
 
 /// A warning if one subject replaces those of several languages.
