@@ -178,6 +178,7 @@ impl Relay {
             host: host.to_owned(),
             port: url.port().unwrap_or(port),
             security,
+            has_greeted: Default::default(),
             hello: ClientId::Domain(hello.to_owned()),
             timeout: Duration::from_secs(
                 nonzero_or(config.timeout_seconds, DEFAULT_MESSAGE_TIMEOUT_SECONDS).into(),

@@ -5,6 +5,7 @@
 //! mistaken for the answer to a later command. Commands are not pipelined, because lettre sends one
 //! line at a time and waits for its reply.
 
+use super::relay_advice;
 use crate::messages::smtp_reply::{SmtpFault, SmtpStep, classify};
 use lettre::Address;
 use lettre::transport::smtp::Error;
@@ -16,14 +17,23 @@ use lettre::transport::smtp::response::Response;
 use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_proto::legacy::{DATA, MESSAGE, RCPT_TO, REFUSED};
 use std::error::Error as _;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tokio::time::Instant;
 
-/// The longest wait for a new connection to be ready.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The longest wait for a new connection to be ready. It is shorter than the deadline of a test
+/// email, so that the test can report it.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(45);
+/// The longest wait for one of the host's addresses to accept the connection.
+const TCP_CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a port may be silent before it is tried with TLS. Some relays delay their greeting by
+/// up to six seconds, and penalise a client that speaks first.
+const SILENCE_BEFORE_TLS_PROBE: Duration = Duration::from_secs(7);
 /// The timeout for `NOOP` and `RSET`, which a relay answers immediately.
 const QUICK_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most characters of a reply that are kept for timelines.
 const MAX_REPLY_CHARS: usize = 400;
+const STARTTLS: &str = "STARTTLS";
 /// A message is written in pieces of this size, because lettre copies each piece.
 const TRANSFER_CHUNK_BYTES: usize = 256 << 10;
 
@@ -64,10 +74,113 @@ pub(super) struct SmtpServer {
     pub host: String,
     pub port: u16,
     pub security: TlsMode,
+    /// Whether the relay has ever greeted this node, which shows that the port and encryption fit.
+    pub has_greeted: AtomicBool,
     /// The host name to send in `EHLO`.
     pub hello: ClientId,
     /// The longest wait for any reply.
     pub timeout: Duration,
+}
+
+impl SmtpServer {
+    async fn connect_with(&self, tls: Option<TlsParameters>) -> Result<AsyncSmtpConnection, Error> {
+        let address = (self.host.as_str(), self.port);
+        let timeout = Some(TCP_CONNECT_TIMEOUT);
+        AsyncSmtpConnection::connect_tokio1(address, timeout, &self.hello, tls, None).await
+    }
+
+    /// Connects and greets. A port that expects TLS waits for the client to start, so only a second
+    /// connection can tell it from a slow relay.
+    async fn connect(
+        &self,
+        tls: &impl Fn() -> Result<TlsParameters, String>,
+        within: Duration,
+    ) -> Result<AsyncSmtpConnection, SendError> {
+        let is_implicit = self.security == TlsMode::Implicit;
+        let implicit = is_implicit.then(tls).transpose().map_err(missing_authorities_error)?;
+        let may_expect_tls = !is_implicit && !self.has_greeted.load(Ordering::Relaxed);
+        let expects_tls_error =
+            || SendError::relay_down(format!("connecting failed: {}", self.expects_tls_advice()));
+
+        let probe = Box::pin(async {
+            tokio::time::sleep(SILENCE_BEFORE_TLS_PROBE.min(within / 2)).await;
+            self.answers_to_tls(tls().ok()).await
+        });
+        let connected = tokio::select! {
+            connected = Box::pin(self.connect_with(implicit)) => connected,
+            true = probe, if may_expect_tls => return Err(expects_tls_error()),
+        };
+
+        let error = match connected {
+            Ok(smtp) => {
+                self.has_greeted.store(true, Ordering::Relaxed);
+                return Ok(smtp);
+            }
+            Err(error) => error,
+        };
+        // Such a port may also have given up waiting.
+        if may_expect_tls
+            && relay_advice::is_missing_greeting(&describe_error_chain(&error))
+            && Box::pin(self.answers_to_tls(tls().ok())).await
+        {
+            return Err(expects_tls_error());
+        }
+        Err(self.handshake_error("connecting", &error))
+    }
+
+    /// Whether the port answers a connection that starts with TLS. Nothing is sent over it but the
+    /// greeting.
+    async fn answers_to_tls(&self, tls: Option<TlsParameters>) -> bool {
+        let Some(tls) = tls else { return false };
+        match tokio::time::timeout(QUICK_COMMAND_TIMEOUT, self.connect_with(Some(tls))).await {
+            Ok(Ok(_)) => true,
+            Ok(Err(error)) => relay_advice::is_certificate_error(&describe_error_chain(&error)),
+            Err(_) => false,
+        }
+    }
+
+    async fn encrypt_and_log_in(
+        &self,
+        smtp: &mut AsyncSmtpConnection,
+        tls: &impl Fn() -> Result<TlsParameters, String>,
+        login: Option<Credentials>,
+    ) -> Result<(), SendError> {
+        let upgrade = match self.security {
+            TlsMode::Required => Some(tls().map_err(missing_authorities_error)?),
+            // A machine without CA certificates can still use a relay that merely offers TLS.
+            TlsMode::Opportunistic if smtp.can_starttls() => tls().ok(),
+            TlsMode::Opportunistic | TlsMode::Implicit | TlsMode::Never => None,
+        };
+        if let Some(tls) = upgrade {
+            let upgraded = smtp.starttls(tls, &self.hello).await;
+            upgraded.map_err(|error| self.handshake_error(STARTTLS, &error))?;
+        }
+
+        let Some(login) = login else { return Ok(()) };
+        if smtp.server_info().get_auth_mechanism(DEFAULT_MECHANISMS).is_none() {
+            let advice = self.no_login_advice(smtp.can_starttls());
+            return Err(SendError::relay_down(format!("logging in failed: {advice}")));
+        }
+        let reply = smtp.auth(DEFAULT_MECHANISMS, &login).await;
+        reply
+            .map(drop)
+            .map_err(|error| to_send_error(SmtpStep::Handshake, "logging in", &error, ""))
+    }
+
+    /// Describes an error while connecting or encrypting, by its remedy if it has a known one.
+    fn handshake_error(&self, what: &str, error: &Error) -> SendError {
+        let cause = shorten(&describe_error_chain(error));
+        match self.connection_advice(&cause).filter(|_| error.status().is_none()) {
+            Some(advice) => SendError::relay_down(format!("{what} failed: {advice}")),
+            None => to_send_error(SmtpStep::Handshake, what, error, ""),
+        }
+    }
+}
+
+fn missing_authorities_error(cause: String) -> SendError {
+    SendError::relay_down(
+        cause + "; install this server's CA certificates, or name a file of them in SSL_CERT_FILE",
+    )
 }
 
 /// A connection on which no reply is outstanding.
@@ -90,47 +203,19 @@ impl Connection {
         tls: impl Fn() -> Result<TlsParameters, String>,
         login: Option<Credentials>,
     ) -> Result<Connection, SendError> {
-        let failed = |what: &'static str| {
-            move |error: Error| to_send_error(SmtpStep::Handshake, what, &error, "")
-        };
-        let handshake = async {
-            let implicit = (target.security == TlsMode::Implicit).then(&tls).transpose();
-            let address = (target.host.as_str(), target.port);
-            let connecting = AsyncSmtpConnection::connect_tokio1(
-                address,
-                None,
-                &target.hello,
-                implicit.map_err(SendError::relay_down)?,
-                None,
-            );
-            let mut smtp = connecting.await.map_err(failed("connecting"))?;
-
-            let upgrade = match target.security {
-                TlsMode::Required => Some(tls().map_err(SendError::relay_down)?),
-                // A machine without CA certificates can still use a relay that merely offers TLS.
-                TlsMode::Opportunistic if smtp.can_starttls() => tls().ok(),
-                TlsMode::Opportunistic | TlsMode::Implicit | TlsMode::Never => None,
-            };
-            if let Some(tls) = upgrade {
-                smtp.starttls(tls, &target.hello).await.map_err(failed("STARTTLS"))?;
-            }
-
-            if let Some(login) = login {
-                smtp.auth(DEFAULT_MECHANISMS, &login).await.map_err(failed("logging in"))?;
-            }
-            Ok(smtp)
-        };
-
         let within = HANDSHAKE_TIMEOUT.min(target.timeout);
-        match tokio::time::timeout(within, Box::pin(handshake)).await {
-            Ok(smtp) => smtp.map(|smtp| Connection {
-                smtp: Box::new(smtp),
-                timeout: target.timeout,
-                is_reused: false,
-                was_throttled: false,
-            }),
-            Err(_) => Err(timeout_error("connecting", within)),
-        }
+        let deadline = Instant::now() + within;
+        let greeting = tokio::time::timeout_at(deadline, Box::pin(target.connect(&tls, within)));
+        let mut smtp = Box::new(greeting.await.map_err(|_| {
+            let timeout = timeout_error("connecting", within).text;
+            SendError::relay_down(format!("{timeout}: {}", target.no_response_advice()))
+        })??);
+
+        let securing = Box::pin(target.encrypt_and_log_in(&mut smtp, &tls, login));
+        tokio::time::timeout_at(deadline, securing)
+            .await
+            .map_err(|_| timeout_error("connecting", within))??;
+        Ok(Connection { smtp, timeout: target.timeout, is_reused: false, was_throttled: false })
     }
 
     /// Probes an idle connection with `NOOP`; `None` if it no longer works.
@@ -259,11 +344,19 @@ fn to_send_error(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> 
         ));
     };
     let reply = error.source().map(ToString::to_string).unwrap_or_default();
-    SendError {
-        fault: classify(step, code, &reply, recipient),
-        code: Some(code),
-        text: format!("{what}{REFUSED}{code} {}", shorten(&reply)),
-    }
+    let fault = classify(step, code, &reply, recipient);
+    let refusal = format!("{what}{REFUSED}{code} {}", shorten(&reply));
+
+    // The advice comes first, because logs and alerts leave out the relay's reply.
+    let is_relays_fault = matches!(fault, SmtpFault::Relay | SmtpFault::RelayDown);
+    let text = if what == STARTTLS {
+        format!("{}: {refusal}", relay_advice::STARTTLS_REFUSED)
+    } else if is_relays_fault && relay_advice::asks_for_encryption(&reply) {
+        format!("{}: {refusal}", relay_advice::ENCRYPTION_REQUIRED)
+    } else {
+        refusal
+    };
+    SendError { fault, code: Some(code), text }
 }
 
 fn timeout_error(what: &str, within: Duration) -> SendError {

@@ -65,7 +65,7 @@ impl NotificationContent {
         alert: &Alert,
         resolved: bool,
     ) -> NotificationContent {
-        let alert = with_title_and_description(&api.catalog.state(), workspace, alert);
+        let alert = with_title_and_description(api, workspace, alert);
         let (event, label) =
             if resolved { ("alert.resolved", "Resolved") } else { ("alert.fired", "Alert") };
         let fields = json!({

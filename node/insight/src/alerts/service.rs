@@ -29,7 +29,7 @@ impl AlertsService {
             .alerts
             .iter()
             .filter(|alert| request.include_resolved || alert.resolved_at.is_none())
-            .map(|alert| text::with_title_and_description(&state, space, alert))
+            .map(|alert| text::with_title_and_description(&self.api, space, alert))
             .collect();
         alerts.sort_by_key(|alert| (alert.resolved_at.map(Reverse), Reverse(alert.id)));
         Ok(v1::ListAlertsResponse { alerts })

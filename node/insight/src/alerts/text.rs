@@ -2,8 +2,12 @@
 
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::erasure::quotes::without_quote;
+use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::time::{Span, Time};
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::form_problems::FormProblem;
+use sojourn_node_runtime::health;
 use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
 use sojourn_proto::v1::{Alert, AlertKind, BroadcastState};
 
@@ -51,10 +55,34 @@ fn describe_late_broadcast(state: &CatalogState, workspace: &str, name: &str) ->
 
 /// Fills in the title and description.
 pub(crate) fn with_title_and_description(
-    state: &CatalogState,
+    api: &ApiContext,
     workspace: &str,
     alert: &Alert,
 ) -> Alert {
+    let mut described = describe(&api.catalog.state(), workspace, alert);
+    let is_about_relay = alert.kind() == AlertKind::Failures && alert.subject == "email";
+    if is_about_relay
+        && alert.resolved_at.is_none()
+        && let Some(error) = relay_error(api, workspace)
+    {
+        described.description = format!("{} {error}", described.description);
+    }
+    described
+}
+
+/// A sentence with the current error of one of the workspace's relays, on any node. It leaves out
+/// the relay's own words, which can name a customer.
+fn relay_error(api: &ApiContext, workspace: &str) -> Option<String> {
+    let relays = MessageClass::ALL.map(|class| api.actions.relay_for_class(workspace, class));
+    let is_used = |name: &str| relays.iter().flatten().any(|relay| relay.name() == name);
+
+    let nodes = health::status(&api.membership).nodes;
+    let mut states = nodes.iter().flat_map(|node| node.relay.iter().chain(&node.named_relays));
+    let failing = states.find(|state| state.failing_since.is_some() && is_used(&state.name))?;
+    Some(format!("The latest error from {}: {}.", failing.url, without_quote(&failing.error)))
+}
+
+fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
     let subject = alert.subject.as_str();
     if alert.kind() == AlertKind::Ceiling
         && let Some((problem, form)) = FormProblem::from_alert_subject(subject)
