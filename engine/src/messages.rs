@@ -60,7 +60,7 @@ pub const OTHER_RECIPIENT_CLASS: &str = "other";
 /// The cause of a shard's error for a transactional message whose journey it does not have yet.
 pub const UNKNOWN_JOURNEY_CAUSE: &str = "unknown_message_journey";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
-pub(crate) const OWN_SIGNAL_SOURCE: &str = "sojourn";
+pub const OWN_SIGNAL_SOURCE: &str = "sojourn";
 
 /// An event's type in streams and exports.
 pub(crate) fn type_of(event: &MessageEvent) -> &'static str {

@@ -2,7 +2,8 @@
 //!
 //! A hook maps requests with JSON pointers (`pointers`), with a document of expressions
 //! ([`Definition`]), or by the rules of Segment's tracking API ([`segment`]). Each yields one
-//! [`Item`] per event, so that a bad event does not fail its batch.
+//! [`Item`] per event, so that a bad event does not fail its batch. A document with `replies`
+//! has no mapping, and reads incoming email instead ([`inbound`]).
 
 mod decode;
 mod definition;
@@ -11,6 +12,7 @@ mod each;
 mod evaluate;
 mod form;
 mod html;
+pub mod inbound;
 mod opt_out;
 mod person;
 mod pointers;

@@ -456,9 +456,14 @@ mod tests {
         Preset::parse(files).unwrap()
     }
 
+    /// The presets that a cluster below feature level 12 can install.
+    fn earlier_presets() -> impl Iterator<Item = (&'static str, Files)> {
+        Files::built_in().filter(|(name, _)| !name.ends_with("_replies"))
+    }
+
     #[test]
     fn every_built_in_preset_can_be_restricted_to_feature_level_8() {
-        for (name, mut files) in Files::built_in() {
+        for (name, mut files) in earlier_presets() {
             files.restrict_to_level_8();
             let preset = Preset::parse(files).unwrap();
             let fill =
@@ -517,7 +522,7 @@ mod tests {
 
     #[test]
     fn every_built_in_preset_can_be_restricted_to_feature_level_9() {
-        for (name, mut files) in Files::built_in().filter(|(_, files)| !files.hook.is_empty()) {
+        for (name, mut files) in earlier_presets().filter(|(_, files)| !files.hook.is_empty()) {
             files.restrict_to_level_9();
             let preset = Preset::parse(files).unwrap();
             let text = preset.example_values().unwrap().fill_placeholders(&preset.files.hook);
@@ -533,7 +538,7 @@ mod tests {
             let text = preset.example_values().unwrap().fill_placeholders(&preset.files.hook);
             crate::hook::Definition::parse(&text.unwrap()).unwrap().features
         };
-        for (name, mut files) in Files::built_in().filter(|(_, files)| !files.hook.is_empty()) {
+        for (name, mut files) in earlier_presets().filter(|(_, files)| !files.hook.is_empty()) {
             let mut expected = features(files.clone());
             expected.retain(|feature| feature.is_available_at(10));
             files.restrict_to_level_10();

@@ -10,6 +10,7 @@ mod logs;
 mod orders;
 mod plain_lists;
 mod preset_events;
+mod replies;
 #[path = "../../chaos-tests/src/skip.rs"]
 mod skip;
 mod spellings;

@@ -3,6 +3,7 @@
 use super::decode::DECODERS;
 use super::delivery::{DeliveryReportRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
+use super::inbound::InboundFormat;
 use super::person;
 use super::profile::ProfileRule;
 use super::records::RecordRules;
@@ -26,7 +27,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 26] = [
+const DOCUMENT_KEYS: [&str; 27] = [
     "verify",
     "methods",
     "handshake",
@@ -53,6 +54,7 @@ const DOCUMENT_KEYS: [&str; 26] = [
     "suppress_after",
     "common_signals",
     "answer",
+    "replies",
 ];
 const HTTP_METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
 /// The media types allowed in a custom response. Given the headers that the server adds, browsers
@@ -102,6 +104,8 @@ pub struct Definition {
     pub verify: Option<VerificationRule>,
     /// The response to an accepted request.
     pub answer: Option<Reply>,
+    /// How the sender reports incoming email, if the hook receives replies instead of events.
+    pub replies: Option<InboundFormat>,
     /// Whether `suppress` is a list of rules, which needs feature level 9.
     pub has_rule_list: bool,
     /// The cluster features that this document needs, beyond basic support for hook documents.
@@ -162,14 +166,13 @@ impl Definition {
         root.declare_variable(ITEM_VARIABLE);
         let item = Some(ITEM_VARIABLE);
 
-        let customer = root.required("customer")?;
-        let identifiers = customer.named_expressions(MAX_SIGNAL_IDENTIFIERS)?;
-        if identifiers.is_empty() {
-            return Err(customer.error("expected an identifier, such as `email: item.email`"));
-        }
-        for (name, _) in &identifiers {
-            Identifier::new(name, "x").map_err(|why| customer.error(&why))?;
-        }
+        let replies = root.optional("replies", InboundFormat::parse)?;
+        let (identifiers, kind) = if replies.is_some() {
+            root.check_keys(&["replies", "verify"])?;
+            (Vec::new(), Vec::new())
+        } else {
+            (parse_customer(&root)?, root.required("type")?.parse_expressions(item)?)
+        };
 
         let data = match root.get("data") {
             Some(data) if data.is_map() => {
@@ -210,7 +213,8 @@ impl Definition {
             handshake: root.optional("handshake", parse_handshake)?,
             each: each.unwrap_or_default(),
             condition: root.optional("where", |entry| entry.parse_expression(item))?,
-            kind: root.required("type")?.parse_expressions(item)?,
+            kind,
+            replies,
             id: root.parse_alternatives("id", item)?,
             person: root
                 .optional("person", |entry| person::PersonRule::parse(entry, &identifiers))?,
@@ -259,6 +263,7 @@ impl Definition {
             self.delivery.is_some().then_some(Feature::DeliveryFailures),
             self.verify.as_ref().and_then(VerificationRule::feature),
             has_profile.then_some(Feature::HookProfiles),
+            self.replies.map(|_| Feature::Replies),
         ];
         features.into_iter().flatten().collect()
     }
@@ -284,6 +289,18 @@ impl Definition {
     pub fn accepts_method(&self, method: &str) -> bool {
         self.methods.contains(&method)
     }
+}
+
+fn parse_customer(root: &DocumentValue<'_>) -> Result<Vec<(String, FallbackExpressions)>, String> {
+    let customer = root.required("customer")?;
+    let identifiers = customer.named_expressions(MAX_SIGNAL_IDENTIFIERS)?;
+    if identifiers.is_empty() {
+        return Err(customer.error("expected an identifier, such as `email: item.email`"));
+    }
+    for (name, _) in &identifiers {
+        Identifier::new(name, "x").map_err(|why| customer.error(&why))?;
+    }
+    Ok(identifiers)
 }
 
 fn parse_reply_media_type(entry: &DocumentValue<'_>) -> Result<&'static str, String> {

@@ -32,13 +32,19 @@ const SUBSCRIBED_REASON: &str = "subscribed";
 #[derive(Debug)]
 pub struct Scope([Value; 10]);
 
-pub(super) fn parse(text: &[u8]) -> Result<Value, UnreadableRequest> {
+/// Refuses JSON that would take too much memory once it is parsed.
+pub(super) fn check_structure_size(text: &[u8]) -> Result<(), UnreadableRequest> {
     if text.len() > MAX_STRUCTURE_BYTES && json::count_structural_bytes(text) > MAX_STRUCTURE_BYTES
     {
         return Err(UnreadableRequest::TooLarge(
             "the body has too many values; send smaller batches".to_owned(),
         ));
     }
+    Ok(())
+}
+
+pub(super) fn parse(text: &[u8]) -> Result<Value, UnreadableRequest> {
+    check_structure_size(text)?;
     Value::from_json(&numbers::quote_large_integers(text))
         .map_err(|error| invalid_json_error(&error))
 }
@@ -108,6 +114,13 @@ impl Scope {
             Value::String(fields.as_ref().map(form::text_to_sign).unwrap_or_default()),
             Value::String(query_params),
         ]))
+    }
+
+    /// Replaces the body that signatures cover.
+    pub(super) fn with_raw_body(mut self, body: Vec<u8>) -> Scope {
+        self.0[1] = String::from_utf8(body)
+            .map_or_else(|error| Value::Bytes(error.into_bytes()), Value::String);
+        self
     }
 
     /// The decoded body as JSON.

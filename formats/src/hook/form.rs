@@ -5,7 +5,7 @@ use encoding_rs::{Encoding, UTF_8};
 use serde_json::{Map, Value, json};
 
 /// The maximum number of fields in a form.
-const MAX_FIELDS: usize = 10_000;
+pub(super) const MAX_FIELDS: usize = 10_000;
 /// The maximum nesting depth of a field name such as `a[b][c]`. A deeper name is used as a flat
 /// key.
 const MAX_NAME_DEPTH: usize = 8;
@@ -18,11 +18,14 @@ pub(super) type Fields = Vec<(String, Value)>;
 
 fn push_field(fields: &mut Fields, name: String, value: Value) -> Result<(), UnreadableRequest> {
     if fields.len() == MAX_FIELDS {
-        let text = format!("a form may have at most {MAX_FIELDS} fields");
-        return Err(UnreadableRequest::TooLarge(text));
+        return Err(too_many_fields_error());
     }
     fields.push((name, value));
     Ok(())
+}
+
+fn too_many_fields_error() -> UnreadableRequest {
+    UnreadableRequest::TooLarge(format!("a form may have at most {MAX_FIELDS} fields"))
 }
 
 fn decode_text(bytes: &[u8], charset: Option<&str>) -> Result<String, UnreadableRequest> {
@@ -45,22 +48,31 @@ pub(super) fn parse_urlencoded(
     body: &[u8],
     charset: Option<&str>,
 ) -> Result<Fields, UnreadableRequest> {
-    let decode = |part: &[u8]| {
-        let spaced: Vec<u8> = part.iter().map(|&b| if b == b'+' { b' ' } else { b }).collect();
-        let bytes: Vec<u8> = percent_encoding::percent_decode(&spaced).collect();
-        decode_text(&bytes, charset)
-    };
     let mut fields = Fields::new();
-    for pair in body.split(|b| *b == b'&').filter(|pair| !pair.is_empty()) {
-        let (name, value) = split_once(pair, b"=").unwrap_or((pair, &[]));
-        push_field(&mut fields, decode(name)?, decode(value)?.into())?;
+    for (name, value) in split_urlencoded(body) {
+        push_field(
+            &mut fields,
+            decode_text(&name, charset)?,
+            decode_text(&value, charset)?.into(),
+        )?;
     }
     Ok(fields)
 }
 
+/// The names and values of a URL-encoded form, as bytes.
+pub(super) fn split_urlencoded(body: &[u8]) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+    let decode = |part: &[u8]| -> Vec<u8> {
+        let spaced: Vec<u8> = part.iter().map(|&b| if b == b'+' { b' ' } else { b }).collect();
+        percent_encoding::percent_decode(&spaced).collect()
+    };
+    body.split(|b| *b == b'&').filter(|pair| !pair.is_empty()).map(move |pair| {
+        let (name, value) = split_once(pair, b"=").unwrap_or((pair, &[]));
+        (decode(name), decode(value))
+    })
+}
+
 fn split_once<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let mut windows = bytes.windows(separator.len());
-    let at = windows.position(|window| window == separator)?;
+    let at = memchr::memmem::find(bytes, separator)?;
     Some((&bytes[..at], &bytes[at + separator.len()..]))
 }
 
@@ -77,11 +89,37 @@ pub(super) fn header_parameter(header: &str, name: &str) -> Option<String> {
     Some(value.trim().trim_matches('"').to_owned())
 }
 
+/// One field of a multipart form.
+pub(super) struct Part<'a> {
+    pub name: String,
+    filename: Option<String>,
+    content_type: String,
+    pub content: &'a [u8],
+}
+
 /// Reads `multipart/form-data` (RFC 7578). A file is replaced by its name, type and size.
 pub(super) fn parse_multipart(
     body: &[u8],
     content_type: &str,
 ) -> Result<Fields, UnreadableRequest> {
+    let mut fields = Fields::new();
+    for Part { name, filename, content_type: media, content } in
+        split_multipart(body, content_type)?
+    {
+        let value = match filename {
+            Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),
+            None => decode_text(content, header_parameter(&media, "charset").as_deref())?.into(),
+        };
+        fields.push((name, value));
+    }
+    Ok(fields)
+}
+
+/// The parts of a multipart form, without decoding their content.
+pub(super) fn split_multipart<'a>(
+    body: &'a [u8],
+    content_type: &str,
+) -> Result<Vec<Part<'a>>, UnreadableRequest> {
     let malformed = |why: &str| {
         UnreadableRequest::Malformed(format!("the body is not a valid multipart form: {why}"))
     };
@@ -93,8 +131,11 @@ pub(super) fn parse_multipart(
     let (_, mut rest) =
         split_once(body, &delimiter[2..]).ok_or_else(|| malformed("the boundary is missing"))?;
 
-    let mut fields = Fields::new();
+    let mut parts = Vec::new();
     while !rest.starts_with(b"--") {
+        if parts.len() == MAX_FIELDS {
+            return Err(too_many_fields_error());
+        }
         let (part, next) = split_once(rest, &delimiter)
             .ok_or_else(|| malformed("the closing boundary is missing"))?;
         rest = next;
@@ -109,17 +150,17 @@ pub(super) fn parse_multipart(
             found.map_or("", |(_, value)| value.trim())
         };
         let disposition = header("content-disposition");
-        let media = header("content-type");
 
         let name =
             header_parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
-        let value = match header_parameter(disposition, "filename") {
-            Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),
-            None => decode_text(content, header_parameter(media, "charset").as_deref())?.into(),
-        };
-        push_field(&mut fields, name, value)?;
+        parts.push(Part {
+            name,
+            filename: header_parameter(disposition, "filename"),
+            content_type: header("content-type").to_owned(),
+            content,
+        });
     }
-    Ok(fields)
+    Ok(parts)
 }
 
 /// The names and values of the text fields, sorted and joined, as Twilio and Zoho sign them.

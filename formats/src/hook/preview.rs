@@ -37,6 +37,10 @@ pub fn map_request_by_document(
     definition: &Definition,
     request: &Request,
 ) -> Result<Items, UnreadableRequest> {
+    if let Some(format) = definition.replies {
+        return format.preview(request);
+    }
+
     let mut scope = Scope::from_request(request)?;
     let verify = definition.verify.as_ref();
     if let Some(verify) = verify.filter(|verify| verify.carries_secret())

@@ -27,7 +27,7 @@ pub struct Request {
     pub body: Vec<u8>,
 }
 
-fn looks_like_json(body: &[u8]) -> bool {
+pub(super) fn looks_like_json(body: &[u8]) -> bool {
     matches!(body.trim_ascii_start().first(), Some(b'{' | b'['))
 }
 

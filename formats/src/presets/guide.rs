@@ -107,7 +107,8 @@ mod tests {
 
             assert!(!guide.steps.is_empty() && !guide.events.is_empty(), "{name}");
             for event in &guide.events {
-                assert!(event.kind.starts_with(&format!("{name}.")), "{}", event.kind);
+                let prefix = if name.ends_with("_replies") { "email" } else { name };
+                assert!(event.kind.starts_with(&format!("{prefix}.")), "{}", event.kind);
                 let is_json = serde_json::from_str::<serde_json::Value>(&event.body).is_ok();
                 assert!(event.body.is_empty() || is_json, "{}", event.kind);
             }

@@ -144,15 +144,21 @@ fn each_event_gives_the_right_customer_profile_meanings_and_amounts() {
     check_cases("own", |_, case| case["body"].clone());
 }
 
-#[test]
-fn each_public_sample_gives_the_right_customer_profile_meanings_and_amounts() {
+/// The folder of the public samples of webhooks. Without it, the test is skipped.
+pub(super) fn public_samples() -> Option<PathBuf> {
     let named = std::env::var_os("SOJOURN_SHARED").map(PathBuf::from);
     let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
     let folder = named.unwrap_or_else(beside).join("data/webhooks");
     if !folder.exists() {
         skip::skipped("the public samples of webhooks are missing");
-        return;
+        return None;
     }
+    Some(folder)
+}
+
+#[test]
+fn each_public_sample_gives_the_right_customer_profile_meanings_and_amounts() {
+    let Some(folder) = public_samples() else { return };
 
     check_cases("public", |preset, case| {
         let file = folder.join(preset).join(format!("{}.json", case["case"].as_str().unwrap()));

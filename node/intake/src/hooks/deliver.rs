@@ -273,6 +273,10 @@ impl HookIntake {
         if count == 0 && !items.items.is_empty() {
             return Ok(());
         }
+        self.apply_rate_limit_to(count)
+    }
+
+    pub(super) fn apply_rate_limit_to(&self, count: usize) -> Result<(), Refusal> {
         let deliveries = &self.api.deliveries;
         deliveries.apply_rate_limit(&self.hook, &self.settings, self.is_verified, count).map_err(
             |seconds| Refusal {

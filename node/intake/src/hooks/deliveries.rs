@@ -1,10 +1,13 @@
 //! Each hook's state on the receiving node, in memory: its parsed document, rate limit, counts and
 //! recent deliveries.
 
+use crate::integrations::outdated;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::Hooks;
+use sojourn_formats::hook::inbound::InboundFormat;
 use sojourn_formats::hook::{Definition, Items, Scope, UnreadableRequest};
 use sojourn_journey::language::expr::allowance;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1::{self, Delivery, HookCount};
 use std::collections::{BTreeMap, VecDeque};
@@ -94,6 +97,9 @@ pub struct ParsedDocuments {
     /// The current version of the preset that it came from, if that differs. It decides which
     /// events are opt-outs.
     pub newer: Option<Definition>,
+    /// How the hook's sender reports incoming email, if it is an email provider. Such a request
+    /// belongs to another hook, and must not be kept.
+    pub misdirected_email: Option<InboundFormat>,
 }
 
 impl ParsedDocuments {
@@ -203,29 +209,38 @@ impl Deliveries {
         })
     }
 
+    /// The hook's parsed document, unless it has changed since it was last parsed.
+    pub fn cached_documents(
+        &self,
+        hook: &CatalogHook,
+        document: &str,
+    ) -> Option<Arc<ParsedDocuments>> {
+        self.with_hook_state(hook, |state| {
+            let parsed = state.parsed.as_ref().filter(|(text, _)| text == document);
+            parsed.map(|(_, definition)| definition.clone())
+        })
+    }
+
     /// The hook's parsed document. The first call after a change blocks while it parses.
     ///
     /// # Errors
     /// The document is invalid.
     pub fn parsed_documents(
         &self,
+        api: &ApiContext,
         hook: &CatalogHook,
         document: &str,
-        newer: impl FnOnce() -> Option<String>,
     ) -> Result<Arc<ParsedDocuments>, String> {
-        let cached = self.with_hook_state(hook, |state| {
-            state
-                .parsed
-                .as_ref()
-                .filter(|(text, _)| text == document)
-                .map(|(_, definition)| definition.clone())
-        });
-        if let Some(definition) = cached {
+        if let Some(definition) = self.cached_documents(hook, document) {
             return Ok(definition);
         }
+
+        let newer = outdated::newer_document(api, hook, document);
+        let preset = outdated::unedited_preset_name(api, hook, document);
         let definition = Arc::new(ParsedDocuments {
             own: allowance::without_limits(|| Definition::parse(document))?,
-            newer: newer().as_deref().map(Definition::parse).transpose()?,
+            newer: newer.as_deref().map(Definition::parse).transpose()?,
+            misdirected_email: preset.as_deref().and_then(InboundFormat::from_name),
         });
         let parsed = Some((document.to_owned(), definition.clone()));
         self.with_hook_state(hook, |state| state.parsed = parsed);

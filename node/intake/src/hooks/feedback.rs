@@ -191,6 +191,38 @@ async fn try_record_report(
     None
 }
 
+/// The keys of the customers who have this normalised address as an identifier or attribute.
+pub(super) async fn find_customers_by_address(
+    api: &Arc<ApiContext>,
+    workspace: &str,
+    address: &str,
+) -> Result<Vec<Identifier>, Status> {
+    let customers = CustomersService::from(api.clone());
+    let mut keys = Vec::new();
+    let mut request = v1::ListCustomersRequest {
+        workspace: workspace.to_owned(),
+        search: address.to_owned(),
+        ..Default::default()
+    };
+
+    loop {
+        let page = Box::pin(customers.list(CallContext::internal(), request.clone())).await?;
+        for found in page.customers {
+            // The search also finds longer addresses that contain this one.
+            let mut texts =
+                found.identifiers.iter().map(|one| &one.value).chain(found.matches.values());
+            if texts.any(|text| Recipients::read(text).addresses.iter().any(|one| one == address)) {
+                keys.extend(found.identifiers.first().cloned().map(identifier_from_proto));
+            }
+        }
+
+        if page.next_page_token.is_empty() || keys.len() >= MAX_CANDIDATE_CUSTOMERS {
+            return Ok(keys);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
 impl FeedbackReport {
     fn from_opt_out(opt_out: &OptOut) -> Option<FeedbackReport> {
         let address = normalize(opt_out.address.as_deref()?).ok()?;
@@ -280,38 +312,6 @@ impl FeedbackReport {
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 
-    /// The keys of the customers who have the address as an identifier or attribute.
-    async fn find_customers_by_address(
-        &self,
-        api: &Arc<ApiContext>,
-        workspace: &str,
-    ) -> Result<Vec<Identifier>, Status> {
-        let customers = CustomersService::from(api.clone());
-        let mut keys = Vec::new();
-        let mut request = v1::ListCustomersRequest {
-            workspace: workspace.to_owned(),
-            search: self.address.clone(),
-            ..Default::default()
-        };
-
-        loop {
-            let page = Box::pin(customers.list(CallContext::internal(), request.clone())).await?;
-            for found in page.customers {
-                // The search also finds longer addresses that contain this one.
-                let mut texts =
-                    found.identifiers.iter().map(|one| &one.value).chain(found.matches.values());
-                if texts.any(|text| Recipients::read(text).addresses.contains(&self.address)) {
-                    keys.extend(found.identifiers.first().cloned().map(identifier_from_proto));
-                }
-            }
-
-            if page.next_page_token.is_empty() || keys.len() >= MAX_CANDIDATE_CUSTOMERS {
-                return Ok(keys);
-            }
-            request.page_token = page.next_page_token;
-        }
-    }
-
     /// Finds the email that the report names, or else the likeliest one. In that case, a bounce
     /// also covers its copies for other customers who share the address, unless one of them was
     /// opened: then it is about mail that another system sent.
@@ -333,7 +333,9 @@ impl FeedbackReport {
         keys.extend(self.customer_keys());
         let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
         if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id, &sent.provider_id)) {
-            let others = BTreeSet::from_iter(self.find_customers_by_address(api, workspace).await?);
+            let others = BTreeSet::from_iter(
+                find_customers_by_address(api, workspace, &self.address).await?,
+            );
             found.extend(self.latest_emails_of(api, workspace, &others - &keys, is_patient).await?);
         }
 

@@ -15,6 +15,7 @@ mod quotes;
 pub(crate) mod receive;
 mod records;
 mod register;
+mod replies;
 mod results;
 pub(crate) mod segment;
 mod validate;
@@ -65,6 +66,8 @@ service!(HooksService {
     feedback: std::sync::Arc<feedback::FeedbackLimits>,
     /// Whose emails a provider's reports must not quote.
     private_recipients: std::sync::Arc<private_recipients::PrivateRecipients>,
+    /// Limits the work on replies.
+    replies: std::sync::Arc<replies::ReplyLimits>,
 });
 
 /// A hook's settings.

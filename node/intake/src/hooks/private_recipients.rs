@@ -37,7 +37,7 @@ const MAX_REST: Duration = Duration::from_millis(500);
 const PAGE_SIZE: u32 = 500;
 /// A longer word may be an encoded copy of the email.
 const MAX_KEPT_WORD_BYTES: usize = 128;
-const WITHHELD: &str = "[withheld]";
+pub(super) const WITHHELD: &str = "[withheld]";
 
 /// This node's copy of the recent recipients of private data, by workspace.
 #[derive(Default)]

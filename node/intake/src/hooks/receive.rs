@@ -4,17 +4,17 @@ use super::HooksService;
 use super::deliver::{self, HookIntake, Refusal, run_with_decode_permit};
 use super::dropped::OriginalRequest;
 use super::private_recipients::withhold_quotes;
+use super::replies;
 use super::verify::{self, VerifiedContent};
 use crate::cloud_events;
 use crate::hooks::deliveries::{DeliveryOutcome, ParsedDocuments};
 use crate::hooks::{generated_secret, hook_settings};
-use crate::integrations::outdated;
 use crate::limits;
 use crate::signals::answer;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
-use axum::extract::{DefaultBodyLimit, State};
+use axum::extract::{DefaultBodyLimit, FromRequest as _, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
@@ -40,7 +40,13 @@ pub fn routes(api: HooksService) -> Router {
 /// How a request ends if it is not refused.
 enum RequestOutcome {
     Handshake(Reply),
-    Events { items: Items, original: Box<OriginalRequest>, answer: Option<Reply> },
+    /// An email provider has sent an incoming email to the hook for its bounces.
+    MisdirectedEmail,
+    Events {
+        items: Items,
+        original: Box<OriginalRequest>,
+        answer: Option<Reply>,
+    },
 }
 
 async fn receive(
@@ -48,7 +54,7 @@ async fn receive(
     method: Method,
     uri: Uri,
     headers: HeaderMap,
-    body: Result<Bytes, BytesRejection>,
+    incoming: axum::extract::Request,
 ) -> Response {
     if method == Method::OPTIONS {
         return cloud_events::validation_handshake(headers).await;
@@ -81,12 +87,25 @@ async fn receive(
         body: Vec::new(),
     };
 
-    let (mut items, original, answer) = match handle(&mut intake, request, body).await {
+    let documents = match ready_documents(&intake).await {
+        Ok(documents) => documents,
+        Err(refusal) => return intake.record_refusal(refusal).response(),
+    };
+    if let Some(documents) = &documents
+        && let Some(format) = documents.own.replies
+    {
+        let request = (request, incoming.into_body());
+        return Box::pin(replies::receive(intake, documents, format, request)).await;
+    }
+
+    let body = Bytes::from_request(incoming, &()).await;
+    let (mut items, original, answer) = match handle(&mut intake, documents, request, body).await {
         Err(refusal) => return intake.record_refusal(refusal).response(),
         Ok(RequestOutcome::Handshake(reply)) => {
             intake.record_handshake();
             return custom_response(reply);
         }
+        Ok(RequestOutcome::MisdirectedEmail) => return replies::ignore_misdirected(&intake),
         Ok(RequestOutcome::Events { items, original, answer }) => (items, original, answer),
     };
 
@@ -122,34 +141,50 @@ pub(super) fn sender_headers(headers: &HeaderMap) -> BTreeMap<String, String> {
     all
 }
 
+/// The hook's parsed document, if it has one. Fails if the hook cannot take requests now.
+async fn ready_documents(intake: &HookIntake) -> Result<Option<Arc<ParsedDocuments>>, Refusal> {
+    intake.require_restore_decision()?;
+    let document = &intake.settings.document;
+    if document.is_empty() {
+        return Ok(None);
+    }
+    if let Some(cached) = intake.api.deliveries.cached_documents(&intake.hook, document) {
+        return Ok(Some(cached));
+    }
+
+    let api = intake.api.clone();
+    let hook = intake.hook.clone();
+    let document = document.clone();
+    run_with_decode_permit(&intake.api, move || {
+        let parsed = api.deliveries.parsed_documents(&api, &hook, &document);
+        parsed.map(Some).map_err(Refusal::unavailable)
+    })
+    .await
+}
+
 async fn handle(
     intake: &mut HookIntake,
+    documents: Option<Arc<ParsedDocuments>>,
     mut request: Request,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<RequestOutcome, Refusal> {
-    intake.require_restore_decision()?;
     let body = body.map_err(|rejection| {
         let why = answer::why_unreadable(&rejection);
         Refusal::new(rejection.status(), DeliveryOutcome::Unreadable, why)
     })?;
 
-    let api = intake.api.clone();
-    let hook = intake.hook.clone();
-    let document = intake.settings.document.clone();
-    let (request, parsed) = run_with_decode_permit(&intake.api, move || {
+    let email_format = documents.as_ref().and_then(|documents| documents.misdirected_email);
+    let (request, is_incoming_email) = run_with_decode_permit(&intake.api, move || {
         let encoding = request.header("content-encoding");
         request.body = decompress(encoding, &body, limits::MAX_BATCH_BYTES)?;
-        if document.is_empty() {
-            return Ok((request, None));
-        }
-        let newer = || outdated::newer_document(&api, &hook, &document);
-        let definition = api.deliveries.parsed_documents(&hook, &document, newer);
-        Ok((request, Some(definition.map_err(Refusal::unavailable)?)))
+        let is_incoming_email = email_format.is_some_and(|format| format.has_email(&request));
+        Ok((request, is_incoming_email))
     })
     .await?;
 
-    match parsed {
-        Some(definition) => handle_document_hook(intake, request, definition).await,
+    match documents {
+        _ if is_incoming_email => Ok(RequestOutcome::MisdirectedEmail),
+        Some(documents) => handle_document_hook(intake, request, documents).await,
         None => handle_pointer_hook(intake, request).await,
     }
 }

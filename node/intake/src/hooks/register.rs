@@ -16,6 +16,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         searched: Default::default(),
         feedback: Default::default(),
         private_recipients: Default::default(),
+        replies: Default::default(),
         search_time: Duration::from_millis(registry.config.limits.hook_search_ms.into()),
     };
 

@@ -83,6 +83,16 @@ pub(crate) fn newer_document(api: &ApiContext, hook: &CatalogHook, stored: &str)
     (record.document(record.files.clone())? == stored).then_some(newer)
 }
 
+/// The name of the built-in preset that a hook's document comes from, unless it has been edited.
+pub(crate) fn unedited_preset_name(
+    api: &ApiContext,
+    hook: &CatalogHook,
+    stored: &str,
+) -> Option<String> {
+    let record = IntegrationRecord::for_hook(api, hook).filter(|record| !record.custom)?;
+    (record.document(record.files.clone())? == stored).then_some(record.preset)
+}
+
 /// A warning if the hook belongs to an outdated integration.
 pub(crate) fn outdated_integration_warning(api: &ApiContext, hook: &CatalogHook) -> Option<String> {
     IntegrationRecord::for_hook(api, hook).filter(|record| record.is_outdated(api))?;

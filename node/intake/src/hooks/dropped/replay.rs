@@ -11,7 +11,6 @@ use crate::hooks::preview::check_signal;
 use crate::hooks::quotes;
 use crate::hooks::results::{EventResult, shorten};
 use crate::hooks::{HooksService, hook_settings, records};
-use crate::integrations::outdated;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::event_count_in;
@@ -238,11 +237,8 @@ async fn map_request(intake: &HookIntake, kept: &KeptRequest) -> Result<Items, R
         if document.is_empty() {
             return Ok(map_request_by_pointers(&settings, &request, &id)?);
         }
-        let newer = || outdated::newer_document(&api, &hook, document);
-        let documents = api
-            .deliveries
-            .parsed_documents(&hook, document, newer)
-            .map_err(Refusal::unavailable)?;
+        let documents =
+            api.deliveries.parsed_documents(&api, &hook, document).map_err(Refusal::unavailable)?;
         Ok(documents.map_events(&settings.name, &Scope::from_request(&request)?, &id)?)
     })
     .await

@@ -1,0 +1,5 @@
+verify:
+  by: sns
+  topic: "${topic}"
+  service: "${url}"
+replies: amazon_ses

@@ -1,0 +1,4 @@
+title: Postmark replies
+description: Let journeys wait for a reply to an email, or stop on one.
+setup: >-
+  Have Postmark send the email that it receives to the URL, and use its receiving address as Reply-To.

@@ -1,0 +1,2 @@
+# Inbound Parse does not sign its requests by default, so the URL is the secret.
+replies: sendgrid

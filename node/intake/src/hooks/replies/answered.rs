@@ -1,0 +1,233 @@
+//! Finds the customer who wrote a reply, and the email that it answers.
+//!
+//! A `Message-ID` does not lead to a shard, so the search starts from the sender's address.
+
+use crate::hooks::HooksService;
+use crate::hooks::feedback::find_customers_by_address;
+use crate::hooks::private_recipients::WITHHELD;
+use serde_json::json;
+use sojourn_engine::actions::email::message_id;
+use sojourn_engine::catalog::address::normalize;
+use sojourn_engine::clock;
+use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::messages::{
+    OWN_SIGNAL_SOURCE, build_email_signal, events_of, is_customer_email,
+};
+use sojourn_formats::hook::inbound::InboundEmail;
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::data::signal::{Identifier, REPLIED};
+use sojourn_journey::data::time::Span;
+use sojourn_node_journeys::executions::read_error_status;
+use sojourn_node_journeys::linking::commands::resolve;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+use tonic::Status;
+
+/// How long after an email a reply counts, if it does not name the email's ID.
+const UNNAMED_REPLY_WINDOW: Span = Span::from_seconds(90 * 86_400);
+/// How far the clock of a reply's author may be behind.
+const MAX_AUTHOR_CLOCK_LAG: Span = Span::from_seconds(60);
+/// The wait for the record of an email that the relay may just have accepted.
+const SEND_RECORDING_DELAY: Duration = Duration::from_secs(1);
+
+/// The signal that a reply raises, or why it raises none.
+type SignalOrReason = Result<v1::Signal, &'static str>;
+
+/// The emails of the customers who have the sender's address.
+#[derive(Default)]
+struct Candidates {
+    /// The event that sent each email, with its customer's key.
+    sent: Vec<(MessageEvent, Identifier)>,
+    /// The keys of the customers who have been read.
+    customers: Vec<Identifier>,
+    has_waiting_email: bool,
+    /// Whether the address was recently sent private data, which a changed subject could quote.
+    has_private_data: bool,
+}
+
+pub(super) async fn reply_signal(
+    service: &HooksService,
+    workspace: &str,
+    reply: &InboundEmail,
+) -> Result<SignalOrReason, Status> {
+    let Ok(from) = normalize(&reply.from) else {
+        return Ok(Err("the email's sender is not a valid address"));
+    };
+
+    let api = &service.api;
+    let mut candidates = Candidates::find(api, workspace, reply, &from).await?;
+    if candidates.has_waiting_email && candidates.named_by(reply).is_none() {
+        tokio::time::sleep(SEND_RECORDING_DELAY).await;
+        candidates = Candidates::find(api, workspace, reply, &from).await?;
+    }
+
+    let private = service.private_recipients.named_in(api, workspace, from.as_bytes()).await;
+    candidates.has_private_data = !private.is_empty();
+    Ok(candidates.to_signal(reply, &from, clock::wall().0))
+}
+
+impl Candidates {
+    async fn find(
+        api: &Arc<ApiContext>,
+        workspace: &str,
+        reply: &InboundEmail,
+        from: &str,
+    ) -> Result<Candidates, Status> {
+        let mut candidates = Candidates::default();
+        if let Ok(identifier) = Identifier::new(EMAIL_CHANNEL, from) {
+            candidates.add_customer(api, workspace, &identifier).await?;
+        }
+
+        // Customers who have the address only as an attribute take a search.
+        if candidates.named_by(reply).is_none() {
+            for key in find_customers_by_address(api, workspace, from).await? {
+                candidates.add_customer(api, workspace, &key).await?;
+            }
+        }
+        Ok(candidates)
+    }
+
+    async fn add_customer(
+        &mut self,
+        api: &ApiContext,
+        workspace: &str,
+        identifier: &Identifier,
+    ) -> Result<(), Status> {
+        let call = CallContext::internal();
+        let found = Box::pin(resolve(api, &call, workspace, identifier)).await?;
+        let Some(customer) = found.filter(|one| !self.customers.contains(&one.key)) else {
+            return Ok(());
+        };
+        let mut events = events_of(&*api.router, workspace, &customer, call.until)
+            .await
+            .map_err(|error| read_error_status(&error))?;
+
+        events.retain(is_customer_email);
+        events.sort_by_key(|event| event.time);
+        self.has_waiting_email |= events.last().is_some_and(|last| last.kind() == Kind::Waiting);
+        events.retain(|event| event.kind() == Kind::Sent);
+        self.sent.extend(events.into_iter().map(|event| (event, customer.key.clone())));
+        self.customers.push(customer.key);
+        Ok(())
+    }
+
+    /// The latest email in the reply's thread. Amazon SES and Postmark replace our ID with theirs.
+    fn named_by(&self, reply: &InboundEmail) -> Option<&(MessageEvent, Identifier)> {
+        let named = self.sent.iter().filter_map(|candidate| {
+            let (sent, _) = candidate;
+            let own = reply.distance_to_message(&message_id(&sent.id));
+            Some((own.or_else(|| reply.distance_to_message(&sent.provider_id))?, candidate))
+        });
+        named.min_by_key(|(distance, _)| *distance).map(|(_, candidate)| candidate)
+    }
+
+    fn to_signal(&self, reply: &InboundEmail, from: &str, now: i64) -> SignalOrReason {
+        if self.customers.is_empty() {
+            return Err("the sender is not a customer");
+        }
+
+        let mut recent = Vec::from_iter(self.sent.iter().filter(|(sent, _)| {
+            now - sent.time <= UNNAMED_REPLY_WINDOW.0
+                && normalize(&sent.to).is_ok_and(|to| to == from)
+        }));
+        // A provider can deliver a reply after the next email with the same subject was sent.
+        let written_at = reply.written_at.unwrap_or(now).saturating_add(MAX_AUTHOR_CLOCK_LAG.0);
+        recent.sort_by_key(|(sent, _)| (sent.time > written_at, Reverse(sent.time)));
+        let by_subject =
+            recent.iter().copied().find(|(sent, _)| reply.repeats_subject(&sent.subject));
+
+        let may_quote_secret = self.has_private_data && by_subject.is_none();
+        let subject = if may_quote_secret { WITHHELD } else { reply.subject.as_str() };
+        let mut data = json!({ "from": from, "subject": subject });
+        if let Some((sent, key)) = self.named_by(reply).or(by_subject) {
+            data["version"] = json!(sent.version);
+            return Ok(v1::Signal {
+                id: format!("{}.{REPLIED}.{}", sent.id, reply.fingerprint),
+                unless_erased_since: Some(sent.time),
+                ..build_email_signal(sent, key, REPLIED, data)
+            });
+        }
+
+        // Without references, nothing says that the reply is about someone else's email.
+        match recent.first().filter(|_| !reply.has_references()) {
+            Some((sent, key)) => Ok(v1::Signal {
+                id: format!("reply.{}", reply.fingerprint),
+                source: OWN_SIGNAL_SOURCE.to_owned(),
+                r#type: REPLIED.to_owned(),
+                identifiers: vec![identifier_to_proto(key)],
+                data: data.to_string().into(),
+                unless_erased_since: Some(sent.time),
+                ..v1::Signal::default()
+            }),
+            None => Err("the email does not answer one that Sojourn sent to this customer"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_formats::hook::Request;
+    use sojourn_formats::hook::inbound::InboundFormat;
+
+    const ANN: &str = "ann@example.org";
+    const DAY: i64 = 86_400_000_000;
+    /// 2026-03-10, at midnight in UTC.
+    const NOW: i64 = 20_522 * DAY;
+
+    /// The place of the email that a reply with these headers answers: `unknown` if the signal names
+    /// none, and `ignored` if there is no signal.
+    fn answered_place(headers: &str) -> String {
+        let key = Identifier::new("id", "ann").unwrap();
+        let emails = [
+            ("old", 100, "Your trial", ""),
+            ("welcome", 9, "Welcome", "0100018e-7f3a"),
+            ("first_tip", 5, "A tip", ""),
+            ("second_tip", 1, "A tip", ""),
+        ];
+        let sent = emails.map(|(place, days_ago, subject, provider_id)| {
+            let event = MessageEvent {
+                id: place.to_owned(),
+                place: place.to_owned(),
+                time: NOW - days_ago * DAY,
+                to: format!("Ann <{ANN}>"),
+                subject: subject.to_owned(),
+                provider_id: provider_id.to_owned(),
+                ..MessageEvent::default()
+            };
+            (event, key.clone())
+        });
+        let candidates =
+            Candidates { sent: sent.into(), customers: vec![key], ..Candidates::default() };
+
+        let body = format!("From: {ANN}\n{headers}\n\nHello").into_bytes();
+        let read = InboundFormat::Mime.read(Request { body, ..Request::default() }).unwrap();
+        let Ok(signal) = candidates.to_signal(&read.email.unwrap(), ANN, NOW) else {
+            return "ignored".to_owned();
+        };
+        let data: serde_json::Value = serde_json::from_slice(&signal.data).unwrap();
+        data["place"].as_str().unwrap_or("unknown").to_owned()
+    }
+
+    #[test]
+    fn a_reply_answers_the_email_that_it_names_or_else_the_latest_with_its_subject() {
+        let [old, first] = ["old", "first_tip"].map(|key| format!("<{}@a.test>", message_id(key)));
+        for (headers, expected) in [
+            (format!("Subject: Re: A tip\nIn-Reply-To: {first}"), "first_tip"),
+            (format!("Subject: A question\nIn-Reply-To: {old}"), "old"),
+            (format!("In-Reply-To: <staff@a.test>\nReferences: {old} {first}"), "first_tip"),
+            ("In-Reply-To: <0100018e-7f3a@eu-west-1.amazonses.com>".to_owned(), "welcome"),
+            ("Subject: AW: welcome\nIn-Reply-To: <replaced@a.test>".to_owned(), "welcome"),
+            ("Subject: Re: A tip".to_owned(), "second_tip"),
+            ("Subject: Re: A tip\nDate: Sat, 7 Mar 2026 09:00:00 +0000".to_owned(), "first_tip"),
+            ("Subject: Re: Your trial".to_owned(), "unknown"),
+            ("Subject: Re: Lunch\nIn-Reply-To: <staff@a.test>".to_owned(), "ignored"),
+        ] {
+            assert_eq!(answered_place(&headers), expected, "{headers}");
+        }
+    }
+}
