@@ -82,6 +82,7 @@ struct Inner {
     /// The number of connections that are waiting for a withheld reply.
     waiting: usize,
     hangs_up: bool,
+    discards_messages: bool,
     connection_limit: Option<(usize, ConnectionRefusal)>,
     /// The open connections that are within the limit.
     connections: usize,
@@ -142,6 +143,11 @@ impl MailRelay {
     /// [`Step::Sender`].
     pub fn refuse_at(&self, step: Step, prefix: &str, reply: &str) {
         self.inner().refused.push((step, prefix.to_owned(), reply.to_owned()));
+    }
+
+    /// Counts messages without keeping their text.
+    pub fn discard_messages(&self) {
+        self.inner().discards_messages = true;
     }
 
     /// Closes each connection after its first message.
@@ -321,7 +327,8 @@ async fn serve_smtp_session(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> 
                         }
                         recent.push(Instant::now());
                     }
-                    inner.got.push(mail);
+                    let raw = if inner.discards_messages { String::new() } else { mail.raw };
+                    inner.got.push(Mail { raw, ..mail });
                     format!("250 taken as mail-{:08}", inner.got.len())
                 })
             }

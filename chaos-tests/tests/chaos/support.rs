@@ -109,3 +109,13 @@ pub async fn stage_activities_report(client: &Client, journey: &str) -> Result<s
     let answer = client.path_report("activities", r#"{"details": true}"#, paths);
     Ok(serde_json::from_str(&answer.await?.report)?)
 }
+
+/// The server's peak resident memory, in MiB.
+#[cfg(target_os = "linux")]
+pub fn peak_memory(server: &Server) -> Result<u64> {
+    let process = server.process().context("it runs")?;
+    let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+    let kib = line.context("VmHWM")?.trim_end_matches("kB").trim();
+    Ok(kib.parse::<u64>()? / 1024)
+}

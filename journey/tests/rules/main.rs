@@ -13,6 +13,7 @@ mod customer_changes;
 mod date_entries;
 mod early;
 mod edges;
+mod email_extras;
 mod emails;
 mod entry;
 mod entry_options;

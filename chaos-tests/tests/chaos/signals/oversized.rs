@@ -16,16 +16,6 @@ use tokio::net::TcpStream;
 use tonic::Code;
 use tonic::transport::Channel;
 
-/// The server's peak resident memory, in MiB.
-#[cfg(target_os = "linux")]
-fn peak_memory(server: &Server) -> Result<u64> {
-    let process = server.process().context("it runs")?;
-    let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    let kib = line.context("VmHWM")?.trim_end_matches("kB").trim();
-    Ok(kib.parse::<u64>()? / 1024)
-}
-
 /// A length-delimited protobuf field.
 fn field(number: u32, content: &[u8]) -> Vec<u8> {
     let mut encoded = Vec::new();
@@ -37,7 +27,7 @@ fn field(number: u32, content: &[u8]) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
-    let before = peak_memory(&server)?;
+    let before = crate::support::peak_memory(&server)?;
     let empty_items = |number| field(number, b"").repeat(4_000_000);
     for address in [server.addresses().grpc, server.http_address()] {
         let channel = Channel::from_shared(format!("http://{address}"))?.connect().await?;
@@ -72,7 +62,7 @@ async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
     let ack = v1::StreamResponse::decode(acks.message().await?.context("an ack")?)?;
     ensure_contains(&format!("{ack:?}"), "identifiers: too many items")?;
 
-    let grown = peak_memory(&server)? - before;
+    let grown = crate::support::peak_memory(&server)? - before;
     ensure!(grown < 120, "the refusals took {grown} MiB");
     Ok(())
 }
@@ -89,7 +79,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
     let whole = hook("whole").await?;
     let part = hook("part --data-at /order").await?;
     let events = format!("http://{}/events", server.http_address());
-    let before = peak_memory(&server)?;
+    let before = crate::support::peak_memory(&server)?;
 
     let list = format!("[{}{{}}]", r#"{"a":1},"#.repeat(500_000));
     let event = format!(
@@ -111,7 +101,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
         ensure!(answer.status == status, "{answer:?}");
         ensure_contains(&serde_json::from_str::<Value>(&answer.body)?.to_string(), expected)?;
     }
-    let grown = peak_memory(&server)? - before;
+    let grown = crate::support::peak_memory(&server)? - before;
     ensure!(grown < 100, "the requests took {grown} MiB");
     Ok(())
 }
