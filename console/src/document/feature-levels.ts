@@ -5,6 +5,7 @@ export const VARIABLE_SIGNALS_FEATURE_LEVEL = 11;
 export const TAGS_FEATURE_LEVEL = 11;
 export const BROADCAST_EMAILS_FEATURE_LEVEL = 11;
 export const SIGNAL_GOAL_FEATURE_LEVEL = 12;
+export const EMAIL_EXTRAS_FEATURE_LEVEL = 12;
 export const CONSENT_RULES_FEATURE_LEVEL = 12;
 
 /** The `reorder_within` of a new journey. */

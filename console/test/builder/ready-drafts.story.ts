@@ -57,6 +57,7 @@ test.each<[string, string[], string]>([
   ["birthday", ["shopify"], "Every year on their birthday at 09:00"],
   ["trial_ending", ["stripe"], "Starts a trial in Stripe"],
   ["failed_payment", ["stripe"], "Has a failed payment in Stripe"],
+  ["receipt", ["stripe"], "Pays an invoice in Stripe"],
   ["appointment_reminder", ["calendly"], "Books an appointment in Calendly"],
   ["onboarding", ["zoho_crm", "zoho_books", "zoho_desk"], "Signs a deal in Zoho CRM"],
 ])(

@@ -165,6 +165,9 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   const [moved] = emails(8, "gro", "hour before");
   expect(moved?.subject).toMatch(hourPattern(meetingOn(8), "America/New_York"));
   expect(moved?.text).toContain("https://zoom.example/j/Gro8");
+  // Calendly sends its own invitations, and unsubscribing would not stop a reminder.
+  expect(business.inbox().filter((email) => email.calendar !== "")).toEqual([]);
+  expect(moved?.text).not.toContain("Unsubscribe");
 
   expect(await revenueOnPage(business, "onboarding")).toMatch(expectedRevenue);
   expect(user.errors).toEqual([]);

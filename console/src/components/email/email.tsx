@@ -1,6 +1,6 @@
 // A rendered email: its headers, and its HTML on a desktop or a phone, or its plain text.
 import { Fragment, useState } from "react";
-import { pluralise } from "../../format/numbers";
+import { formatBytes, pluralise } from "../../format/numbers";
 import { ChoiceGroup } from "../field";
 import { MutedText } from "../text";
 import style from "./email.module.css";
@@ -19,6 +19,11 @@ export interface RenderedEmail {
   preheader: string;
   html?: string;
   text?: string;
+  cc?: readonly string[];
+  bcc?: readonly string[];
+  attachments?: readonly { name: string; size: bigint }[];
+  /** An invitation, in the iCalendar format. */
+  calendar?: string;
 }
 
 function HtmlPart({ html, onPhone }: { html: string; onPhone: boolean }) {
@@ -55,14 +60,17 @@ const emailViews = [
 
 export function EmailView({ email }: { email: RenderedEmail }) {
   const [chosen, choose] = useState<"desktop" | "phone" | "text">("desktop");
-  const { html, text } = email;
+  const { html, text, cc = [], bcc = [], attachments = [], calendar } = email;
   const views = emailViews.filter(([view]) => view !== "text" || text !== undefined);
   const headers = [
     ["From", email.from],
     ["To", email.to],
+    ["Cc", cc.join(", ")],
+    ["Bcc", bcc.join(", ")],
     ["Reply to", email.replyTo],
     ["Subject", email.subject],
     ["Preheader", email.preheader],
+    ["Attachments", attachments.map(({ name, size }) => (size ? `${name} (${formatBytes(size)})` : name)).join(", ")],
   ].filter(([, value]) => value !== "");
   return (
     <div className={style.email}>
@@ -85,6 +93,12 @@ export function EmailView({ email }: { email: RenderedEmail }) {
         <HtmlPart html={html} onPhone={chosen === "phone"} />
       ) : (
         <pre className={style.text}>{text}</pre>
+      )}
+      {calendar && (
+        <details>
+          <summary>Calendar invitation</summary>
+          <pre className={style.text}>{calendar}</pre>
+        </details>
       )}
     </div>
   );

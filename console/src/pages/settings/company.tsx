@@ -25,15 +25,18 @@ import { currentUserName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-const toFormValues = ({ title, timeZone, locale, allowedOrigins, auditReads, recordEverything }: Workspace) => ({
-  title,
-  timeZone,
-  locale,
-  origins: allowedOrigins.join("\n"),
-  auditReads,
-  recordEverything,
+const toFormValues = (workspace: Workspace) => ({
+  title: workspace.title,
+  timeZone: workspace.timeZone,
+  locale: workspace.locale,
+  origins: workspace.allowedOrigins.join("\n"),
+  hosts: workspace.attachmentHosts.join("\n"),
+  auditReads: workspace.auditReads,
+  recordEverything: workspace.recordEverything,
 });
 type FormValues = ReturnType<typeof toFormValues>;
+
+const splitList = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
 function WorkspaceForm({ workspace }: { workspace: Workspace }) {
   const mayWrite = useSession().can("workspace.write", workspace.name);
@@ -45,10 +48,11 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
     disabled: !mayWrite,
   });
   const { submit, busy, done, error } = useWrite(async () => {
-    const { origins, ...others } = edits;
+    const { origins, hosts, ...others } = edits;
     const settings = {
       ...others,
-      allowedOrigins: origins === undefined ? undefined : { origins: origins.split(/[\s,]+/).filter(Boolean) },
+      allowedOrigins: origins === undefined ? undefined : { origins: splitList(origins) },
+      attachmentHosts: hosts === undefined ? undefined : { entries: splitList(hosts) },
     };
     await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: currentUserName() });
     await refreshAll();
@@ -58,6 +62,7 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
     title: "settings.title",
     locale: "settings.locale",
     origins: "settings.allowed_origins",
+    hosts: "settings.attachment_hosts",
   });
   return (
     <form className={style.content} onSubmit={submit}>
@@ -83,6 +88,14 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
             rows={3}
             error={errors.origins}
             {...field("origins")}
+          />
+          <TextArea
+            label="Attachment hosts"
+            hint="Where emails may fetch their attachments from, one per line, such as files.example.org. Include any host that a link redirects to."
+            code
+            rows={3}
+            error={errors.hosts}
+            {...field("hosts")}
           />
           <RecordingCheckbox
             checked={values.recordEverything}

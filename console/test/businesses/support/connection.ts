@@ -45,7 +45,7 @@ async function post(url: string, body: string, headers: Record<string, string>) 
 }
 
 /** Serves a vendor's API until the test ends, and returns its URL. */
-async function serve(listener: RequestListener): Promise<string> {
+export async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, "127.0.0.1");
   await once(server, "listening");
   onTestFinished(() => {

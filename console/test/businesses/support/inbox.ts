@@ -10,6 +10,9 @@ export interface Email {
   /** The plain text part. */
   text: string;
   html: string;
+  /** The attached PDF and the invitation; empty if there is none. */
+  pdf: string;
+  calendar: string;
 }
 
 const decodeQuotedPrintable = (text: string) =>
@@ -39,4 +42,6 @@ export const readEmail = ({ to, raw }: Mail): Email => ({
   at: Date.parse(headerOf(raw, "Date")),
   text: partOf(raw, "text/plain"),
   html: partOf(raw, "text/html"),
+  pdf: partOf(raw, "application/pdf"),
+  calendar: partOf(raw, "text/calendar"),
 });

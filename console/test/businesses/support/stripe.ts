@@ -19,6 +19,8 @@ export interface Invoice {
   createdAt: number;
   reason?: "subscription_create" | "subscription_cycle" | "subscription_update";
   isTest?: boolean;
+  /** A local URL for its PDF. A test that attaches the PDF must give one. */
+  pdfUrl?: string;
 }
 
 interface StripeObject {
@@ -105,7 +107,7 @@ export function invoiceEvent(type: keyof typeof invoiceStatuses, invoice: Invoic
     customer_email: email,
     customer_name: null,
     hosted_invoice_url: invoiceUrl(invoice),
-    invoice_pdf: `${invoiceUrl(invoice)}/pdf`,
+    invoice_pdf: invoice.pdfUrl ?? `${invoiceUrl(invoice)}/pdf`,
     livemode: !isTest,
     parent: { type: "subscription_details", subscription_details: { metadata: {}, subscription: `sub_${of}` } },
     status: invoiceStatuses[type],

@@ -31,6 +31,7 @@ import { useForm, useValue } from "./context";
 import { SetAttributeFields, UnsubscribeFields } from "./customer-changes";
 import { EditEmailButton, MissingFieldsButton, usePassFields } from "./edit-email";
 import { PlainMessageFields, RecipientFields, useFoldedEmailFields } from "./email-fields";
+import { AttachmentAndInvitationFields, CopyAndTrackingFields } from "./email-options";
 import {
   ChipsField,
   Field,
@@ -191,12 +192,16 @@ export function EmailFields({ path, isBelowPreview }: ActionBodyProps & { isBelo
       )}
       {isFieldShown("text") && <PlainMessageFields path={path} />}
       <TopicField path={path} />
+      {!isBelowPreview && <AttachmentAndInvitationFields path={path} />}
       <AdvancedFields
         path={path}
         keys={[
           "html",
           ...(templateValues.own.length > 0 ? ["with"] : []),
           "reply_to",
+          "cc",
+          "bcc",
+          "track",
           "required",
           "only_in_stage",
           "await",
@@ -214,6 +219,7 @@ export function EmailFields({ path, isBelowPreview }: ActionBodyProps & { isBelo
           />
         )}
         <TextValueField path={keyPath("reply_to")} label="Reply to" />
+        <CopyAndTrackingFields path={path} />
         <DeliveryFields path={path} />
         <ResultFields path={path} kind="email" />
       </AdvancedFields>

@@ -6,6 +6,7 @@ import { InlineCode } from "../../../components/inline-code";
 import { type ApiError, fieldErrors } from "../../../format/api-error";
 import { toSentence } from "../../../format/states";
 import { usePermissions } from "../../../routing";
+import { AttachmentHostsNote } from "./attachment-hosts";
 import { MeaningLinks } from "./availability";
 import { type Answers, answersToSend, QuestionField, unansweredQuestions } from "./questions";
 import style from "./ready.module.css";
@@ -54,7 +55,11 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
   const isAnswered = created !== undefined || (isCurrent && unanswered.length === 0);
   const isReady = mayCreate && isAnswered && !busy && who.needs.length === 0;
 
-  const request = () => ({ answers: answersToSend(questions, typed), actor: who.actor(), seen: warnings });
+  const mayAllowHosts = can("workspace.write");
+  const hosts = mayAllowHosts ? journey.missingAttachmentHosts : [];
+  const lacksHosts = !mayAllowHosts && journey.missingAttachmentHosts.length > 0;
+
+  const request = () => ({ answers: answersToSend(questions, typed), actor: who.actor(), hosts, seen: warnings });
   // Pressing Enter in a field must not start sending email.
   const ignore = (event: FormEvent) => event.preventDefault();
   const verb = findings.length > 0 ? "Switch on anyway" : "Switch on";
@@ -83,11 +88,12 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
             {toSentence(warning)}
           </Notice>
         ))}
+        <AttachmentHostsNote hosts={journey.missingAttachmentHosts} mayAllow={mayAllowHosts} />
         {findings.length > 0 && <Findings findings={findings} />}
         {rest && <ErrorBox error={rest} />}
         <div className={style.buttons}>
           {!findings.some(({ isError }) => isError) && (
-            <Button look="primary" disabled={!isReady} onClick={() => state.switchOn(request())}>
+            <Button look="primary" disabled={!isReady || lacksHosts} onClick={() => state.switchOn(request())}>
               <Icon name="play" size={14} />
               {state.isSwitchingOn ? "Testing and publishing…" : verb}
             </Button>

@@ -6,6 +6,7 @@ import { useWrite } from "../../../components";
 import { navigate } from "../../../routing";
 import { useSignalData } from "../signal-data/use-signal-data";
 import { useWorkspaceVocabulary } from "../use-known";
+import { allowAttachmentHosts } from "./attachment-hosts";
 import type { Answers } from "./questions";
 import { asWarning, type CheckedDraft, checkDraft, newFindings, publishDraft } from "./switch-on";
 
@@ -15,6 +16,8 @@ const CREATE_TIMEOUT_MS = 60_000;
 interface Request {
   answers: Answers;
   actor: string;
+  /** The hosts to add to the workspace's attachment hosts. */
+  hosts: readonly string[];
   /** The warnings that were on the page. */
   seen: readonly string[];
 }
@@ -27,7 +30,8 @@ export function useSwitchOn(workspace: string, name: string) {
   const [checked, setChecked] = useState<CheckedDraft>();
   const [published, setPublished] = useState<PublishResponse>();
 
-  const create = async ({ answers, actor }: Request) => {
+  const create = async ({ answers, actor, hosts }: Request) => {
+    await allowAttachmentHosts(workspace, hosts, actor);
     const request = { workspace, name, answers, actor };
     const response = created ?? (await callWrite(ReadyJourneys.method.create, request, CREATE_TIMEOUT_MS));
     setCreated(response);

@@ -7,6 +7,7 @@ import { EmailFields } from "../actions";
 import { Advanced } from "../advanced";
 import { useForm, useValue } from "../context";
 import { EditEmailButton } from "../edit-email";
+import { AttachmentAndInvitationFields } from "../email-options";
 import { PersonalisedText, ProblemMessages, useProblemsAt } from "../fields";
 import style from "../forms.module.css";
 import { TemplateSubjectField } from "./subject";
@@ -14,7 +15,20 @@ import { TemplateSubjectField } from "./subject";
 const EmailPreview = lazy(() => import("./email-preview"));
 const PlainEmailPreview = lazy(() => import("./plain-preview"));
 
-const rareKeys = ["template", "to", "with", "topic", "reply_to", "required", "internal", "only_in_stage", "await"];
+const rareKeys = [
+  "template",
+  "to",
+  "with",
+  "topic",
+  "reply_to",
+  "cc",
+  "bcc",
+  "track",
+  "required",
+  "internal",
+  "only_in_stage",
+  "await",
+];
 
 /** `path` is that of the action's map. */
 export function EmailStepForm({ path }: { path: Path }) {
@@ -55,6 +69,7 @@ export function EmailStepForm({ path }: { path: Path }) {
             </EmailPreview>
           </Suspense>
         )}
+        {!isChoosing && <AttachmentAndInvitationFields path={path} />}
       </div>
       {!isChoosing && (
         <Advanced paths={rareKeys.map((key) => [...path, key])}>
