@@ -75,6 +75,10 @@ fn a_restore_keeps_only_senders_and_origins_allowed_both_in_the_backup_and_later
         ],
     );
     check_lists(
+        |workspace, list| workspace.attachment_hosts = list.unwrap_or_default().entries,
+        &[["a.example b.example", "b.example c.example", "b.example"], ["a.example", "", ""]],
+    );
+    check_lists(
         |workspace, list| workspace.allowed_origins = list.unwrap_or_default().entries,
         &[
             ["*", "https://a.example", "https://a.example"],

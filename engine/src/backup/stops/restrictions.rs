@@ -18,6 +18,7 @@ pub(super) fn record_in_stops(state: &CatalogState, stops: &mut Stops) {
         allowed_senders: record.allowed_senders.clone(),
         allowed_destinations: record.allowed_destinations.clone(),
         allowed_origins: record.allowed_origins.clone(),
+        attachment_hosts: record.attachment_hosts.clone(),
         audit_reads: record.audit_reads,
         ..Default::default()
     });
@@ -88,6 +89,10 @@ fn tighten_workspace_restrictions(record: &mut Workspace, later: &Workspace) -> 
     }
     if intersect_entries(&mut record.allowed_origins, &later.allowed_origins, origin_covers) {
         kept.push("the restriction of origins");
+    }
+    if intersect_entries(&mut record.attachment_hosts, &later.attachment_hosts, destination_covers)
+    {
+        kept.push("the restriction of attachment hosts");
     }
     if later.audit_reads && !record.audit_reads {
         record.audit_reads = true;
