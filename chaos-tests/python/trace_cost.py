@@ -74,13 +74,16 @@ def encode_field(number: int, value: bytes) -> bytes:
     return bytes([number << 3 | 2, *length]) + value
 
 
-def encode_batch(batch: int) -> bytes:
+def plain_data() -> bytes:
+    return json.dumps({"text": "x" * 188}).encode()
+
+
+def encode_batch(batch: int, make_data: Callable[[], bytes] = plain_data) -> bytes:
     """Encodes a SendBatchRequest for gRPC-Web. Converting JSON would add to the node's CPU time."""
-    data = json.dumps({"text": "x" * 188}).encode()
     request = b""
     for number in range(batch * BATCH_SIZE, (batch + 1) * BATCH_SIZE):
         customer = encode_field(1, b"id") + encode_field(2, b"c%d" % (number % CUSTOMERS))
-        signal = {1: b"%d" % number, 2: b"shop", 3: b"bench.tick", 5: customer, 6: data}
+        signal = {1: b"%d" % number, 2: b"shop", 3: b"bench.tick", 5: customer, 6: make_data()}
         request += encode_field(2, b"".join(encode_field(*pair) for pair in signal.items()))
     return b"\0" + len(request).to_bytes(4) + request
 

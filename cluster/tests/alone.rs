@@ -9,4 +9,5 @@ mod frames;
 mod full_disk;
 mod planner;
 mod recovery;
+mod shipping;
 mod simulation;

@@ -186,6 +186,23 @@ tests:
         exp_samples:
           - { labels: '{alertname="SojournNodeRestarting"}', value: 1 }
 
+  - name: the log cannot be shipped for an hour
+    interval: 1m
+    input_series:
+      - *up
+      - { series: 'sojourn_notices{job="sojourn", instance="a", kind="continuous_backup_behind"}', values: "0 1x59 0x10" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="SojournContinuousBackupBehind"}', value: 1 }
+      - expr: *firing
+        eval_time: 65m
+        exp_samples: []
+
   - name: daily backups stop
     interval: 1m
     input_series:

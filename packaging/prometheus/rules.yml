@@ -227,6 +227,13 @@ groups:
         annotations:
           summary: "There is no backup from the last two days."
           description: "Set `backup.to`, or see the error in `sojourn cluster status`."
+      - alert: SojournContinuousBackupBehind
+        expr: max by (job) (sojourn_notices{kind="continuous_backup_behind"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Continuous backup is behind, so a restore would lose recent changes."
+          description: "`sojourn cluster status` says up to when the data is protected, and why."
       - alert: SojournOptOutsNotBackedUp
         expr: max by (job) (sojourn_consent_log_behind) > 0
         for: 5m

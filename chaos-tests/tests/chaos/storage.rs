@@ -12,4 +12,5 @@ mod passivation;
 mod replay;
 mod restarts;
 mod restores;
+mod shipping;
 mod survivors;

@@ -1,0 +1,252 @@
+//! Continuous backup while the cluster runs: what is shipped, when, and what happens at a gap.
+
+use crate::privacy::erasure::{erase, is_complete, until_receipt};
+use crate::support::load::{check_acknowledged_applied_once, start_load, wait_for_more_receipts};
+use crate::support::{customer, ensure_contains, now, publish, send, signal};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
+use sojourn_chaos_tests::invariants::records;
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::mishaps::copy_folder;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restore_server;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Client;
+use std::path::{Path, PathBuf};
+use tempfile::TempDir;
+
+/// A backup location that outlives its nodes.
+struct Location {
+    folder: TempDir,
+}
+
+impl Location {
+    fn new() -> Result<Location> {
+        Ok(Location { folder: tempfile::tempdir()? })
+    }
+
+    fn path(&self) -> PathBuf {
+        self.folder.path().join("backups")
+    }
+
+    fn name(&self) -> String {
+        self.path().display().to_string()
+    }
+
+    fn setup(&self, ship_every_seconds: &str) -> Setup {
+        Setup::default()
+            .env("SOJOURN_BACKUP__TO", &self.name())
+            .env("SOJOURN_BACKUP__SHIP_EVERY_SECONDS", ship_every_seconds)
+    }
+
+    fn log_objects(&self) -> Result<Vec<PathBuf>> {
+        files_under(&self.path().join("log"))
+    }
+
+    fn backup_count(&self) -> Result<usize> {
+        let files = files_under(&self.path())?;
+        Ok(files.iter().filter(|file| file.ends_with("manifest.json")).count())
+    }
+
+    /// Restores the location, and returns those of these customers who have a signal.
+    async fn restored_customers<'a>(&self, names: &[&'a str]) -> Result<Vec<&'a str>> {
+        let (server, _) = restore_server(&self.name(), Setup::default()).await?;
+        let client = server.client()?;
+        let mut found = Vec::new();
+        for name in names {
+            if !records(&client, &customer(name)).await?.is_empty() {
+                found.push(*name);
+            }
+        }
+        Ok(found)
+    }
+}
+
+fn files_under(dir: &Path) -> Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(dir).into_iter().flatten() {
+        let path = entry?.path();
+        if path.is_dir() {
+            files.extend(files_under(&path)?);
+        } else {
+            files.push(path);
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+async fn sign_up(client: &Client, name: &str) -> Result<()> {
+    send(client, signal("l.tick", &customer(name), name)).await.map(drop)
+}
+
+/// Waits until everything that has been acknowledged so far is protected.
+async fn wait_until_protected(client: &Client) -> Result<()> {
+    let since = now();
+    until("protected up to now", HEALTHY_TIMEOUT, async || {
+        let backup = client.cluster_status().await?.continuous_backup;
+        Ok(backup.filter(|backup| backup.protected_up_to > since).map(drop))
+    })
+    .await
+}
+
+/// Starts a node with a journey, and waits until it ships its log.
+async fn start_protected(setup: Setup) -> Result<Server> {
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    until("the first backup", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.last_backup)
+    })
+    .await?;
+    publish(&client, JOURNEY).await?;
+    Ok(server)
+}
+
+#[tokio::test]
+async fn a_node_ships_encrypted_changes_and_nothing_while_it_is_idle() -> Result<()> {
+    let location = Location::new()?;
+    let key = location.folder.path().join("backup.key").display().to_string();
+    let mut server = Server::new(location.setup("1").env("SOJOURN_BACKUP__KEY_FILE", &key))?;
+    server.commands().expect_exit(0, &["backup", "keygen", &key]).await?;
+    server.restart().await?;
+    let client = server.client()?;
+    wait_until_protected(&client).await?;
+
+    publish(&client, JOURNEY).await?;
+    sign_up(&client, "ann-the-first-customer").await?;
+    wait_until_protected(&client).await?;
+    let objects = location.log_objects()?;
+    ensure!(!objects.is_empty());
+    for object in &objects {
+        let text = String::from_utf8_lossy(&std::fs::read(object)?).into_owned();
+        ensure!(text.contains("age-encryption.org/v1") && !text.contains("first-customer"));
+    }
+
+    wait_until_protected(&client).await?;
+    ensure!(location.log_objects()? == objects, "an idle node shipped an object");
+
+    let cli = server.commands();
+    ensure_contains(&cli.expect_exit(0, &["cluster", "status"]).await?, "\nprotected up to 20")?;
+    let status = cli.json(&["cluster", "status"]).await?;
+    ensure!(status["continuous_backup"]["state"] == "current", "{status}");
+    ensure!(server.gauge("sojourn_shipped_objects_total").await? == objects.len() as u64);
+
+    server.kill()?;
+    let cluster = status["cluster"].as_str().context("the cluster's ID")?;
+    let place = location.name();
+    let delete = ["backup", "delete", "--from", &place, "--cluster", cluster, "--all", "--yes"];
+    cli.expect_exit(0, &delete).await?;
+    ensure!(location.log_objects()?.is_empty());
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_clean_stop_and_an_erasure_ship_at_once_and_leave_no_gap() -> Result<()> {
+    let location = Location::new()?;
+    let mut server = start_protected(location.setup("3600")).await?;
+    sign_up(&server.client()?, "ann").await?;
+    sign_up(&server.client()?, "bob").await?;
+    let cli = server.commands();
+    until_receipt(&cli, &erase(&cli, "id=bob").await?, is_complete).await?;
+
+    server.kill_and_restart().await?;
+    sign_up(&server.client()?, "cy").await?;
+    server.stop().await?;
+
+    ensure!(location.backup_count()? == 1, "{}", server.stderr());
+    ensure!(location.restored_customers(&["ann", "bob", "cy"]).await? == ["ann", "cy"]);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn an_outage_is_reported_and_a_backup_closes_the_gap_that_it_leaves() -> Result<()> {
+    let location = Location::new()?;
+    let mut server = start_protected(location.setup("1")).await?;
+    let client = server.client()?;
+    sign_up(&client, "ann").await?;
+    wait_until_protected(&client).await?;
+
+    let away = location.folder.path().join("away");
+    std::fs::rename(location.path(), &away)?;
+    std::fs::write(location.path(), "a file is in the way")?;
+    sign_up(&client, "bob").await?;
+    sign_up(&client, "cy").await?;
+    // The erasure's purge does not wait for the location, so unshipped entries leave the log.
+    erase(&server.commands(), "id=cy").await?;
+
+    let notice = until("the notice", HEALTHY_TIMEOUT, async || {
+        let mut problems = client.cluster_status().await?.problems.into_iter();
+        Ok(problems.find(|problem| problem.kind == "continuous_backup_behind"))
+    })
+    .await?;
+    ensure_contains(&notice.text, "protects data only up to 20")?;
+    ensure!(server.gauge(r#"sojourn_notices{kind="continuous_backup_behind"}"#).await? == 1);
+
+    std::fs::remove_file(location.path())?;
+    std::fs::rename(&away, location.path())?;
+    wait_until_protected(&client).await?;
+    sign_up(&client, "dee").await?;
+    wait_until_protected(&client).await?;
+    server.kill()?;
+
+    ensure_contains(&server.stderr(), "the shipped log has a gap")?;
+    ensure!(location.backup_count()? == 2);
+    let restored = location.restored_customers(&["ann", "bob", "cy", "dee"]).await?;
+    ensure!(restored == ["ann", "bob", "dee"], "{restored:?}");
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_node_that_was_set_back_to_a_copy_starts_again_from_a_new_backup() -> Result<()> {
+    let location = Location::new()?;
+    let mut server = start_protected(location.setup("1")).await?;
+    sign_up(&server.client()?, "ann").await?;
+    server.stop().await?;
+    let copy = location.folder.path().join("copy");
+    copy_folder(&server.data(), &copy)?;
+
+    server.restart().await?;
+    sign_up(&server.client()?, "bob").await?;
+    server.stop().await?;
+    copy_folder(&copy, &server.data())?;
+
+    server.restart().await?;
+    sign_up(&server.client()?, "cy").await?;
+    wait_until_protected(&server.client()?).await?;
+    server.kill()?;
+
+    ensure!(location.backup_count()? == 2);
+    ensure!(location.restored_customers(&["ann", "bob", "cy"]).await? == ["ann", "cy"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn new_owners_continue_the_log_without_another_backup() -> Result<()> {
+    let location = Location::new()?;
+    let mut cluster = Cluster::start(3, location.setup("2").many_checkpoints()).await?;
+    let client = cluster.client()?;
+    publish(&client, JOURNEY).await?;
+    wait_until_protected(&client).await?;
+    let backups = location.backup_count()?;
+
+    let load = start_load(client.clone(), "kept");
+    wait_for_more_receipts(&load, 60).await?;
+    cluster.kill(0)?;
+    wait_for_more_receipts(&load, 60).await?;
+    cluster.restart(0).await?;
+    cluster.wait_until_healthy(3).await?;
+    cluster.stop(1).await?;
+    wait_for_more_receipts(&load, 60).await?;
+    let books = load.finish().await?;
+
+    wait_until_protected(&client).await?;
+    cluster.kill(0)?;
+    cluster.kill(2)?;
+    ensure!(location.backup_count()? == backups, "{}", cluster.stderr());
+    let (restored, _) = restore_server(&location.name(), Setup::default()).await?;
+    check_acknowledged_applied_once(&restored.client()?, "kept", &books).await
+}
