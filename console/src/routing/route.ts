@@ -194,6 +194,7 @@ export type Route =
       draft?: string;
       subject?: string;
       utmTags?: boolean;
+      webVersion?: boolean;
       audience?: string;
       template?: string;
       topic?: string;
@@ -296,7 +297,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "new-broadcast": {
       const { step, audience, everyone, tag, exclude, resendOf, template, topic, at, local } = place;
       const recipients = { audience, everyone, tag, exclude, resend: resendOf };
-      const message = { template, subject: place.subject, utm: place.utmTags, topic };
+      const message = { template, subject: place.subject, utm: place.utmTags, web: place.webVersion, topic };
       return ["/new-broadcast", paramsToPairs({ draft: place.draft, step, ...recipients, ...message, at, local })];
     }
     case "transactional":
@@ -475,6 +476,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       draft: taker.text("draft"),
       subject: taker.text("subject"),
       utmTags: taker.one("utm", ["yes"]) && true,
+      webVersion: taker.one("web", ["yes"]) && true,
       audience: taker.text("audience"),
       template: taker.text("template"),
       topic: taker.text("topic"),

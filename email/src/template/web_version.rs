@@ -12,7 +12,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::expr::EvalSettings;
 use sojourn_journey::language::template::html::{self, Tag, Token};
-use sojourn_journey::language::template::{Budget, escape_html, url};
+use sojourn_journey::language::template::{Budget, Syntax, Template, escape_html, url};
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::BroadcastWebPage;
 use std::sync::Arc;
@@ -22,17 +22,26 @@ pub(super) const PERSONAL_VALUE_MARK: &str = "sojournpersonalvalue";
 const LINE_STYLE: &str =
     "padding:12px 8px 0;text-align:center;font:12px/1.5 Arial,Helvetica,sans-serif;color:#6b7280";
 
-/// Renders one language variant of a template as a page. Its pictures get URLs under `picture_base`.
+/// How the pages of one email are rendered.
+pub struct PageSettings<'a> {
+    pub base: &'a EvalSettings,
+    pub now: Time,
+    /// The URL that those of uploaded pictures start with.
+    pub picture_base: &'a str,
+    /// The Liquid text that replaces the template's subject, unless it is empty.
+    pub subject: &'a str,
+}
+
+/// Renders one language variant of a template as a page.
 ///
 /// # Errors
 /// The template cannot be rendered without a reader's values.
 pub fn render_page(
     library: &Library,
     variant: &Arc<SavedText>,
-    base: &EvalSettings,
-    now: Time,
-    picture_base: &str,
+    settings: &PageSettings<'_>,
 ) -> Result<BroadcastWebPage, String> {
+    let PageSettings { base, now, picture_base, subject } = *settings;
     let Source::Template(template) = library.parsed_source(variant)? else {
         return Err("this is a layout, which cannot be shown by itself".to_owned());
     };
@@ -46,8 +55,23 @@ pub fn render_page(
     let mut html = content.html.unwrap_or_default();
     pictures::resolve_urls(&mut html, library, Some(picture_base))?;
     let html = without_personal_parts(&html);
-    let title = content.subject.replace(PERSONAL_VALUE_MARK, "");
-    Ok(BroadcastWebPage { language: content.language, html: with_title(html, &title) })
+    let title = if subject.is_empty() { content.subject } else { render_subject(subject, &to)? };
+    Ok(BroadcastWebPage {
+        language: content.language,
+        html: with_title(html, &without_marks(&title)),
+    })
+}
+
+fn render_subject(subject: &str, to: &Recipient<'_>) -> Result<String, String> {
+    let template = Template::parse_as(subject, Syntax::Liquid).map_err(|error| error.message)?;
+    let mut marked = template.render_marked(to.base, &to.scope())?;
+    marked.replace_missing_values(PERSONAL_VALUE_MARK);
+    Ok(marked.fill_verbatim(&marked.text)?)
+}
+
+/// Dropping the space before a value turns "Hi {{ name }}," into "Hi,".
+fn without_marks(text: &str) -> String {
+    text.replace(&format!(" {PERSONAL_VALUE_MARK},"), ",").replace(PERSONAL_VALUE_MARK, "")
 }
 
 fn without_personal_parts(html: &str) -> String {
@@ -68,8 +92,7 @@ fn without_personal_parts(html: &str) -> String {
             _ => page.push_str(token.source()),
         }
     }
-    // Dropping the space before a value turns "Hi {{ name }}," into "Hi,".
-    page.replace(&format!(" {PERSONAL_VALUE_MARK},"), ",").replace(PERSONAL_VALUE_MARK, "")
+    without_marks(&page)
 }
 
 fn has_public_source(image: &Tag<'_>) -> bool {
@@ -176,12 +199,13 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    fn page(text: &str) -> String {
+    fn page(text: &str, subject: &str) -> String {
         let texts = BTreeMap::from([("news".to_owned(), text.to_owned())]);
         let library = Library::default().with_unsaved_templates(&texts);
         let template = library.get("news").expect("the template was added");
-        let page = render_page(&library, template, &EvalSettings::default(), Time(0), "");
-        page.expect("the template is valid").html
+        let base = &EvalSettings::default();
+        let settings = PageSettings { base, now: Time(0), picture_base: "", subject };
+        render_page(&library, template, &settings).expect("the template is valid").html
     }
 
     #[test]
@@ -195,6 +219,7 @@ Hi {{ customer.name }}, dear {{ customer.title | default: 'reader' }}. {% raw %}
 ![Pixel](https://shop.test/p.gif?u={{ customer.email }}) ![Mug](https://shop.test/mug.png)
 
 [Leave](unsubscribe:) [Choose](preferences:) [Join](subscribe:news)",
+            "",
         );
 
         assert!(html.contains("Hi, dear reader. {{ literal }}"), "{html}");
@@ -205,6 +230,15 @@ Hi {{ customer.name }}, dear {{ customer.title | default: 'reader' }}. {% raw %}
         }));
         assert_eq!(urls, ["https://shop.test/sale", "https://shop.test/mug.png"]);
         assert!(!html.contains(PERSONAL_VALUE_MARK) && !html.contains("Pixel"), "{html}");
+    }
+
+    #[test]
+    fn a_subject_that_replaces_the_templates_is_the_title() {
+        let html = page("Subject: Draft\n\nHello", "Dear {{ customer.name }}, hats are back");
+        assert!(
+            html.contains("<title>Dear, hats are back</title>") && !html.contains("Draft"),
+            "{html}"
+        );
     }
 
     #[test]

@@ -30,6 +30,7 @@ import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { isDateTime, TimeFields } from "./steps";
 import { loadEdits, storeEdits } from "./use-composition";
+import { WebVersionPanel } from "./web-version";
 
 const controlTexts = {
   pause: {
@@ -170,6 +171,7 @@ function resend(workspace: string, resendOf: string, original: BroadcastChoices)
     template: template || undefined,
     subject: (template && subject) || undefined,
     utmTags,
+    webVersion: original.webVersion,
     topic: topic || undefined,
   });
 }
@@ -255,6 +257,7 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
       <BroadcastResults broadcast={broadcast} />
+      <WebVersionPanel workspace={workspace} broadcast={broadcast} />
       {showsRevenue && <RevenuePanel workspace={workspace} broadcast={broadcast} />}
       {showsLinks && <LinksPanel workspace={workspace} broadcast={broadcast} />}
       {mayList && !!broadcast.listed && <RecipientsPanel workspace={workspace} name={name} />}

@@ -21,6 +21,7 @@ export const completeChoices = (given: Partial<BroadcastChoices> = {}): Broadcas
   email: given.template ? "" : (given.email ?? ""),
   subject: given.subject ?? "",
   utmTags: given.utmTags ?? false,
+  webVersion: given.webVersion ?? false,
   topic: given.topic ?? "",
   at: given.at ?? "",
   local: !!given.at && !!given.local,

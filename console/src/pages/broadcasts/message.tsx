@@ -29,6 +29,7 @@ import style from "./broadcasts.module.css";
 import { type BroadcastChoices, withSubject } from "./choices";
 import { supportsInlineEmails } from "./drafts";
 import { type StepProps, useOriginalBroadcast } from "./steps";
+import { WebVersionCheckbox } from "./web-version";
 
 function SubjectField({ content, choose }: StepProps) {
   return (
@@ -71,6 +72,7 @@ function MessageOptions({ workspace, content, choose }: StepProps) {
           onChange={({ target }) => choose({ utmTags: target.checked })}
         />
       )}
+      <WebVersionCheckbox checked={content.webVersion} set={(webVersion) => choose({ webVersion })} />
     </>
   );
 }

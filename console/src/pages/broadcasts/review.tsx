@@ -58,6 +58,7 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   if (everyone) given.unshift("--everyone");
   given.push(...exclude.map((one) => `--exclude ${shellQuote(one)}`));
   if (content.utmTags) given.push("--utm-tags");
+  if (content.webVersion) given.push("--web-version");
   if (local) given.push("--local");
   if (oncePerAddress) given.push("--once-per-address");
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");

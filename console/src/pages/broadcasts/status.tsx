@@ -118,6 +118,12 @@ export function ContentRows({
           <dd>With UTM tags</dd>
         </>
       )}
+      {content.webVersion && (
+        <>
+          <dt>Web version</dt>
+          <dd>With a “View in browser” link</dd>
+        </>
+      )}
       {topic !== "" && (
         <>
           <dt>Topic</dt>

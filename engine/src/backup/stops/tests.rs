@@ -84,6 +84,23 @@ fn a_restore_keeps_a_broadcasts_email_that_was_discarded_after_the_backup() {
 }
 
 #[test]
+fn a_web_version_that_was_down_in_the_backup_or_later_stays_down() {
+    let broadcast = |web_version_taken_down| CatalogBroadcast {
+        ended_at: Some(1),
+        web_version_taken_down,
+        web_pages: vec![Default::default()],
+        ..Default::default()
+    };
+    for (before, later) in [(false, false), (false, true), (true, false)] {
+        let mut catalog = Catalog { broadcasts: vec![broadcast(before)], ..Default::default() };
+        let stops =
+            Stops { broadcasts: vec![without_sent_email(&broadcast(later))], ..Default::default() };
+        apply(&mut catalog, stops, &mut RestoreInfo::default());
+        assert_eq!(catalog.broadcasts, [broadcast(before || later)]);
+    }
+}
+
+#[test]
 fn a_restore_keeps_the_new_time_of_a_broadcast_rescheduled_after_the_backup() {
     let on = |day: i64| CatalogBroadcast {
         starts_at: day,

@@ -12,6 +12,7 @@ use sojourn_email::template::{Library, web_version};
 use sojourn_engine::actions::email::links;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::email::template_name;
+use sojourn_engine::catalog::broadcasts::subject_test::main_subject;
 use sojourn_engine::clock;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -56,12 +57,18 @@ fn render_pages(
     let space = &record.workspace;
     let base = workspace_settings(api, space);
     let picture_base = public_url(api, space).unwrap_or_default();
+    let settings = web_version::PageSettings {
+        base: &base,
+        now: clock::wall(),
+        picture_base: &picture_base,
+        subject: main_subject(record),
+    };
     let template = template_name(record);
 
     let mut pages = Vec::new();
     let mut room = limits::MAX_BROADCAST_WEB_PAGES_BYTES;
     for variant in library.with_variants(&template) {
-        let page = web_version::render_page(library, variant, &base, clock::wall(), &picture_base);
+        let page = web_version::render_page(library, variant, &settings);
         let page = page.and_then(|page| {
             room = room.checked_sub(page.html.len()).ok_or("it is larger than 1 MiB")?;
             Ok(page)
