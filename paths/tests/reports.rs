@@ -12,6 +12,8 @@ mod figures;
 mod first_times;
 #[path = "reports/funnel_laws.rs"]
 mod funnel_laws;
+#[path = "reports/items.rs"]
+mod items;
 #[path = "reports/lower_bounds.rs"]
 mod lower_bounds;
 #[path = "reports/nudges.rs"]

@@ -26,16 +26,16 @@ const DEFINITION: &str = "paths: shop
 touchpoints: [mail, visit, cart, paid, shipped, ad, refund, basket]
 ends: { at: [shipped], after: 5d }";
 
-struct Random(u64);
+pub struct Random(pub u64);
 
 impl Random {
-    fn below(&mut self, limit: usize) -> usize {
+    pub fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         (mixed >> 33) as usize % limit
     }
 
-    fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+    pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
         choices[self.below(choices.len())].clone()
     }
 }
@@ -218,7 +218,7 @@ fn compute_exactly_up_to(events: u64, names: &str, slices: &[Log], query: &Query
     run_passes(reports.with_max_exact_events(events), slices).0
 }
 
-fn run_passes(mut reports: SlicedReports, slices: &[Log]) -> (Value, usize) {
+pub fn run_passes(mut reports: SlicedReports, slices: &[Log]) -> (Value, usize) {
     for pass in 1..10 {
         for slice in slices {
             let mut view = |definition: Option<&Definition>| {

@@ -24,6 +24,12 @@ async fn the_consoles_suggested_questions_give_the_same_results_as_equivalent_sq
     check("shop/offered.py").await
 }
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn gathered_rows_of_items_give_the_same_cards_as_rows_of_orders_and_as_sql() -> Result<()> {
+    check("shop/order_files.py").await
+}
+
 async fn check(file: &str) -> Result<()> {
     let Some(mut script) = python(file) else {
         return Ok(());

@@ -10,7 +10,7 @@ export * from "../generated/sojourn/v1/dashboards_pb";
 export type CardType =
   "number" | "bar" | "line" | "pivot" | "funnel" | "time_to_convert" | "cohort" | "attribution" | "emails";
 export type Metric =
-  "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
+  "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean" | "distinct";
 
 export type ComparisonPeriod = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
@@ -56,6 +56,7 @@ export interface Card extends MeasureTerm {
   goals?: readonly string[];
   variables?: Readonly<Record<string, string>>;
   purchase?: PurchaseRule;
+  items?: string;
   period?: string;
   period_of?: "starts" | "events";
   compare?: ComparisonPeriod;

@@ -1,5 +1,6 @@
 // The roles that signals and their fields play in a ready-made report, such as the purchase and its amount.
 import { fieldName, type SignalType } from "../signals/catalogue";
+import type { ItemList } from "./items";
 
 /** The choice of `contact` that stands for the emails that Sojourn sent. */
 export const SOJOURN_EMAILS_CHOICE = "@emails";
@@ -41,7 +42,7 @@ export const signalRoles: Record<SignalRole, RoleDefinition> = {
   product: {
     label: "Product field",
     fieldOf: ["purchase"],
-    usualNames: [/\.(product|item)(.?name)?$/i, /(sku|product.?id)$/i],
+    usualNames: [/^item\.full_name$/, /^item\.(name|title)$/i, /\.(product|item)(.?name)?$/i, /(sku|product.?id)$/i],
   },
   contact: { label: "Campaign signal", usualNames: [/campaign|mailed/i, /^@emails$/] },
   campaign: {
@@ -61,8 +62,16 @@ export function propertiesOfSignal(types: readonly SignalType[], type: string | 
     .map(({ path }) => `event.${fieldName(path)}`);
 }
 
+/** Gives the items of a purchase, if each has an amount. */
+export type ItemsOfPurchase = (purchase: string | undefined) => ItemList | undefined;
+
 /** The options for a role, given the signals that were chosen for earlier roles. */
-export function roleOptions(role: SignalRole, types: readonly SignalType[], choices: RoleChoices): RoleOption[] {
+export function roleOptions(
+  role: SignalRole,
+  types: readonly SignalType[],
+  choices: RoleChoices,
+  itemsOf?: ItemsOfPurchase,
+): RoleOption[] {
   const { fieldOf } = signalRoles[role];
   if (!fieldOf) {
     const received = types.filter(({ lastSeen }) => lastSeen !== undefined);
@@ -78,9 +87,11 @@ export function roleOptions(role: SignalRole, types: readonly SignalType[], choi
   }
 
   const [properties = [], ...ofOthers] = fieldOf.map((owner) => propertiesOfSignal(types, choices[owner]));
-  return properties
+  const ofEvents = properties
     .filter((property) => ofOthers.every((other) => other.includes(property)))
     .map((value) => ({ value, label: value.slice("event.".length) }));
+  const ofItems = role === "product" ? (itemsOf?.(choices.purchase)?.fields ?? []) : [];
+  return [...ofItems.filter(({ value }) => !/^item\.(total|quantity|price)$/.test(value)), ...ofEvents];
 }
 
 /** Keeps the user's choices that are still valid, and suggests the others by name. A signal must precede its fields in `roles`. */
@@ -88,10 +99,11 @@ export function completeChoices(
   roles: readonly SignalRole[],
   types: readonly SignalType[],
   chosen: RoleChoices,
+  itemsOf?: ItemsOfPurchase,
 ): RoleChoices {
   const choices: RoleChoices = {};
   for (const role of roles) {
-    const values = roleOptions(role, types, choices).map(({ value }) => value);
+    const values = roleOptions(role, types, choices, itemsOf).map(({ value }) => value);
     const [suggested] = signalRoles[role].usualNames.flatMap((name) => values.filter((value) => name.test(value)));
     choices[role] = values.find((value) => value === chosen[role]) ?? suggested;
   }

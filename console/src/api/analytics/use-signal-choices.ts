@@ -6,6 +6,7 @@ import { type SignalType, SignalTypeSchema, useCatalogue } from "../signals/cata
 import { amountOf, type BusinessEvent, usePurchaseChoice } from "../signals/meanings";
 import { useSignalTitles } from "../signals/signal-titles";
 import { currencyKeys, findCurrencyProperty, useCurrencies, adjustUnitForStripe } from "./currencies";
+import { useItemLists } from "./items";
 import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, purchaseRuleOf } from "./purchase";
 import {
   completeChoices,
@@ -78,14 +79,17 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
   const received = catalogue.data?.types ?? [];
   const types = event ? [purchaseAsSignalType(event, received), ...received] : received;
   const given = event ? { ...chosen, purchase: PURCHASE_ACTIVITY, amount: PURCHASE_AMOUNT } : chosen;
-  const choices: RoleChoices = needsSource || !known.isLoaded ? {} : completeChoices(roles, types, given);
+  const itemLists = useItemLists(workspace, event);
+  const itemsOf = (chosenType: string | undefined) =>
+    itemLists((type) => (event ? event.on.includes(type) : type === chosenType)).find(({ total }) => total);
+  const choices: RoleChoices = needsSource || !known.isLoaded ? {} : completeChoices(roles, types, given, itemsOf);
 
   const asked = needsSource ? [] : roles.filter((role) => !event || !isAboutPurchase(role));
   const selects = asked.map((role): ChoiceSelect => ({
     label: signalRoles[role].label,
     hint: signalRoles[role].hint,
     value: choices[role],
-    options: roleOptions(role, types, choices)
+    options: roleOptions(role, types, choices, itemsOf)
       .filter((option) => !event || !isAddedByPurchase(option))
       .map(({ value, label }) => ({ value, label: titles.of(label) })),
     set: (value) => choose({ [role]: value }),
@@ -112,6 +116,8 @@ export function useSignalChoices(workspace: string, roles: readonly SignalRole[]
     choices,
     /** The card's `purchase`, if the choices come from the workspace's meanings. */
     purchase,
+    /** The purchase's items, if each has an amount. */
+    items: itemsOf(choices.purchase),
     needsSource,
     inCurrency:
       currency && property ? adjustUnitForStripe(currencyKeys(currency, property, !hasSeveral), choices.purchase) : {},

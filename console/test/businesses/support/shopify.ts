@@ -147,11 +147,11 @@ export const customersExport = (customers: readonly (readonly [Buyer, subscribed
 /** One row for each line. Only an order's first row has its total and ID. */
 export function ordersExport(orders: readonly Order[]) {
   const rowsOf = (order: Order) =>
-    order.lines.map(([title, , quantity, price], index) => {
+    order.lines.map(([title, variant, quantity, price], index) => {
       const createdAt = shopTime(order.placedAt).replace("T", " ").replace("-05:00", " -0500");
       const once = (value: string | number) => (index === 0 ? value : "");
       const money = [once("paid"), once("GBP"), once(totalOf(order.lines))];
-      const line = [quantity, title, price.toFixed(2)];
+      const line = [quantity, variant ? `${title} - ${variant}` : title, price.toFixed(2)];
       return [`#${order.number}`, order.buyer.email, ...money, createdAt, ...line, once(orderId(order))];
     });
   const money = ["Financial Status", "Currency", "Total"];

@@ -106,7 +106,9 @@ function BarList(of: ComputedCard) {
   const all = result.rows.filter(({ heading }) => !isTotal(heading));
   const { shown, isCut } = chartedColumns(of);
   const size = ({ cells }: (typeof all)[number]) => cells.at(-1)?.value ?? 0;
-  const rows = all.toSorted((a, b) => size(b) - size(a)).slice(0, MAX_BARS);
+  // The remainder is many values together, so it comes last however large it is.
+  const rank = ({ heading }: (typeof all)[number]) => (heading?.kind === CardHeadingKind.REMAINDER ? 1 : 0);
+  const rows = all.toSorted((a, b) => rank(a) - rank(b) || size(b) - size(a)).slice(0, MAX_BARS);
   const highest = Math.max(0, ...rows.flatMap(({ cells }) => shown.map((at) => cells[at]?.value ?? 0)));
   return (
     <>

@@ -148,4 +148,14 @@ test("a card keeps its purchase while it uses the purchase's currency or amount"
   expect(normaliseCard({ ...card, by: "event.purchase.currency" }).purchase).toEqual(card.purchase);
   expect(normaliseCard({ ...card, metric: "sum", variable: "event.purchase.amount" }).purchase).toEqual(card.purchase);
   expect(normaliseCard({ ...card, by: "event.currency" }).purchase).toBeUndefined();
+  expect(normaliseCard({ ...card, by: "earlier.(purchase)" }).purchase).toEqual(card.purchase);
+});
+
+test("a card keeps its list of items only while it or its dashboard uses them", () => {
+  const card: Card = { title: "item.name", type: "bar", by: "item.name", items: "event.lines" };
+  expect(normaliseCard(card).items).toBe("event.lines");
+  expect(normaliseCard({ ...card, items: "event.items" })).not.toHaveProperty("items");
+  expect(normaliseCard({ ...card, by: "event.item.sku" })).not.toHaveProperty("items");
+  expect(normaliseCard({ ...card, by: "month" }, ["item.name"]).items).toBe("event.lines");
+  expect(normaliseCard({ ...card, type: "funnel", steps: ["a"], split: "item.name" })).not.toHaveProperty("split");
 });

@@ -9,6 +9,7 @@ import type {
   Unit,
   PropertyConditions,
 } from "../../../api/analytics/dashboards";
+import { DEFAULT_ITEM_LIST, isItemProperty } from "../../../api/analytics/items";
 import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY } from "../../../api/analytics/purchase";
 
 type LabelledOptions<T extends string = string> = readonly (readonly [value: T, label: string])[];
@@ -39,6 +40,7 @@ export const metricOptionsFor = (card: Pick<Card, "stages_of" | "paths">): Label
   ["duration", "Median duration"],
   ["sum", "Sum of a property"],
   ["mean", "Mean of a property"],
+  ["distinct", "Distinct count of a property"],
 ];
 
 export const calendarUnits: LabelledOptions = [
@@ -101,8 +103,12 @@ export const periodOptions: LabelledOptions = [
 export const isTimeAxis = (axis = "") => timeUnits.some(([unit]) => axis === unit || axis === `begun_${unit}`);
 /** The property that is true for a customer's first event of each activity. It is the only one without a prefix. */
 export const FIRST_TIME_PROPERTY = "first_time";
+/** The property that is true if the customer had this activity before the event. */
+export const earlierProperty = (activity: string) => `earlier.${activity}`;
+/** Whether a property is true or false, depending on the customer's earlier events. */
+export const isHistoryProperty = (property = "") => property === FIRST_TIME_PROPERTY || property.startsWith("earlier.");
 export const axisVariable = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
-export const isProperty = (axis = "") => /^(event|customer|group|vars)\./.test(axis);
+export const isProperty = (axis = "") => /^(event|customer|group|vars|item|earlier)\./.test(axis);
 /** A card's `variable` as a property. */
 export const measuredProperty = (variable: string | undefined) =>
   variable === undefined || isProperty(variable) ? variable : `vars.${variable}`;
@@ -110,7 +116,8 @@ export const measuredProperty = (variable: string | undefined) =>
 export const isEventData = (property = "") => /^(event|vars)\./.test(property);
 export const isPropertyAxis = (axis = "") => isProperty(axis) || axis === FIRST_TIME_PROPERTY;
 export const isLifetimeValue = ({ type, metric }: Card) => type === "cohort" && metric === "sum";
-export const canSplitFunnel = (axis: string) => isPropertyAxis(axis) || ["first", "last", "version"].includes(axis);
+export const canSplitFunnel = (axis: string) =>
+  (isPropertyAxis(axis) && !isItemProperty(axis)) || ["first", "last", "version"].includes(axis);
 export const hasEmails = ({ type, messages }: Card) => type === "emails" || messages === true;
 export const hasSteps = ({ type }: Card) => type === "funnel" || type === "time_to_convert";
 
@@ -139,6 +146,7 @@ export function toShortestStep({ is, where }: FunnelStepFields): EventStep {
 
 export const hasMetric = ({ type }: Card) => ["number", "bar", "line", "pivot"].includes(type);
 export const isSumOrMean = ({ metric }: MeasureTerm) => metric === "sum" || metric === "mean";
+export const measuresProperty = (term: MeasureTerm) => isSumOrMean(term) || term.metric === "distinct";
 
 /** What a card measures: the terms of its formula, or else its own metric. */
 const measuredTerms = (card: Partial<Card>): MeasureTerm[] => (card.terms ? Object.values(card.terms) : [card]);
@@ -171,7 +179,8 @@ export const referencedProperties = (card: Partial<Card>) => [
   card.channel,
 ];
 
-const isCount = ({ metric = "paths" }: MeasureTerm) => ["paths", "customers", "events", "drop_offs"].includes(metric);
+const isCount = ({ metric = "paths" }: MeasureTerm) =>
+  ["paths", "customers", "events", "drop_offs", "distinct"].includes(metric);
 
 /** The units that a card can have. Rates and times have their own. */
 export function allowedUnits(card: Card): "any" | "suffix" | "none" {
@@ -206,7 +215,7 @@ export const omitUnusedMetricOptions = (term: MeasureTerm): MeasureTerm =>
   withoutUnset({
     metric: term.metric,
     activities: term.activities,
-    variable: isSumOrMean(term) ? term.variable : undefined,
+    variable: measuresProperty(term) ? term.variable : undefined,
   });
 
 /** The keys of a card's type, with defaults where they are required. */
@@ -280,8 +289,12 @@ function pickTypeKeys(card: Card): Partial<Card> {
 /** Whether a card names the purchase, its amount or its currency anywhere, such as in a step, a term or a filter. */
 export function namesPurchase(card: Partial<Card>): boolean {
   const text = JSON.stringify({ ...card, title: "", purchase: undefined });
-  return [PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY].some((name) => text.includes(JSON.stringify(name)));
+  const names = [PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY, earlierProperty(PURCHASE_ACTIVITY)];
+  return names.some((name) => text.includes(JSON.stringify(name)));
 }
+
+/** Whether a card names a property of items anywhere, even in a condition that the editor cannot show. */
+export const namesItems = (card: Partial<Card>) => JSON.stringify({ ...card, title: "", items: "" }).includes('"item.');
 
 /** A draft as it is saved: without the keys and variables that its type doesn't use. `kept` are properties that its dashboard needs. */
 export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
@@ -294,12 +307,14 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   const isFiltered = (name: string) => JSON.stringify(filter ?? []).includes(JSON.stringify(name));
   const isUsed = (name: string) => used.includes(`vars.${name}`) || [name, `vars.${name}`].some(isFiltered);
   const usesPurchase = namesPurchase({ ...card, goals, hide, filter });
+  const usesItems = namesItems({ ...card, filter }) || kept.some(isItemProperty);
   return withoutUnset({
     ...card,
     unit: effectiveUnit({ ...card, unit: draft.unit }),
     ...(type !== "emails" && { goals, hide, filter }),
     variables: Object.fromEntries(Object.entries(draft.variables ?? {}).filter(([name]) => isUsed(name))),
     purchase: usesPurchase ? draft.purchase : undefined,
+    items: usesItems && draft.items !== DEFAULT_ITEM_LIST ? draft.items : undefined,
     period,
     period_of: type === "emails" ? undefined : draft.period_of,
     compare: type === "cohort" ? undefined : draft.compare,
@@ -309,7 +324,7 @@ export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
 /** The choices that a card still needs before it can be computed. */
 export const missingChoices = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
-  ...(measuredTerms(card).some((term) => isSumOrMean(term) && !term.variable) ? ["a property"] : []),
+  ...(measuredTerms(card).some((term) => measuresProperty(term) && !term.variable) ? ["a property"] : []),
   ...(card.type === "time_to_convert" && (card.steps?.length ?? 0) < 2 ? ["two steps"] : []),
   ...(card.credit === "every" && !card.window ? ["a time to look back"] : []),
   ...(card.type === "emails" && card.variable && !card.activities ? ["a purchase"] : []),

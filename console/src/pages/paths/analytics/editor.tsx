@@ -30,6 +30,7 @@ import {
   axisVariable,
 } from "./cards";
 import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourceVocabulary } from "./fields";
+import { ItemListField, useCardItems, withItemProperties } from "./items";
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
 import { useCardPurchase } from "./purchase";
@@ -158,10 +159,13 @@ export function CardEditor({ settings, initial, isNew, filtered, save, close }: 
   const [question, setQuestion] = useState<Question>();
   const [draft, setDraft] = useState(initial);
   const card = normaliseCard(draft, filtered);
-  const { known, complete } = useCardPurchase(workspace, card, useSourceVocabulary(workspace, card));
+  const items = useCardItems(workspace, card);
+  const vocabulary = withItemProperties(useSourceVocabulary(workspace, card), items);
+  const { known, complete } = useCardPurchase(workspace, card, vocabulary, items.current);
   const change = (next: Partial<Card>) =>
     setDraft({
       ...card,
+      items: card.items ?? items.current?.source,
       variables: withRequiredVariables(card, referencedProperties(next), known.properties),
       ...complete(next),
     });
@@ -209,6 +213,7 @@ export function CardEditor({ settings, initial, isNew, filtered, save, close }: 
           onChange={({ target }) => change({ title: target.value })}
         />
         {card.type !== "emails" && <SourceField workspace={workspace} card={card} set={setDraft} />}
+        <ItemListField {...form} items={items} />
         {card.type !== "cohort" && (
           <CompareField ofCard value={card.compare} set={(next) => change({ compare: next })} />
         )}

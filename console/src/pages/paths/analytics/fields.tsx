@@ -6,7 +6,7 @@ import { Chip, SelectField } from "../../../components";
 import type { ActivityNames } from "../names";
 import { useActivityNames } from "../use-names";
 import style from "./analytics.module.css";
-import { axisGroups, FIRST_TIME_PROPERTY, measuredProperty, axisVariable } from "./cards";
+import { axisGroups, isHistoryProperty, measuredProperty, axisVariable } from "./cards";
 import { PropertySelect, type SelectOption, type SelectProps } from "./choosers";
 import { cardSourceParams } from "./places";
 import { type PropertyOption, useProperties } from "./properties";
@@ -106,7 +106,7 @@ export const AmountField = ({ known, value, set, ...select }: AmountFieldProps) 
     {...select}
     value={measuredProperty(value)}
     set={(next) => set(axisVariable(next) ?? next)}
-    options={known.properties.filter((one) => !one.value.startsWith("group.") && one.value !== FIRST_TIME_PROPERTY)}
+    options={known.properties.filter((one) => !one.value.startsWith("group.") && !isHistoryProperty(one.value))}
   />
 );
 

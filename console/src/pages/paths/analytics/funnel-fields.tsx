@@ -4,7 +4,7 @@ import type { Card, EventStep } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField } from "../../../components";
 import { moveStep } from "../funnel";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, FIRST_TIME_PROPERTY, isEventData, stepPartsOf, toShortestStep } from "./cards";
+import { calendarUnits, canSplitFunnel, isEventData, isHistoryProperty, stepPartsOf, toShortestStep } from "./cards";
 import { PropertySelect, Select } from "./choosers";
 import { AddActivitySelect, axisOptions, type FormProps, type SourceVocabulary, TimeWindowField } from "./fields";
 import { AddPropertyCondition, WhereRows } from "./where-fields";
@@ -96,7 +96,7 @@ function SplitFields({ card, known, change }: FormProps) {
         ]}
       />
       {/* Attributes and groups are the same at every step. */}
-      {(isEventData(card.split) || card.split === FIRST_TIME_PROPERTY || card.split_at !== undefined) && (
+      {(isEventData(card.split) || isHistoryProperty(card.split) || card.split_at !== undefined) && (
         <Select
           label="Take the value from"
           none="The first step that has it"

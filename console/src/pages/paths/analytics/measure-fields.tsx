@@ -3,7 +3,7 @@ import { useState } from "react";
 import { type Card, type Metric, MAX_FORMULA_TERMS, type MeasureTerm } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { isSumOrMean, omitUnusedMetricOptions, metricOptionsFor } from "./cards";
+import { measuresProperty, omitUnusedMetricOptions, metricOptionsFor } from "./cards";
 import { ActivitiesField, AmountField, type FormProps, toOptions } from "./fields";
 import { WhereFields } from "./where-fields";
 
@@ -14,13 +14,20 @@ interface TermFieldsProps extends Pick<FormProps, "card" | "known"> {
   toFormula?: () => void;
 }
 
-function amountHint({ variable = "event.", activities }: MeasureTerm): string | undefined {
+function amountHint({ metric, variable = "event.", activities }: MeasureTerm): string | undefined {
+  if (metric === "distinct") return "Each different value counts once, such as each order number.";
+  if (variable.startsWith("item.")) return "Each item adds its own value.";
   if (variable.startsWith("event.")) return "Each counted event adds its own value.";
   if (variable.startsWith("customer.")) return "The customer’s current value.";
   return activities
     ? "Each amount counts at most once."
     : "Each path adds its latest value. For revenue, count only the purchase.";
 }
+
+/** Other menus list IDs only on request, but they are what distinct counts are for. */
+const withIdentifiers = ({ properties }: FormProps["known"]) => ({
+  properties: properties.map((one) => ({ ...one, isRare: one.from !== undefined })),
+});
 
 function TermFields({ card, known, term, set, toFormula }: TermFieldsProps) {
   const { metric = "paths", variable, activities } = term;
@@ -36,12 +43,12 @@ function TermFields({ card, known, term, set, toFormula }: TermFieldsProps) {
         {toOptions(metricOptionsFor(card))}
         {toFormula && <option value="formula">Formula…</option>}
       </SelectField>
-      {isSumOrMean(term) && (
+      {measuresProperty(term) && (
         <AmountField
           label="Property"
           none="Choose a property…"
           hint={amountHint(term)}
-          known={known}
+          known={metric === "distinct" ? withIdentifiers(known) : known}
           value={variable}
           set={(next) => set({ ...term, variable: next })}
         />

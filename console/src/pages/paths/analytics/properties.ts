@@ -1,13 +1,24 @@
 // The properties that cards can group, filter and sum by, such as `event.amount`.
 import { Journeys, useRead } from "../../../api";
-import { fieldExpression, fieldName, type SignalField, useCatalogue } from "../../../api/signals/catalogue";
+import {
+  fieldExpression,
+  fieldName,
+  type SignalField,
+  type SignalType,
+  useCatalogue,
+} from "../../../api/signals/catalogue";
 import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
+import { clusterFeatureLevel } from "../../../api/access/session";
+import { isItemProperty } from "../../../api/analytics/items";
+import { completeChoices } from "../../../api/analytics/signal-roles";
+import { useSignalTitles } from "../../../api/signals/signal-titles";
 import { useDeveloperMode } from "../../../components";
+import { ITEM_REPORTS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { journeyTitle } from "../../../format/states";
-import { FIRST_TIME_PROPERTY, hasEmails, isProperty } from "./cards";
+import { earlierProperty, FIRST_TIME_PROPERTY, hasEmails, isProperty } from "./cards";
 
 export interface PropertyOption {
   value: string;
@@ -29,8 +40,9 @@ const isInternalField = (type: string, path: string) =>
 /** Whether a field seems to differ in almost every event or customer, so that it makes no useful groups. */
 const looksLikeIdentifier = (property: string) => /[._ ](id|uuid|to|email|phone|(first|last)_name)$/i.test(property);
 
-/** A typed name without a prefix is a field of the event. */
-export const parsePropertyInput = (text: string) => (isProperty(text) ? text : `event.${text}`);
+/** A typed name without a prefix is a field of the event. So is `item.sku`, because items' fields come from a chosen list. */
+export const parsePropertyInput = (text: string) =>
+  isProperty(text) && !isItemProperty(text) ? text : `event.${text}`;
 
 export function propertyLabel(property: string): string {
   const [, kind = "vars", name = property] = /^(\w+)\.(.*)/s.exec(property) ?? [];
@@ -76,6 +88,22 @@ function useJourneyVariables(workspace: string, journey: string | undefined): st
   return Object.keys(variables ?? {});
 }
 
+export const supportsEarlierEvents = () => clusterFeatureLevel() >= ITEM_REPORTS_FEATURE_LEVEL;
+
+/** Whether a customer had each type of signal before. Only the type that looks like a purchase is listed at first. */
+function useEarlierEventProperties(workspace: string, types: readonly SignalType[]): PropertyOption[] {
+  const titles = useSignalTitles(workspace);
+  const { purchase } = completeChoices(["purchase"], types, {});
+  return types
+    .filter(({ lastSeen }) => lastSeen !== undefined && supportsEarlierEvents())
+    .map(({ type }) => ({
+      value: earlierProperty(type),
+      label: `Had “${titles.of(type)}” before`,
+      group: "History",
+      isRare: type !== purchase,
+    }));
+}
+
 /** The properties that any of these cards can use. */
 export function useProperties(workspace: string, cards: readonly Card[]): PropertyOption[] {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
@@ -93,8 +121,10 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
   ]);
   const declared = Object.fromEntries(cards.flatMap((card) => Object.entries(card.variables ?? {})));
   const taken = [...variables, ...ofJourney];
+  const readsSignals = cards.every(({ paths, stages_of }) => !paths && !stages_of);
   const all = [
     { value: FIRST_TIME_PROPERTY, label: "First time or repeat", group: "History" },
+    ...useEarlierEventProperties(workspace, readsSignals ? (catalogue?.types ?? []) : []),
     ...(cards.some(hasEmails) ? emailFields : []).map((name) => toProperty("Email fields", `event.${name}`)),
     ...fields.map((path) => toProperty("Event fields", `event.${fieldName(path)}`)),
     ...distinctFieldPaths(catalogue?.attributes ?? []).map((path) =>

@@ -1,15 +1,18 @@
 // Offers the workspace's purchase in the card editor, as an activity with an amount and a currency.
 import { currencyKeys, useCurrencies } from "../../../api/analytics/currencies";
 import type { Card } from "../../../api/analytics/dashboards";
+import { ITEM_TOTAL, type ItemList } from "../../../api/analytics/items";
 import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY, purchaseRuleOf } from "../../../api/analytics/purchase";
 import { usePurchase } from "../../../api/signals/meanings";
-import { hasMetric, namesPurchase } from "./cards";
+import { earlierProperty, hasMetric, namesItems, namesPurchase } from "./cards";
 import type { SourceVocabulary } from "./fields";
+import { supportsEarlierEvents } from "./properties";
 
 const purchaseProperties = [
   { value: PURCHASE_AMOUNT, label: "Purchase amount", group: "Purchases" },
   { value: PURCHASE_CURRENCY, label: "Purchase currency", group: "Purchases" },
 ];
+const boughtBefore = { value: earlierProperty(PURCHASE_ACTIVITY), label: "Had bought before", group: "Purchases" };
 
 /** The keys with which a card counts purchases, unless it already names other events. */
 function countingKeys(card: Card): Partial<Card> {
@@ -19,7 +22,7 @@ function countingKeys(card: Card): Partial<Card> {
 }
 
 /** A card keeps its own purchase, even if the workspace's has changed since. */
-export function useCardPurchase(workspace: string, card: Card, vocabulary: SourceVocabulary) {
+export function useCardPurchase(workspace: string, card: Card, vocabulary: SourceVocabulary, items?: ItemList) {
   const event = usePurchase(workspace);
   const readsSignals = !card.paths && !card.stages_of;
   const purchase = readsSignals ? (card.purchase ?? (event && purchaseRuleOf(event))) : undefined;
@@ -28,6 +31,8 @@ export function useCardPurchase(workspace: string, card: Card, vocabulary: Sourc
   if (!purchase) return { known: vocabulary, complete: (next: Partial<Card>) => next };
 
   const { activities, names, properties } = vocabulary;
+  const isReplaced = (property: string) =>
+    [PURCHASE_AMOUNT, PURCHASE_CURRENCY, ...purchase.on.map(earlierProperty)].includes(property);
   const known: SourceVocabulary = {
     ...vocabulary,
     activities: [PURCHASE_ACTIVITY, ...activities],
@@ -37,13 +42,22 @@ export function useCardPurchase(workspace: string, card: Card, vocabulary: Sourc
     },
     properties: [
       ...purchaseProperties,
-      ...properties.filter(({ value }) => value !== PURCHASE_AMOUNT && value !== PURCHASE_CURRENCY),
+      ...(supportsEarlierEvents() ? [boughtBefore] : []),
+      ...properties.filter(({ value }) => !isReplaced(value)),
     ],
   };
 
-  /** Adds what a change needs. Choosing the amount also selects the purchases in the most common currency. */
+  const isAmount = (variable?: string) =>
+    variable === PURCHASE_AMOUNT || (items?.isOfPurchase && variable === ITEM_TOTAL);
+
+  /**
+   * Adds what a change needs. The first use of their items selects the purchases, and choosing an amount selects those in
+   * the most common currency.
+   */
   const complete = (next: Partial<Card>): Partial<Card> => {
-    if (next.variable !== PURCHASE_AMOUNT || card.variable === PURCHASE_AMOUNT) {
+    if (!isAmount(next.variable) || isAmount(card.variable)) {
+      if (items?.isOfPurchase && namesItems(next) && !namesItems(card) && hasMetric(card) && !card.terms)
+        return { ...next, ...countingKeys({ ...card, ...next }), purchase };
       return namesPurchase(next) ? { ...next, purchase } : next;
     }
     const [currency] = currencies;

@@ -37,11 +37,11 @@ export function QuestionDialog({
   const checkouts = useBusinessEvents(settings.workspace).filter(({ meaning }) => meaning === "checkout.updated");
   const question = withKnownCheckouts(asked, checkouts.length > 0 ? checkouts.flatMap(({ on }) => on) : undefined);
 
-  const { selects, choices, purchase, needsSource, inCurrency, isLoaded, error } = useSignalChoices(
+  const { selects, choices, purchase, items, needsSource, inCurrency, isLoaded, error } = useSignalChoices(
     settings.workspace,
     question.roles,
   );
-  const card = isLoaded ? cardForQuestion(question, choices, inCurrency, purchase) : undefined;
+  const card = isLoaded ? cardForQuestion(question, choices, inCurrency, purchase, items) : undefined;
   return (
     <ConfirmDialog
       wide

@@ -1,6 +1,7 @@
 // The questions that a card can start from. chaos-tests/python/shop/offered.py compares their answers with SQL.
 import type { CurrencyKeys } from "../../../api/analytics/currencies";
 import type { Card, PropertyConditions } from "../../../api/analytics/dashboards";
+import { isItemProperty, type ItemList } from "../../../api/analytics/items";
 import type { PurchaseRule } from "../../../api/analytics/purchase";
 import { SOJOURN_EMAILS_CHOICE, type RoleChoices, type SignalRole } from "../../../api/analytics/signal-roles";
 import { FIRST_TIME_PROPERTY, normaliseCard, toShortestStep } from "./cards";
@@ -13,7 +14,7 @@ export interface Question {
   /** Settles what the question leaves open. */
   detail?: string;
   roles: readonly SignalRole[];
-  card: (choices: Choices, inCurrency: CurrencyKeys) => Omit<Card, "title">;
+  card: (choices: Choices, inCurrency: CurrencyKeys, items?: ItemList) => Omit<Card, "title">;
 }
 
 const revenueKeys = ({ purchase, amount }: Choices, inCurrency: CurrencyKeys): Partial<Card> => ({
@@ -73,7 +74,13 @@ export const questions: readonly Question[] = [
   {
     title: "Which products bring the most revenue?",
     roles: ["purchase", "amount", "product"],
-    card: (choices, inCurrency) => ({ type: "bar", ...revenueKeys(choices, inCurrency), by: choices.product }),
+    card: (choices, inCurrency, items) => ({
+      type: "bar",
+      ...revenueKeys(choices, inCurrency),
+      by: choices.product,
+      // Each product earns its own lines, not the totals of the orders that it is in.
+      ...(isItemProperty(choices.product) && { variable: items?.total, items: items?.source }),
+    }),
   },
   {
     title: "How many new customers did we win each month?",
@@ -155,7 +162,8 @@ export function cardForQuestion(
   choices: RoleChoices,
   inCurrency: CurrencyKeys,
   purchase?: PurchaseRule,
+  items?: ItemList,
 ): Card | undefined {
   if (question.roles.some((role) => choices[role] === undefined)) return undefined;
-  return normaliseCard({ title: question.title, purchase, ...question.card(choices as Choices, inCurrency) });
+  return normaliseCard({ title: question.title, purchase, ...question.card(choices as Choices, inCurrency, items) });
 }

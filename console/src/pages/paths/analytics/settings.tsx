@@ -17,7 +17,7 @@ import { bindInput } from "../../../components/submit";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { currentUserName } from "../../../format/me";
 import style from "./analytics.module.css";
-import { FIRST_TIME_PROPERTY } from "./cards";
+import { isHistoryProperty } from "./cards";
 import { saveEdit } from "./edits";
 import { emailDashboard } from "./email-dashboard";
 import { toOptions } from "./fields";
@@ -117,7 +117,7 @@ export function DashboardSettingsDialog({
   const [filters, setFilters] = useState(definition.filters ?? []);
   const properties = undeclaredProperties(useProperties(workspace, definition.cards));
   const [exclude, setExclude] = useState(definition.exclude ?? []);
-  const excludable = properties.filter(({ value }) => !value.startsWith("vars.") && value !== FIRST_TIME_PROPERTY);
+  const excludable = properties.filter(({ value }) => !value.startsWith("vars.") && !isHistoryProperty(value));
   const known = { workspace, properties: excludable };
   const isIncomplete = exclude.some((one) => Object.values(one).some(isUnfinished));
   const submitChange = async () => {

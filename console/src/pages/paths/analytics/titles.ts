@@ -22,7 +22,13 @@ const firstTimeTitles = new Map([
   ["false", "Repeat"],
 ]);
 
+const earlierTitles = new Map([
+  ["true", "Yes"],
+  ["false", "No"],
+]);
+
 function propertyValueTitle(property: string | undefined, value: string, journeyTitle: JourneyTitle): string {
+  if (property?.startsWith("earlier.")) return earlierTitles.get(value) ?? value;
   switch (property) {
     case FIRST_TIME_PROPERTY:
       return firstTimeTitles.get(value) ?? value;

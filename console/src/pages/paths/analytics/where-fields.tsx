@@ -9,7 +9,7 @@ import {
 } from "../../../api/analytics/dashboards";
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { FIRST_TIME_PROPERTY, hasEmails, sourceKeysOf } from "./cards";
+import { FIRST_TIME_PROPERTY, hasEmails, isHistoryProperty, sourceKeysOf } from "./cards";
 import { SelectWithCustomValue, PropertySelect } from "./choosers";
 import { type SourceVocabulary, toOptions } from "./fields";
 import { propertyLabel } from "./properties";
@@ -33,8 +33,8 @@ function describeMatchValue(wanted: MatchValue): string {
 
 /** The most common values of a property in a card's data source. */
 function useCommonPropertyValues(workspace: string, card: Card, by: string): string[] {
-  const { variables, purchase } = card;
-  const probe: Card = { title: "Values", type: "number", ...sourceKeysOf(card), variables, purchase };
+  const { variables, purchase, items } = card;
+  const probe: Card = { title: "Values", type: "number", ...sourceKeysOf(card), variables, purchase, items };
   const read = useCards({ workspace, cards: [probe], filters: [{ title: "Values", by }] }, { every: false });
   return read.data?.result.filters[0]?.values.filter((value) => value !== "") ?? [];
 }
@@ -125,25 +125,27 @@ function splitCondition(wanted: PropertyConditions[string]): {
   return { isNegated, values: [inner].flat() };
 }
 
-const FirstTimeField = ({
-  label,
-  isFirst,
-  set,
-}: {
+interface HistoryFieldProps {
   label: string;
-  isFirst: boolean;
-  set: (isFirst: boolean) => void;
-}) => (
-  <SelectField
-    label={label}
-    hint="For this customer and activity."
-    value={String(isFirst)}
-    onChange={({ target }) => set(target.value === "true")}
-  >
-    <option value="true">First time</option>
-    <option value="false">Repeat</option>
-  </SelectField>
-);
+  property: string;
+  value: boolean;
+  set: (value: boolean) => void;
+}
+
+function HistoryField({ label, property, value, set }: HistoryFieldProps) {
+  const isFirstTime = property === FIRST_TIME_PROPERTY;
+  return (
+    <SelectField
+      label={label}
+      hint={isFirstTime ? "For this customer and activity." : "At the time of the event."}
+      value={String(value)}
+      onChange={({ target }) => set(target.value === "true")}
+    >
+      <option value="true">{isFirstTime ? "First time" : "Yes"}</option>
+      <option value="false">{isFirstTime ? "Repeat" : "No"}</option>
+    </SelectField>
+  );
+}
 
 interface ConditionFieldsProps extends Pick<WhereProps, "card" | "known"> {
   label: string;
@@ -153,8 +155,8 @@ interface ConditionFieldsProps extends Pick<WhereProps, "card" | "known"> {
 }
 
 function ConditionFields({ card, known, label, property, wanted, set }: ConditionFieldsProps) {
-  if (property === FIRST_TIME_PROPERTY && typeof wanted === "boolean")
-    return <FirstTimeField label={label} isFirst={wanted} set={set} />;
+  if (isHistoryProperty(property) && typeof wanted === "boolean")
+    return <HistoryField label={label} property={property} value={wanted} set={set} />;
 
   const { isNegated, values, text, range } = splitCondition(wanted);
   const put = (next: PropertyConditions[string], negates = isNegated) => set(negates ? { not: next } : next);
@@ -217,7 +219,7 @@ export function WhereRows({ card, known, value = {}, set }: WhereProps) {
   });
 }
 
-const initialCondition = (property: string) => (property === FIRST_TIME_PROPERTY ? true : []);
+const initialCondition = (property: string) => (isHistoryProperty(property) ? true : []);
 
 interface AddProps {
   label?: string;
