@@ -29,7 +29,7 @@ const activeDocument = `Subject: Active
 </body></html>`;
 
 async function addReaders({ server }: Business) {
-  await server.api.templates.putContactPolicy({ workspace, text: "tracking: all", actor: "Kim" });
+  await server.api.templates.putContactPolicy({ workspace, text: "tracking: everyone", actor: "Kim" });
   for (const name of ["Ann", "Bo"]) {
     const signal = {
       id: name,
