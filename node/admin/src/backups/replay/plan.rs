@@ -16,6 +16,9 @@ use sojourn_engine::backup::shipped::link_to;
 use sojourn_proto::stored::{LogLink, ShippedHeader};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// How many of a group's ranges are searched for a position that another node repeats.
+const RECENT_RANGES: usize = 4;
+
 /// The ranges to replay. Objects are referred to by their place in `files`.
 pub(super) struct Plan {
     pub files: Vec<ShippedFile>,
@@ -143,8 +146,9 @@ impl Headers {
             let confirmed_by = file;
             let ranges = self.ranges.entry(shipped.shard).or_default();
 
-            // An idle group has a range in every object, and only the latest matters.
-            match ranges.last_mut().filter(|known| after == last && known.last == last) {
+            // Every object states every group's position, and only the latest time matters.
+            let mut recent = ranges.iter_mut().rev().take(RECENT_RANGES);
+            match recent.find(|known| after == last && known.last == last) {
                 Some(known) if complete_at > 0 => {
                     known.confirmed_by = file;
                     known.through = known.through.max(through);
