@@ -17,7 +17,7 @@ pub mod preview;
 mod private;
 mod relay;
 pub(super) mod relay_advice;
-mod relay_class;
+pub(super) mod relay_class;
 mod smtp;
 pub mod utm;
 
