@@ -9,6 +9,8 @@ export const ITEM_REPORTS_FEATURE_LEVEL = 12;
 export const SIGNAL_GOAL_FEATURE_LEVEL = 12;
 export const EMAIL_EXTRAS_FEATURE_LEVEL = 12;
 export const CONSENT_RULES_FEATURE_LEVEL = 12;
+export const LONG_BROADCASTS_FEATURE_LEVEL = 12;
+export const SUBJECT_TESTS_FEATURE_LEVEL = 12;
 
 /** The `reorder_within` of a new journey. */
 export const DEFAULT_REORDER_PERIOD = "3d";

@@ -1,8 +1,10 @@
 // The cluster's email settings.
+import { LONG_BROADCASTS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { clusterFeatureLevel } from "../access/session";
 
 export {
   EmailSetup,
+  type BroadcastLimitStatus,
   type NamedRelay,
   type EmailSetupStatus,
   EmailSetupStatus_Source as Source,
@@ -15,3 +17,6 @@ const NAMED_RELAYS_FEATURE_LEVEL = 11;
 export const TEST_EMAIL_TIMEOUT_MS = 60_000;
 
 export const supportsNamedRelays = () => clusterFeatureLevel() >= NAMED_RELAYS_FEATURE_LEVEL;
+
+/** Whether a relay can have a daily limit for broadcasts, and a broadcast an end time. */
+export const supportsLongBroadcasts = () => clusterFeatureLevel() >= LONG_BROADCASTS_FEATURE_LEVEL;

@@ -21,14 +21,15 @@ import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
 import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, broadcastHeading, withSubject } from "./choices";
+import { type BroadcastChoices, broadcastHeading, completeChoices, withSubject } from "./choices";
 import { DuplicateButton, supportsInlineEmails } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { RecipientsPanel } from "./recipients";
 import { RevenuePanel } from "./revenue";
 import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
-import { isDateTime, TimeFields } from "./steps";
+import { hasCompleteTimes, isDateTime, TimeFields } from "./steps";
+import { SubjectTestResults } from "./subject-test-results";
 import { loadEdits, storeEdits } from "./use-composition";
 import { WebVersionPanel } from "./web-version";
 
@@ -36,7 +37,7 @@ const controlTexts = {
   pause: {
     verb: "Pause",
     done: "paused",
-    text: "No more emails are sent until you resume. Any that are over 24 hours late by then are dropped.",
+    text: "No more emails are sent until you resume.",
   },
   resume: {
     verb: "Resume",
@@ -77,7 +78,7 @@ function ControlDialog({
     (signal) =>
       call(
         Audiences.method.previewBroadcast,
-        { workspace, content: content && { ...content, at: "", local: false } },
+        { workspace, content: content && { ...content, at: "", local: false, sendUntil: "" } },
         signal,
         COUNT_TIMEOUT_MS,
       ),
@@ -128,6 +129,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
       name,
       at: content.at,
       local: content.local,
+      sendUntil: content.sendUntil,
       now,
       actor: who.actor(),
     });
@@ -137,7 +139,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
     <ConfirmDialog
       title={`Reschedule “${broadcastTitle(name)}”`}
       verb={now && !isPaused ? "Send now" : "Reschedule broadcast"}
-      ready={now || isDateTime(content.at)}
+      ready={hasCompleteTimes(content)}
       needs={who.needs}
       close={close}
       act={submit}
@@ -146,9 +148,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
       <TimeFields
         workspace={workspace}
         content={content}
-        choose={(next) =>
-          setContent({ ...content, at: next.at ?? "", local: !!next.at && (next.local ?? content.local) })
-        }
+        choose={(next) => setContent(completeChoices({ ...content, ...next }))}
       />
       {isPaused && <p>The broadcast stays paused until you resume it.</p>}
       {who.fields}
@@ -156,8 +156,9 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
   );
 }
 
-function resend(workspace: string, resendOf: string, original: BroadcastChoices) {
-  const { audience, everyone, tag, exclude, template, subject, utmTags, topic } = original;
+function resend(workspace: string, { name: resendOf, subjectTest }: Broadcast, original: BroadcastChoices) {
+  const { audience, everyone, tag, exclude, template, utmTags, topic } = original;
+  const subject = original.subjectTest?.subjects[subjectTest?.winner ?? 0] ?? original.subject;
   const email = loadEdits({ workspace, resendOf })?.choices.email || withSubject(original.email, subject);
   storeEdits({ workspace, resendOf }, { choices: { email } });
   navigate({
@@ -256,7 +257,13 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
       {missingShards.length > 0 && (
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
+      {broadcast.continuesAt !== undefined && (
+        <Notice>
+          The daily limit for broadcasts has been reached. Sending continues {formatTimePhrase(broadcast.continuesAt)}.
+        </Notice>
+      )}
       <BroadcastResults broadcast={broadcast} />
+      <SubjectTestResults workspace={workspace} broadcast={broadcast} />
       <WebVersionPanel workspace={workspace} broadcast={broadcast} />
       {showsRevenue && <RevenuePanel workspace={workspace} broadcast={broadcast} />}
       {showsLinks && <LinksPanel workspace={workspace} broadcast={broadcast} />}
@@ -326,7 +333,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
               <DuplicateButton workspace={workspace} name={name} content={content} />
             )}
             {mayPublish && content && endedAt !== undefined && hasNonOpeners && (
-              <Button needs="executions.act" onClick={() => resend(workspace, name, content)}>
+              <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content)}>
                 Resend to non-openers…
               </Button>
             )}

@@ -1,5 +1,11 @@
 // What a broadcast sends, to whom and when, and the names that follow from that.
-import type { BroadcastContent } from "../../api/audiences/audiences";
+import { create } from "@bufbuild/protobuf";
+import {
+  type BroadcastContent,
+  type SubjectTest,
+  SubjectTest_PickBy,
+  SubjectTestSchema,
+} from "../../api/audiences/audiences";
 import { slugify } from "../../document/ids";
 import { parseTemplate, printTemplate } from "../../email/draft";
 import { broadcastTitle } from "../../format/states";
@@ -8,6 +14,21 @@ import { dayKey, nowMicros } from "../../format/times";
 export type BroadcastChoices = Omit<BroadcastContent, "$typeName" | "$unknown">;
 
 const MAX_NAME_LENGTH = 48;
+
+/** Fills in a test's missing settings with the server's defaults. */
+export const completeSubjectTest = (given: Partial<SubjectTest>): SubjectTest =>
+  create(SubjectTestSchema, {
+    subjects: given.subjects ?? [],
+    percent: given.percent || 20,
+    waitMinutes: given.waitMinutes || 240,
+    pickBy: given.pickBy || SubjectTest_PickBy.CLICKS,
+  });
+
+/** Whether a test has enough subjects, and none is blank or repeated. */
+export function isCompleteSubjectTest({ subjects }: SubjectTest): boolean {
+  const distinct = new Set(subjects.map((subject) => subject.trim()));
+  return subjects.length >= 2 && distinct.size === subjects.length && !distinct.has("");
+}
 
 /** Fills in the choices that are missing, and drops any other properties. */
 export const completeChoices = (given: Partial<BroadcastChoices> = {}): BroadcastChoices => ({
@@ -19,12 +40,14 @@ export const completeChoices = (given: Partial<BroadcastChoices> = {}): Broadcas
   oncePerAddress: given.oncePerAddress ?? true,
   template: given.template ?? "",
   email: given.template ? "" : (given.email ?? ""),
-  subject: given.subject ?? "",
+  subject: given.subjectTest ? "" : (given.subject ?? ""),
+  subjectTest: given.subjectTest && completeSubjectTest(given.subjectTest),
   utmTags: given.utmTags ?? false,
   webVersion: given.webVersion ?? false,
   topic: given.topic ?? "",
   at: given.at ?? "",
   local: !!given.at && !!given.local,
+  sendUntil: given.sendUntil ?? "",
 });
 
 /** The subject of a broadcast's own email; empty if it has none yet. */

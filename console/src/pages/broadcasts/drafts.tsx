@@ -117,7 +117,7 @@ export function DuplicateButton({ workspace, name, content }: DraftProps & { con
           workspace={workspace}
           title={`Duplicate “${broadcastTitle(name)}”`}
           suggestion={`Copy of ${broadcastTitle(name).split(",")[0]}`}
-          content={completeChoices({ ...content, at: "" })}
+          content={completeChoices({ ...content, at: "", sendUntil: "" })}
           onSaved={(draft) => navigate({ page: "new-broadcast", draft, step: "message" })}
           close={() => setOpen(false)}
         />

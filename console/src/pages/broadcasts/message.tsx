@@ -166,7 +166,7 @@ export function MessageStep(props: StepProps) {
                   </option>
                 ))}
               </SelectField>
-              {template !== "" && supportsInlineEmails() && <SubjectField {...props} />}
+              {template !== "" && supportsInlineEmails() && !content.subjectTest && <SubjectField {...props} />}
             </div>
             {template !== "" && (
               <>
@@ -228,7 +228,8 @@ async function findSampleRecipient(workspace: string, content: BroadcastChoices,
 
 /** The email as one of the members would get it, or else a sample customer. */
 export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
-  const { audience, tag, topic, template, email, subject } = content;
+  const { audience, tag, topic, template, email } = content;
+  const subject = content.subjectTest?.subjects[0] ?? content.subject;
   const sample = useApiQuery(
     ["broadcast sample", workspace, audience, tag, topic],
     async (signal) => ({ customer: await findSampleRecipient(workspace, content, signal) }),

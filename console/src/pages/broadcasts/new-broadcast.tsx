@@ -9,21 +9,22 @@ import { EditorWindow } from "../../email/editor-window";
 import { LeaveGuard } from "../../email/unsaved-changes";
 import { broadcastTitle, humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, inlineEmailSubject } from "./choices";
+import { type BroadcastChoices, inlineEmailSubject, isCompleteSubjectTest } from "./choices";
 import { DraftActions, SaveAsDraftButton, supportsInlineEmails } from "./drafts";
 import { InlineEmailActions, MessagePreview, MessageStep } from "./message";
 import { ReviewStep } from "./review";
-import { AudienceStep, isDateTime, TimeStep } from "./steps";
+import { AudienceStep, hasCompleteTimes, TimeStep } from "./steps";
 import { loadEdits, type NewBroadcastRoute, storeEdits, useBroadcastComposer } from "./use-composition";
 
 const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
 /** The position of the first step that is incomplete, or else of the review. */
 function furthestStep(content: BroadcastChoices): number {
-  const { everyone, tag, audience, template, at } = content;
+  const { everyone, tag, audience, template, subjectTest } = content;
   const hasRecipients = everyone || tag !== "" || audience !== "";
   const hasEmail = template !== "" || inlineEmailSubject(content) !== "";
-  return [hasRecipients, hasEmail, at === "" || isDateTime(at), false].indexOf(false);
+  const hasTime = hasCompleteTimes(content) && (!subjectTest || isCompleteSubjectTest(subjectTest));
+  return [hasRecipients, hasEmail, hasTime, false].indexOf(false);
 }
 
 function pageTitle({ draft, resendOf }: NewBroadcastRoute): string {

@@ -3,7 +3,15 @@ import { type ReactNode, useId, useRef, useState } from "react";
 import { navigate } from "../../routing";
 import { call, callWrite, refreshAll } from "../../api";
 import { useAudiences } from "../../api/audiences/audience-list";
-import { Audiences, AudienceState, COUNT_TIMEOUT_MS, type SendingDuration } from "../../api/audiences/audiences";
+import {
+  Audiences,
+  AudienceState,
+  COUNT_TIMEOUT_MS,
+  type PreviewBroadcastResponse,
+  type SendingDuration,
+  type SubjectTest,
+  SubjectTest_PickBy as PickBy,
+} from "../../api/audiences/audiences";
 import { useReachReview } from "../../api/audiences/review";
 import {
   announce,
@@ -25,7 +33,7 @@ import { OperationError, clientSideError } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
-import { formatDuration } from "../../format/times";
+import { formatDuration, formatTimePhrase } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
 import { requireDraftRevision } from "./drafts";
@@ -41,6 +49,11 @@ const nameTakenError = (name: string) =>
     ),
   );
 
+const subjectTestFlags = ({ subjects, percent, waitMinutes, pickBy }: SubjectTest) => [
+  ...subjects.map((subject) => `--test-subject ${shellQuote(subject)}`),
+  `--test-share ${percent} --test-wait ${waitMinutes}m --pick-by ${PickBy[pickBy].toLowerCase()}`,
+];
+
 function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | undefined) {
   const { audience, everyone, tag, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
   const flags = Object.entries({
@@ -52,6 +65,7 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
     subject: content.subject,
     topic,
     at,
+    "send-until": content.sendUntil,
     "at-most": String(atMost ?? ""),
   });
   const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${shellQuote(value)}`));
@@ -59,6 +73,7 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   given.push(...exclude.map((one) => `--exclude ${shellQuote(one)}`));
   if (content.utmTags) given.push("--utm-tags");
   if (content.webVersion) given.push("--web-version");
+  if (content.subjectTest) given.push(...subjectTestFlags(content.subjectTest));
   if (local) given.push("--local");
   if (oncePerAddress) given.push("--once-per-address");
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
@@ -70,6 +85,17 @@ function describeDuration({ seconds, atLeast }: SendingDuration) {
   if (!atLeast) return minutes === 0 ? "Less than a minute" : `About ${time}`;
   const reason = "the relay’s speed has not been measured yet";
   return minutes === 0 ? `Unknown, because ${reason}` : `At least ${time}; ${reason}`;
+}
+
+/** From this duration on, the review also says when the last email will go. */
+const LONG_SECONDS = 3_600n;
+
+/** When sending is expected to end, if that is not soon after it starts. */
+function describeLastEmail({ lastEmailAt, dailyLimit, duration }: PreviewBroadcastResponse): string | undefined {
+  if (lastEmailAt === undefined) return undefined;
+  const expected = `Expected ${formatTimePhrase(lastEmailAt)}`;
+  if (dailyLimit > 0) return `${expected}, because of the daily limit of ${pluralise(dailyLimit, "email")}`;
+  return duration && duration.seconds >= LONG_SECONDS ? expected : undefined;
 }
 
 interface ReviewStepProps extends StepProps {
@@ -124,8 +150,12 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
     navigate({ page: "broadcasts", name }, true);
     void refreshAll();
   });
+  const waitsForSender = content.subjectTest?.pickBy === PickBy.SENDER;
+  const lacksTestResults = content.subjectTest && !waitsForSender && read.data?.untracked;
+  const lastEmail = read.data && describeLastEmail(read.data);
   const isReady =
     reach &&
+    !lacksTestResults &&
     (reach.reached > 0n || !isNow) &&
     ceiling.value !== undefined &&
     isBroadcastName(name) &&
@@ -142,10 +172,16 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
                 content={{ ...choices, oncePerAddress: false }}
                 zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
-              {read.data?.duration && (
+              {read.data?.duration && !waitsForSender && (
                 <>
                   <dt>Duration</dt>
                   <dd>{describeDuration(read.data.duration)}</dd>
+                </>
+              )}
+              {lastEmail && (
+                <>
+                  <dt>Last email</dt>
+                  <dd>{lastEmail}</dd>
                 </>
               )}
               {read.data?.untracked && (

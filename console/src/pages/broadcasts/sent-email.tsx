@@ -50,7 +50,8 @@ function EmailCopies({ copies }: { copies: BroadcastEmailCopy[] }) {
 }
 
 function CurrentEmail({ workspace, broadcast: { content } }: Props) {
-  const { template = "", email: text = "", subject = "" } = content ?? {};
+  const { template = "", email: text = "" } = content ?? {};
+  const subject = content?.subjectTest?.subjects[0] ?? content?.subject;
   const exists = template !== "" || text !== "";
   const read = useRead(Templates.method.preview, { workspace, name: template, text }, { every: false, when: exists });
   if (!exists || read.error?.missing) return <MutedText>No copy of this email was kept.</MutedText>;

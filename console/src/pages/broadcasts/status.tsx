@@ -1,12 +1,17 @@
 // A broadcast's state, progress and content in words.
 import { Link } from "../../routing";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
-import { type Broadcast, BroadcastState } from "../../api/audiences/audiences";
+import {
+  type Broadcast,
+  BroadcastState,
+  type SubjectTest,
+  SubjectTest_PickBy as PickBy,
+} from "../../api/audiences/audiences";
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
 import { formatList, formatNumber } from "../../format/numbers";
 import { broadcastTitle, humaniseId } from "../../format/states";
-import { formatDay, toMicros, parseDay } from "../../format/times";
+import { formatDay, formatDuration, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 import type { BroadcastChoices } from "./choices";
 
@@ -61,6 +66,26 @@ function describeRecipients({ everyone, tag }: BroadcastChoices): string | undef
 export function summariseRecipients(content: BroadcastChoices, audienceTitle: (name: string) => string): string {
   if (content.resendOf) return `Did not open ${broadcastTitle(content.resendOf)}`;
   return describeRecipients(content) ?? audienceTitle(content.audience);
+}
+
+function SubjectTestRows({ test: { subjects, percent, pickBy, waitMinutes } }: { test: SubjectTest }) {
+  const best = `the most ${pickBy === PickBy.OPENS ? "opened" : "clicked"} after ${formatDuration(waitMinutes * 60)}`;
+  return (
+    <>
+      <dt>Subjects</dt>
+      <dd>
+        {subjects.map((subject, position) => (
+          <div key={subject}>
+            {position + 1}. {subject}
+          </div>
+        ))}
+      </dd>
+      <dt>Test</dt>
+      <dd>
+        On {percent}% of the recipients. The rest get {pickBy === PickBy.SENDER ? "the one that you pick" : best}.
+      </dd>
+    </>
+  );
 }
 
 /** The rows of a description list that say what is sent, to whom and when. */
@@ -130,8 +155,15 @@ export function ContentRows({
           <dd>{topics.get(topic) ?? topic}</dd>
         </>
       )}
+      {content.subjectTest && <SubjectTestRows test={content.subjectTest} />}
       <dt>Time</dt>
       <dd>{describeSendTime(content, zone)}</dd>
+      {content.sendUntil !== "" && (
+        <>
+          <dt>Not sent after</dt>
+          <dd>{describeSendTime({ at: content.sendUntil, local: false }, zone)}</dd>
+        </>
+      )}
     </>
   );
 }

@@ -4,15 +4,17 @@ import { type TagCount, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState } from "../../api/audiences/audiences";
 import { supportsTags, useTagCounts } from "../../api/customers/tags";
+import { supportsLongBroadcasts } from "../../api/messaging/email-setup";
 import { useWording } from "../../api/signals/wording";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Checkbox, Icon, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
 import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
-import { dayKey, toMicros, parseDay } from "../../format/times";
+import { dayKey, nowMicros, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 import type { BroadcastChoices } from "./choices";
 import { describeSendTime } from "./status";
+import { SubjectTestPanel } from "./subject-test-fields";
 
 export interface StepProps {
   workspace: string;
@@ -142,16 +144,55 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
 export const isDateTime = (text: string) =>
   /^.{10}T\d\d:\d\d(?::\d\d)?$/.test(text) && parseDay(text.slice(0, 10)) !== undefined;
 
+/** Whether the start and the end time are each complete or absent. */
+export const hasCompleteTimes = ({ at, sendUntil }: BroadcastChoices) =>
+  [at, sendUntil].every((time) => time === "" || isDateTime(time));
+
 export const TimeStep = (props: StepProps) => (
-  <Panel title="When is it sent?">
-    <TimeFields {...props} />
-  </Panel>
+  <>
+    <Panel title="When is it sent?">
+      <TimeFields {...props} />
+    </Panel>
+    <SubjectTestPanel {...props} />
+  </>
 );
+
+interface DateTimeFieldsProps {
+  labels: readonly [date: string, time: string];
+  value: string;
+  set: (value: string) => void;
+}
+
+function DateTimeFields({ labels, value, set }: DateTimeFieldsProps) {
+  const [date = "", time = ""] = value.split("T");
+  return (
+    <div className={style.pair}>
+      <TextField type="date" label={labels[0]} value={date} onChange={({ target }) => set(`${target.value}T${time}`)} />
+      <TextField type="time" label={labels[1]} value={time} onChange={({ target }) => set(`${date}T${target.value}`)} />
+    </div>
+  );
+}
+
+function EndTimeFields({ content: { at, sendUntil }, choose, zone }: Omit<StepProps, "workspace"> & { zone: string }) {
+  const firstDay = at.slice(0, 10) || dayKey(nowMicros());
+  return (
+    <>
+      <Checkbox
+        label="Stop sending at a set time"
+        hint={`Emails that are still waiting then are not sent, as when an offer has ended. The time is in ${zone}.`}
+        checked={sendUntil !== ""}
+        onChange={({ target }) => choose({ sendUntil: target.checked ? `${firstDay}T23:59` : "" })}
+      />
+      {sendUntil !== "" && (
+        <DateTimeFields labels={["Last day", "Stop at"]} value={sendUntil} set={(end) => choose({ sendUntil: end })} />
+      )}
+    </>
+  );
+}
 
 export function TimeFields({ workspace, content, choose }: StepProps) {
   const zone = useWorkspace(workspace).data?.workspace?.timeZone || "UTC";
   const { at, local } = content;
-  const [date = "", time = ""] = at.split("T");
   const schedule = (isLocal: boolean) =>
     choose({ local: isLocal, at: at || `${dayKey(toMicros(Date.now() + 86_400_000))}T09:00` });
   const radio = { type: "radio", name: "time" };
@@ -176,26 +217,15 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
           label="At each customer’s local time"
           hint={`Uses their time_zone or timezone attribute. The fallback is ${zone}.`}
           checked={local}
+          disabled={content.subjectTest !== undefined}
           onChange={() => schedule(true)}
         />
       </div>
       {at !== "" && (
-        <div className={style.pair}>
-          <TextField
-            type="date"
-            label="Date"
-            value={date}
-            onChange={({ target }) => choose({ at: `${target.value}T${time}` })}
-          />
-          <TextField
-            type="time"
-            label="Time of day"
-            value={time}
-            onChange={({ target }) => choose({ at: `${date}T${target.value}` })}
-          />
-        </div>
+        <DateTimeFields labels={["Date", "Time of day"]} value={at} set={(start) => choose({ at: start })} />
       )}
       {isDateTime(at) && <p>{describeSendTime(content, zone)}.</p>}
+      {supportsLongBroadcasts() && <EndTimeFields content={content} choose={choose} zone={zone} />}
       <MutedText>Quiet hours and frequency caps still apply.</MutedText>
     </div>
   );

@@ -48,9 +48,14 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
 
   /** `step` is the one being shown, which stays open even if the address asked for a later one. */
   const choose = (choices: Partial<BroadcastChoices>, step: NewBroadcastRoute["step"]) => {
-    const { email = edits?.choices.email, oncePerAddress = content.oncePerAddress, ...inAddress } = choices;
+    const { email = edits?.choices.email, oncePerAddress = content.oncePerAddress, ...others } = choices;
+    const { subjectTest, sendUntil, ...inAddress } = {
+      subjectTest: content.subjectTest,
+      sendUntil: content.sendUntil,
+      ...others,
+    };
     if (isDraft) updateEdits({ choices: completeChoices({ ...content, ...choices }), revision: String(revision) });
-    else updateEdits({ choices: { email, oncePerAddress } });
+    else updateEdits({ choices: { email, subjectTest, sendUntil, oncePerAddress } });
     navigate({ ...place, step, ...(!isDraft && inAddress) }, true);
   };
 

@@ -19,6 +19,7 @@ import { ExposureWarning } from "../../components/exposure-warning";
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { currentUserName } from "../../format/me";
+import { BroadcastLimitsPanel } from "./broadcast-limits";
 import { NamedRelaysPanel } from "./named-relays";
 import { connectionUrl, type SavedConnection, toConnection } from "./relay-connection";
 import { ConnectionFields, TestEmailFields, usePasswordKey } from "./relay-fields";
@@ -189,6 +190,7 @@ export default function SendingSection() {
           <>
             <EmailSetupForm status={status} />
             <NamedRelaysPanel status={status} />
+            <BroadcastLimitsPanel status={status} />
           </>
         )
       }

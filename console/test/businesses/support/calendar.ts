@@ -37,6 +37,12 @@ export class Calendar {
 
   advanceBy = (duration: number) => this.advanceTo(this.now() + duration);
 
+  /** Moves the clock in one step, without waiting for anything. Emails that a broadcast holds back would never settle. */
+  jumpBy(duration: number) {
+    this.ahead += duration;
+    this.skipTo(this.now());
+  }
+
   /** Waits until every timer that is due has fired, and the relay has every email that is due. */
   async settle() {
     const message = "the next timer or action should be in the future";

@@ -1,0 +1,162 @@
+// The choices for a broadcast's subject test.
+import { call, useApiQuery } from "../../api";
+import { clusterFeatureLevel } from "../../api/access/session";
+import {
+  Audiences,
+  COUNT_TIMEOUT_MS,
+  type SubjectTest,
+  SubjectTest_PickBy as PickBy,
+} from "../../api/audiences/audiences";
+import { Button, Checkbox, IconButton, MutedText, Notice, Panel, SelectField, TextField } from "../../components";
+import { SUBJECT_TESTS_FEATURE_LEVEL } from "../../document/feature-levels";
+import { pluralise } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
+import { Link } from "../../routing";
+import style from "./broadcasts.module.css";
+import { type BroadcastChoices, completeSubjectTest, inlineEmailSubject } from "./choices";
+import type { StepProps } from "./steps";
+
+const MIN_SUBJECTS = 2;
+const MAX_SUBJECTS = 4;
+const PERCENTAGES = [5, 10, 20, 30, 40, 50, 60, 80];
+const WAIT_MINUTES = [30, 60, 120, 240, 480, 720, 1_440, 2_880];
+
+/** The usual options, and the current value if the command line chose another. */
+const withCurrent = (options: number[], current: number) =>
+  [...new Set([...options, current])].toSorted((a, b) => a - b);
+
+/** A quick review of the broadcast without its test, which says how many it reaches and whether they are tracked. */
+function usePlainReview(workspace: string, choices: BroadcastChoices) {
+  const content = { ...choices, subjectTest: undefined, subject: "", at: "", local: false, sendUntil: "" };
+  return useApiQuery(
+    ["broadcast without its test", workspace, JSON.stringify(content)],
+    (signal) =>
+      call(Audiences.method.previewBroadcast, { workspace, content, estimate: true }, signal, COUNT_TIMEOUT_MS),
+    { every: false, when: choices.subjectTest !== undefined },
+  ).data;
+}
+
+interface FieldsProps {
+  test: SubjectTest;
+  change: (part: Partial<SubjectTest>) => void;
+}
+
+function SubjectFields({ test: { subjects }, change }: FieldsProps) {
+  const isRepeat = (subject: string, position: number) =>
+    subject.trim() !== "" && subjects.slice(0, position).some((earlier) => earlier.trim() === subject.trim());
+  return (
+    <>
+      {subjects.map((subject, position) => (
+        // oxlint-disable-next-line react/no-array-index-key -- a subject has no identity but its position
+        <div key={position} className={style.removable}>
+          <TextField
+            spellCheck
+            label={`Subject ${position + 1}`}
+            error={isRepeat(subject, position) ? "Each subject must be different." : undefined}
+            value={subject}
+            onChange={({ target }) => change({ subjects: subjects.with(position, target.value) })}
+          />
+          {subjects.length > MIN_SUBJECTS && (
+            <IconButton
+              icon="trash"
+              label={`Remove subject ${position + 1}`}
+              onClick={() => change({ subjects: subjects.toSpliced(position, 1) })}
+            />
+          )}
+        </div>
+      ))}
+      {subjects.length < MAX_SUBJECTS && (
+        <div className={style.buttons}>
+          <Button small onClick={() => change({ subjects: [...subjects, ""] })}>
+            Add a subject
+          </Button>
+        </div>
+      )}
+    </>
+  );
+}
+
+function WinnerFields({ test, change, reached }: FieldsProps & { reached: bigint | undefined }) {
+  const each = reached === undefined ? undefined : (Number(reached) * test.percent) / 100 / test.subjects.length;
+  return (
+    <div className={style.pair}>
+      <SelectField
+        label="Test on"
+        hint={each === undefined ? undefined : `About ${pluralise(Math.round(each), "recipient")} per subject.`}
+        value={test.percent}
+        onChange={({ target }) => change({ percent: Number(target.value) })}
+      >
+        {withCurrent(PERCENTAGES, test.percent).map((percent) => (
+          <option key={percent} value={percent}>
+            {percent}% of the recipients
+          </option>
+        ))}
+      </SelectField>
+      <SelectField
+        label="The rest get"
+        hint={
+          test.pickBy === PickBy.OPENS ? "Some mail apps open every email, so clicks are more reliable." : undefined
+        }
+        value={test.pickBy}
+        onChange={({ target }) => change({ pickBy: Number(target.value) })}
+      >
+        <option value={PickBy.CLICKS}>The most clicked</option>
+        <option value={PickBy.OPENS}>The most opened</option>
+        <option value={PickBy.SENDER}>The one that I pick</option>
+      </SelectField>
+      {test.pickBy !== PickBy.SENDER && (
+        <SelectField
+          label="Wait for results"
+          hint="From when the test has been sent."
+          value={test.waitMinutes}
+          onChange={({ target }) => change({ waitMinutes: Number(target.value) })}
+        >
+          {withCurrent(WAIT_MINUTES, test.waitMinutes).map((minutes) => (
+            <option key={minutes} value={minutes}>
+              {formatDuration(minutes * 60)}
+            </option>
+          ))}
+        </SelectField>
+      )}
+    </div>
+  );
+}
+
+export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
+  const { subjectTest: test, local } = content;
+  const review = usePlainReview(workspace, content);
+  if (clusterFeatureLevel() < SUBJECT_TESTS_FEATURE_LEVEL) return null;
+
+  const change = (part: Partial<SubjectTest>) => choose({ subjectTest: completeSubjectTest({ ...test, ...part }) });
+  const start = () => change({ subjects: [content.subject || inlineEmailSubject(content), ""] });
+  return (
+    <Panel title="Subject test">
+      <div className={style.stack}>
+        <Checkbox
+          label="Test several subjects"
+          hint={
+            local
+              ? "A test is not available at each customer’s local time."
+              : "A random share of the recipients gets them first, and the rest get the winner."
+          }
+          checked={test !== undefined}
+          disabled={local && !test}
+          onChange={({ target }) => (target.checked ? start() : choose({ subjectTest: undefined }))}
+        />
+        {test && (
+          <>
+            {review?.untracked && (
+              <Notice tone="warn">
+                Opens and clicks are not tracked, so the test can’t find a winner. Turn on tracking under{" "}
+                <Link to={{ page: "settings", part: "messaging" }}>Messaging</Link>.
+              </Notice>
+            )}
+            <SubjectFields test={test} change={change} />
+            <WinnerFields test={test} change={change} reached={(review?.reach ?? review?.estimate)?.reached} />
+            <MutedText>These subjects replace the email’s own. Nobody gets more than one.</MutedText>
+          </>
+        )}
+      </div>
+    </Panel>
+  );
+}
