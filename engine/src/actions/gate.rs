@@ -151,7 +151,8 @@ pub fn screen_pending_action(
 
     let mut result = screen.check_action(owed);
     if result.send_status == SendStatus::Wanted
-        && let Some(why) = broadcast.and_then(|b| hold_reason(b, &owed.action, screen.now))
+        && let Some(why) =
+            broadcast.and_then(|b| hold_reason(b, (customer, &owed.action), screen.now))
     {
         result.send_status = SendStatus::Paused(why);
     }

@@ -218,15 +218,17 @@ pub fn is_past_end_time(broadcast: &CatalogBroadcast, at: Time) -> bool {
 /// Why a broadcast's pending email must wait, although nothing else stands in its way.
 pub(crate) fn hold_reason(
     broadcast: &CatalogBroadcast,
-    email: &Action,
+    (customer, email): (&Customer, &Action),
     now: Time,
 ) -> Option<&'static str> {
     if subject_test::awaits_winner(broadcast, email) {
-        Some("paused: the broadcast's subject has not been picked yet")
-    } else {
-        // After an outage, the shards may start before the broadcast has been paused.
-        is_stalled(broadcast, now).then_some("paused: the broadcast could not send for a day")
+        return Some("paused: the broadcast's subject has not been picked yet");
     }
+
+    // After an outage, the shards may start before the broadcast has been paused.
+    let deadline = send_deadline(broadcast, schedule(broadcast).due(customer));
+    (can_stall(broadcast) && now > deadline)
+        .then_some("paused: the broadcast could not send for a day")
 }
 
 /// Why a broadcast's pending email must never be sent.

@@ -5,6 +5,7 @@ mod archive;
 mod cards;
 mod choices;
 mod connections;
+mod daily_limit;
 mod enrolment;
 mod estimates;
 mod index;
@@ -12,6 +13,7 @@ mod own_email;
 mod pace;
 mod review;
 mod schedules;
+mod subject_test;
 mod tracking;
 
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};

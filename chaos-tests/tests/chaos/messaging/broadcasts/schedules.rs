@@ -14,7 +14,7 @@ use sojourn_client::Client;
 use sojourn_client::wire::{self, AlertKind, BroadcastState};
 use std::time::Duration;
 
-async fn until_alert(client: &Client, kind: AlertKind) -> Result<wire::Alert> {
+pub(super) async fn until_alert(client: &Client, kind: AlertKind) -> Result<wire::Alert> {
     until("the alert fires", WAIT_TIMEOUT, async || {
         let mut alerts = client.alerts(false).await?.into_iter();
         Ok(alerts.find(|alert| alert.kind() == kind && alert.subject == "broadcast.news"))
@@ -114,7 +114,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
+async fn broadcasts_that_are_a_day_late_are_paused_until_someone_resumes_them() -> Result<()> {
     let (mut shop, cli) = open_shop_with_members(setup().with_faults(), 3).await?;
     // One broadcast has not started yet. The other has, but its members are waiting for their local
     // time.
@@ -126,12 +126,21 @@ async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
     shop.server.stop().await?;
     shop.server.faults()?.set_clock_ahead(25 * 3_600_000_000)?;
     shop.server.restart().await?;
+    // The local broadcast holds its late emails, but pauses only a day after the last zone's time.
+    until_broadcast(&shop.client, "it is still sending", |_, counts| counts.waiting == 3).await?;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    shop.server.faults()?.skip(Duration::from_hours(12))?;
+    until_broadcast(&shop.client, "it pauses", |state, _| state == BroadcastState::Paused).await?;
 
     for name in ["news", "later"] {
-        ensure_contains(&run(&cli, 1, &format!("broadcast show {name} --wait")).await?, "dropped")?;
+        ensure_contains(&run(&cli, 1, &format!("broadcast show {name} --wait")).await?, "paused")?;
     }
-    ensure_contains(&until_alert(&shop.client, AlertKind::Late).await?.title, "was dropped")?;
+    ensure_contains(&until_alert(&shop.client, AlertKind::Late).await?.title, "was paused")?;
     ensure!(shop.relay.attempted_recipients().is_empty());
+
+    run(&cli, 0, "broadcast resume news").await?;
+    wait_until_sent(&shop.client).await?;
+    ensure!(recipients(&shop.relay) == addresses(0..3));
     Ok(())
 }
 
