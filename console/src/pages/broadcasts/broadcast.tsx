@@ -258,7 +258,7 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
         <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
       {broadcast.continuesAt !== undefined && (
-        <Notice>
+        <Notice tone="warn">
           The daily limit for broadcasts has been reached. Sending continues {formatTimePhrase(broadcast.continuesAt)}.
         </Notice>
       )}
