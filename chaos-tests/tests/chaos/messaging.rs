@@ -20,3 +20,4 @@ pub mod sending;
 mod smtp;
 mod template_formats;
 mod template_usage;
+pub mod transactional;

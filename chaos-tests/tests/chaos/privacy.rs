@@ -8,5 +8,6 @@ mod erasure_matching;
 pub mod growth;
 mod households;
 mod inactive_customers;
+mod private_data;
 mod requests;
 mod retention;
