@@ -443,16 +443,15 @@ impl HostShared {
         self.groups.lock().get(&id).cloned()
     }
 
-    /// How much log each group keeps for slow followers and for shipping. The total is capped at
+    /// How much log a group keeps for slow followers and for shipping. The total is capped at
     /// half the purge threshold. Otherwise the log could never shrink below it, and old entries
     /// would be rewritten endlessly.
-    fn keep_log_bytes(&self) -> KeptLog {
+    fn keep_log_bytes(&self, group: GroupId) -> KeptLog {
         let groups = self.groups.lock().len().max(1) as u64;
         let share = self.cfg.log_files.purge_bytes / 2 / groups;
-        let is_shipped = self.keeps_unshipped_log.load(Ordering::Relaxed);
         KeptLog {
             for_followers: self.cfg.keep_log_bytes.min(share),
-            unshipped: if is_shipped { share } else { 0 },
+            unshipped: self.unshipped_limit(group, share),
         }
     }
 

@@ -1,10 +1,10 @@
 //! The log keeps entries until they have been shipped, within limits.
 
 use crate::common::*;
-use sojourn_cluster::{Group, HostConfig, LogFiles, ShippedMark};
+use sojourn_cluster::{Group, GroupId, HostConfig, LogFiles, ShippedMark};
 use std::path::Path;
 
-/// A lone group can keep half of this.
+/// The groups can keep half of this.
 const PURGE_BYTES: u64 = 1 << 20;
 const ENTRY_BYTES: u64 = 10_000;
 
@@ -55,7 +55,9 @@ fn a_checkpoint_purges_only_what_has_been_shipped_and_a_restart_remembers_that()
 fn unshipped_entries_beyond_the_limit_are_purged() {
     let dir = tempfile::tempdir().expect("a folder");
     run_then_kill(async {
-        let (_host, group, _) = open_owned_shard(shipping_config(dir.path())).await;
+        let (host, group, _) = open_owned_shard(shipping_config(dir.path())).await;
+        // An idle group leaves its share to the busy one.
+        let _idle = open_owned_group(&host, GroupId::CATALOG).await;
         group.set_shipped(shipped_to(0));
         let last = propose_entries(&group, 90).await;
         checkpoint(&group).await;

@@ -1,7 +1,8 @@
 //! Makes purges wait, within limits, for entries to be shipped. See [`Group::set_shipped`].
 
-use super::Host;
+use super::{Host, HostShared};
 use crate::group::Group;
+use crate::id::GroupId;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -10,8 +11,8 @@ use tokio::time::Instant;
 const SHIPPING_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Host {
-    /// Sets whether groups keep their entries until they have been shipped. Together they keep at
-    /// most half of [`crate::LogFiles::purge_bytes`] for that.
+    /// Sets whether groups keep their entries until they have been shipped. Together they keep about
+    /// half of [`crate::LogFiles::purge_bytes`] for that.
     pub fn keep_unshipped_log(&self, keep: bool) {
         self.shared.keeps_unshipped_log.store(keep, Ordering::Relaxed);
     }
@@ -32,5 +33,23 @@ impl Host {
             group.wait_until_shipped(*index, until).await;
         }
         *self.shared.awaits_shipping_until.lock() = None;
+    }
+}
+
+impl HostShared {
+    /// How many bytes of unshipped entries a group may keep: its `share`, or whatever the other
+    /// groups leave unused.
+    pub(super) fn unshipped_limit(&self, id: GroupId, share: u64) -> u64 {
+        let purge_bytes = self.cfg.log_files.purge_bytes;
+        // Entries from before a restart have no known size, so the files have a limit too.
+        let is_overfull = self.env.log.used_bytes() > purge_bytes.saturating_mul(2);
+        if is_overfull || !self.keeps_unshipped_log.load(Ordering::Relaxed) {
+            return 0;
+        }
+
+        let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
+        let others = groups.iter().filter(|group| group.id() != id);
+        let used: u64 = others.map(|group| group.log().unshipped_bytes()).sum();
+        share.max((purge_bytes / 2).saturating_sub(used))
     }
 }

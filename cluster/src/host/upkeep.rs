@@ -40,8 +40,9 @@ pub(super) async fn make_checkpoints(
             CheckpointRequest::Due(id) => (id, None),
             CheckpointRequest::Now(id, reply) => (id, Some(reply)),
         };
-        let known =
-            shared.upgrade().and_then(|shared| Some((shared.group(id)?, shared.keep_log_bytes())));
+        let known = shared
+            .upgrade()
+            .and_then(|shared| Some((shared.group(id)?, shared.keep_log_bytes(id))));
         let Some((group, keep)) = known else {
             if let Some(reply) = reply {
                 drop(reply.send(Err(CheckpointError::Closed)));

@@ -336,6 +336,16 @@ impl GroupLog {
         self.inner.state.lock().shipped.clone()
     }
 
+    /// Roughly how many bytes of the entries written since the group was opened are in the log, and
+    /// have not been shipped.
+    pub(crate) fn unshipped_bytes(&self) -> u64 {
+        let state = self.inner.state.lock();
+        let shipped = state.shipped.as_ref().map_or(0, |mark| mark.through);
+        let samples = &state.size_samples;
+        let next = samples.partition_point(|(index, _)| *index <= shipped);
+        samples.get(next).map_or(0, |(_, written)| state.written_bytes - written)
+    }
+
     pub(crate) fn set_shipped(&self, mark: ShippedMark) {
         let mut state = self.inner.state.lock();
         if state.shipped.as_ref() != Some(&mark) {
