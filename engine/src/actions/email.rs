@@ -16,7 +16,7 @@ pub mod notice;
 pub mod preview;
 mod private;
 mod relay;
-pub(super) mod relay_advice;
+mod relay_advice;
 pub(super) mod relay_class;
 mod smtp;
 pub mod utm;
