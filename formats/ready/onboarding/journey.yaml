@@ -23,6 +23,12 @@ variables:
 entry:
   - on: ${deal.on}
     where: ${deal.where?}
+#if own_emails
+exit:
+  - on: email.replied
+    where: ${own_emails}
+    outcome: neutral
+#end
 stages:
   - stage: welcomed
     title: Welcome

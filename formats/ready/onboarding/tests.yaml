@@ -53,3 +53,12 @@
       - after: 1h
         ${signal deal id=1001 owner_email}
         expect: { sent: [] }
+#if own_emails
+
+  - test: a reply hands the client over to a colleague
+    customer: { email: ada@example.com }
+    steps:
+      - ${signal deal id=1001 owner_email}
+      - { after: 1h, signal: email.replied, data: { journey: ${journey} }, expect: { outcome: neutral } }
+      - { after: ${days}d, expect: { sent: [] } }
+#end

@@ -139,9 +139,33 @@ pub(super) fn onboarding(plan: &mut Plan<'_>) -> Result<(), Error> {
         count_of_days(days)
     ));
     plan.describe("Asks the contact how it is going, 2 days after they are done.");
+    offer_stop_on_reply(plan)?;
     if let Some(payment) = &payment {
         plan.goal(payment, "60 days");
     }
+    Ok(())
+}
+
+/// Sets `own_emails` if a reply to one of the journey's emails stops it.
+fn offer_stop_on_reply(plan: &mut Plan<'_>) -> Result<(), Error> {
+    let choices = vec![
+        choice("continue", "Keep going", "The remaining emails are still sent."),
+        choice(
+            "stop",
+            "Stop, and leave it to a colleague",
+            "Connect your email provider’s replies under Signals → Integrations first.",
+        ),
+    ];
+    let asked = question("on_reply", "If the client replies", "");
+    if plan.ask_choice(ReadyQuestion { choices, default: "continue".to_owned(), ..asked })? == 0 {
+        return Ok(());
+    }
+
+    let own_emails = format!("signal.data.journey == {}", literal(&plan.journey));
+    plan.set_expression("own_emails", Some(own_emails));
+    plan.describe(
+        "Stops if the contact replies to one of its emails. The owner then gets no notice either.",
+    );
     Ok(())
 }
 

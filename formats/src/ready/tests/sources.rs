@@ -149,3 +149,12 @@ fn a_test_is_left_out_with_a_reason_if_no_signal_can_be_made_up_for_it() {
     assert_eq!(draft.tests, "");
     assert!(draft.omitted[0].contains("an abandoned checkout gets two reminders"));
 }
+
+#[test]
+fn onboarding_can_stop_on_a_reply() {
+    let workspace = workspace(&["zoho_crm", "zoho_books"], "");
+    let stopping = draft(&workspace, "onboarding", &[("on_reply", "stop")]);
+
+    assert!(stopping.text.contains("on: email.replied"));
+    assert_tests_pass(&stopping);
+}

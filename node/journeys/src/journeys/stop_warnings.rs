@@ -6,10 +6,11 @@
 use prost::Message;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::convert::api::problem_to_proto;
-use sojourn_formats::hook::segment;
+use sojourn_formats::hook::{Definition, segment};
 use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::guide::Guide;
 use sojourn_journey::customers::audience::{Audience, parse_notice_type};
+use sojourn_journey::data::signal::REPLIED;
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::{CompiledJourney, Trigger};
 use sojourn_journey::language::seen::is_built_in;
@@ -56,8 +57,11 @@ pub(crate) fn unseen_stops_of_draft(
 
     let has_arrived = |kind: &str| api.shards.signal_types.has_arrived_live(space, kind);
     let unseen = unseen_types(journey, &audiences, has_arrived);
+    let no_replies = missing_replies_warning(api, space, journey);
+    let mut warnings =
+        Vec::from_iter(no_replies.map(|message| UnseenStop { connections: Vec::new(), message }));
     if unseen.is_empty() {
-        return Vec::new();
+        return warnings;
     }
 
     let connections = connections(api, space);
@@ -68,7 +72,6 @@ pub(crate) fn unseen_stops_of_draft(
     }
 
     let titles = api.catalog.titles();
-    let mut warnings = Vec::new();
     for (sender, kinds) in by_sender {
         let sender = sender.map(|index| &connections[index]);
         let name_of = |kind: &&str| event_name(kind, titles.get(space, kind), sender);
@@ -90,7 +93,33 @@ pub(super) fn for_publishing(
     journey: &CompiledJourney,
 ) -> Vec<String> {
     let stops = unseen_stops(api, space, journey).into_iter();
-    stops.filter(|stop| !stop.connections.is_empty()).map(|stop| stop.message).collect()
+    let connected = stops.filter(|stop| !stop.connections.is_empty()).map(|stop| stop.message);
+    connected.chain(missing_replies_warning(api, space, journey)).collect()
+}
+
+/// A warning if the journey uses replies, but no hook receives them and none has ever arrived.
+fn missing_replies_warning(
+    api: &ApiContext,
+    space: &str,
+    journey: &CompiledJourney,
+) -> Option<String> {
+    let mut variables = journey.variables.iter().flat_map(|variable| &variable.on);
+    let uses_replies = journey.listens.contains(REPLIED)
+        || journey.happened.contains(REPLIED)
+        || variables.any(|kind| kind == REPLIED);
+    if !uses_replies || api.shards.signal_types.has_arrived_live(space, REPLIED) {
+        return None;
+    }
+
+    let hooks = api.catalog.hooks();
+    let is_received = hooks
+        .in_workspace(space)
+        .filter_map(|saved| v1::Hook::decode(saved.hook.clone()).ok())
+        .filter(|hook| hook.document.contains("replies"))
+        .any(|hook| Definition::parse(&hook.document).is_ok_and(|own| own.replies.is_some()));
+    let message = "Nothing receives replies yet, so this journey will treat every email as \
+                   unanswered. Connect your email provider’s replies under Signals → Integrations.";
+    (!is_received).then(|| message.to_owned())
 }
 
 /// A journey's own warnings, followed by those of [`for_publishing`].
