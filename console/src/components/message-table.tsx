@@ -5,7 +5,7 @@ import { type Column, EmptyState, Pager, MutedText, Table, Tag, Time, type usePa
 import type { Tone } from "./text";
 
 const tonesByStatus: Record<string, Tone> = { Waiting: "held", Sent: "good", Failed: "bad", Bounced: "bad" };
-const recipientReactions = ["opened", "clicked", "complained", "unsubscribed"] as const;
+const recipientReactions = ["opened", "clicked", "replied", "complained", "unsubscribed"] as const;
 
 interface Message extends Partial<Record<`${"sent" | (typeof recipientReactions)[number]}At`, bigint>> {
   id: string;
@@ -14,14 +14,18 @@ interface Message extends Partial<Record<`${"sent" | (typeof recipientReactions)
   result: string;
   reason: string;
   untracked?: boolean;
+  replySubject?: string;
   createdAt: bigint;
 }
+
+const describeDetail = ({ reason, replySubject, untracked }: Message) =>
+  reason || (replySubject && `“${replySubject}”`) || (untracked && "Not tracked");
 
 const MessageResult = ({ message }: { message: Message }) => (
   <span>
     <Tag tone={tonesByStatus[message.result] ?? "quiet"}>{message.result}</Tag>{" "}
     {humaniseId(recipientReactions.filter((name) => message[`${name}At`] !== undefined).join(", "))}{" "}
-    <MutedText>{message.reason || (message.untracked && "Not tracked")}</MutedText>
+    <MutedText>{describeDetail(message)}</MutedText>
   </span>
 );
 

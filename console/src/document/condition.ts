@@ -206,6 +206,7 @@ export const emailVerbs = new Map([
   ["email.sent", ["Was sent", "Was not sent"]],
   ["email.opened", ["Opened", "Did not open"]],
   ["email.clicked", ["Clicked", "Did not click"]],
+  ["email.replied", ["Replied to", "Did not reply to"]],
 ]);
 
 export const emailFilter = (field: "journey" | "template", name: string) => `signal.data.${field} == "${name}"`;

@@ -8,7 +8,7 @@ import { type ValueMap, isMap, textOf, valueAt } from "./values";
 import { NO_VALUE } from "./wording/logic";
 
 export interface EmailActivity {
-  /** `email.sent`, `email.opened` or `email.clicked`. */
+  /** `email.sent`, `email.opened`, `email.clicked` or `email.replied`. */
   signal: string;
   template: string;
 }
@@ -22,7 +22,7 @@ export const printActivityVariable = ({ signal, template }: EmailActivity): Valu
 export function readEmailActivities(root: Value | undefined): Map<string, EmailActivity> {
   const variables = valueAt(root, ["variables"]);
   const entries = Object.entries(isMap(variables) ? variables : {}).flatMap(([name, body]) => {
-    const verb = /^(sent|opened|clicked)__/.exec(name)?.[1];
+    const verb = /^(sent|opened|clicked|replied)__/.exec(name)?.[1];
     const from = textOf(valueAt(body, ["from"]));
     const activity = { signal: `email.${verb}`, template: /"(.+)"/.exec(from)?.[1] ?? "" };
     const isActivity = valueAt(body, ["on"]) === activity.signal && from === printActivityVariable(activity)["from"];

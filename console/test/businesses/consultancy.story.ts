@@ -1,11 +1,12 @@
 // A consultancy connects Zoho CRM, Books and Desk and Calendly, onboards its new clients and reminds them of meetings.
 import { expect, test } from "vitest";
-import { type Business, openBusiness } from "./support/business";
+import { type Business, openBusiness, workspace } from "./support/business";
 import { DAY, HOUR, MINUTE } from "./support/calendar";
 import { type Booking, inviteeEvent } from "./support/calendly";
 import { connectCalendly, connectZohoBooks, connectZohoCrm, connectZohoDesk } from "./support/connection";
 import { switchOn } from "./support/gallery";
 import { expectMessages, type Message, revenueOnPage } from "./support/outcomes";
+import { connectPostmarkReplies } from "./support/replies";
 import { contactRecord, dealRecord, invoicePayload, type Person, ticketEvent } from "./support/zoho";
 
 const subjects = {
@@ -16,7 +17,7 @@ const subjects = {
   "hour before": /^Kick-off starts at/,
 };
 
-// Five deals are won on day 0. Onboarding is complete once the client has paid and their set-up ticket is solved.
+// Six deals are won on day 0. Onboarding is complete once the client has paid and their set-up ticket is solved.
 const expectedMessages: Message<keyof typeof subjects>[] = [
   // Ada pays on day 1, when her deal is also marked as won again. Her ticket is solved on day 5.
   [0, "ada", "welcome"],
@@ -35,6 +36,8 @@ const expectedMessages: Message<keyof typeof subjects>[] = [
   [0, "eve", "welcome"],
   [7, "eve", "day before"],
   [8, "eve", "hour before"],
+  // Jon replies to his welcome on day 1, so Sam hears nothing when he stalls. Dan's out-of-office answer stops nothing.
+  [0, "jon", "welcome"],
 
   // Finn, in Tokyo, books two meetings.
   [2, "finn", "day before"],
@@ -60,6 +63,7 @@ const bo = person(2, "Bo");
 const cleo = person(3, "Cleo");
 const dan = person(4, "Dan");
 const eve = person(5, "Eve");
+const jon = person(7, "Jon");
 const bookkeeper = person(6, "Accounts");
 
 /** Makes an application deliver every event twice. */
@@ -76,6 +80,7 @@ async function connectApplications(business: Business) {
     books: twice(await connectZohoBooks(business)),
     desk: twice(await connectZohoDesk(business)),
     calendly: twice(await connectCalendly(business)),
+    reply: twice(await connectPostmarkReplies(business)),
   };
 }
 
@@ -94,8 +99,8 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   };
   const business = await openBusiness(company);
   const { calendar, user } = business;
-  const { crm, books, desk, calendly } = await connectApplications(business);
-  await switchOn(user, "Onboarding after a won deal");
+  const { crm, books, desk, calendly, reply } = await connectApplications(business);
+  await switchOn(user, "Onboarding after a won deal", { choose: [/^Stop, and leave it/] });
   await switchOn(user, "Appointment reminder");
 
   const opening = calendar.now();
@@ -125,6 +130,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   await win(cleo, 3_000);
   await win(dan, 1_200, "tess");
   await win(eve, 600);
+  await win(jon, 900);
   await calendly(inviteeEvent("created", booking("Finn", 3, "Asia/Tokyo"), calendar.now()));
   await calendly(inviteeEvent("created", booking("Finn", 8, "Asia/Tokyo"), calendar.now()));
   await calendly(inviteeEvent("created", booking("Gro", 3, "America/New_York"), calendar.now()));
@@ -138,6 +144,8 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   await desk(ticketEvent(bo, "Closed", calendar.now()));
   await desk(ticketEvent(bo, "Open", calendar.now() - MINUTE));
   await pay(bookkeeper, 3_000);
+  await reply(jon.email);
+  await reply(dan.email, { "Auto-Submitted": "auto-replied" });
   await solveTicket(cleo);
   await crm("Contact changed", contactRecord(eve, true, calendar.now()));
   await calendly(inviteeEvent("created", booking("Gro", 8, "America/New_York"), calendar.now()));
@@ -170,5 +178,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   expect(moved?.text).not.toContain("Unsubscribe");
 
   expect(await revenueOnPage(business, "onboarding")).toMatch(expectedRevenue);
+  await user.open(`/w/${workspace}/customers?email=${jon.email}`);
+  await user.page.getByText(/^Replied: “Re: Welcome aboard/).waitFor();
   expect(user.errors).toEqual([]);
 });

@@ -13,6 +13,7 @@ import { type JourneyLookup, type TimelineItem, timelineItems } from "./timeline
 const emailSignals = new Map<string, (email: string) => string>([
   ["email.opened", (email) => `Opened ${email}`],
   ["email.clicked", (email) => `Clicked a link in ${email}`],
+  ["email.replied", (subject) => `Replied${subject && `:${subject}`}`],
   ["email.bounced", (email) => `Could not receive ${email}`],
   ["email.complained", (email) => `Reported ${email} as spam`],
   ["email.unsubscribed", () => "Unsubscribed"],
@@ -133,6 +134,8 @@ export function plainTimelineItems(
       // The email has a line of its own.
       if (type === "email.sent" && isSilent && hasEmailLines) return [];
       const subject = subjectOf(data);
+      // A reply's subject is its own, not that of the email that it answers.
+      if (type === "email.replied") return { ...item, sourceKind: "email", title: words(subject) };
       return { ...item, sourceKind: "email", title: words(subject ? `the email${subject}` : "an email") };
     },
   );

@@ -53,6 +53,7 @@ test.each<[Value, string]>([
     "web.visit, if it happened in the last 2 days",
   ],
   [{ on: "email.clicked", where: fromStage("first") }, "Clicked this email"],
+  [{ on: "email.replied", where: fromStage("first") }, "Replied to this email"],
   [{ on: "email.opened", where: fromStage("second") }, "Opened an email of “Last call”"],
   [{ on: "email.clicked", where: 'signal.data.journey == "cart"' }, "Clicked an email of this journey"],
   [

@@ -25,6 +25,7 @@ const emailVerbs = new Map([
   ["email.sent", ["Was sent", "are sent", "were sent"]],
   ["email.opened", ["Opened", "open", "opened"]],
   ["email.clicked", ["Clicked", "click", "clicked"]],
+  ["email.replied", ["Replied to", "reply to", "replied to"]],
   ["email.complained", ["Complained about", "complain about", "complained about"]],
   ["email.unsubscribed", ["Unsubscribed through", "unsubscribe through", "unsubscribed through"]],
 ]);
@@ -35,6 +36,7 @@ export const emailSignalTitles: ReadonlyMap<string, string> = new Map([
   ["email.sent", "Was sent an email"],
   ["email.opened", "Opened an email"],
   ["email.clicked", "Clicked an email"],
+  ["email.replied", "Replied to an email"],
   ["email.bounced", "Email bounced"],
   ["email.complained", "Complained about an email"],
   ["email.unsubscribed", "Unsubscribed through an email"],

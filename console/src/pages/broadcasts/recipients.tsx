@@ -39,7 +39,7 @@ const columns: Column<MessageRecord>[] = [
   { key: "subject", title: "Subject", render: ({ subject }) => subject },
 ];
 
-const timestampedEvents = ["sent", "opened", "clicked", "bounced", "complained", "unsubscribed"] as const;
+const timestampedEvents = ["sent", "opened", "clicked", "bounced", "complained", "unsubscribed", "replied"] as const;
 const optionalDate = (time: bigint | undefined) => (time === undefined ? undefined : toDate(time));
 
 async function fetchRecipientExportRows(query: MessageQuery): Promise<Cell[][]> {

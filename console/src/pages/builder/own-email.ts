@@ -1,4 +1,4 @@
-// Keeps a wait for an open or a click tied to its own email. Without a filter, any newsletter would end it.
+// Keeps a wait for an open, a click or a reply tied to its own email. Without a filter, any newsletter would end it.
 import {
   type Journey,
   type Path,
@@ -32,12 +32,12 @@ const rewriteStageIds = (filter: string, stage: string, change: (others: string[
     return ids.includes(stage) ? stagesFilter([...new Set(change(ids.filter((id) => id !== stage)))]) : part;
   });
 
-export const isEngagement = (type: string) => type === "email.opened" || type === "email.clicked";
+export const isEngagement = (type: string) => ["email.opened", "email.clicked", "email.replied"].includes(type);
 const sendsEmail = ({ actions }: Stage) => actions.some(({ kind }) => kind === "email");
 const stepsOf = (root: Value | undefined, transition: Path) =>
   ["all", "sequence"].flatMap((key) => itemPaths(root, [...transition, key]));
 
-/** Whether a transition or step waits only for opens and clicks. The filter would shut out any other signal. */
+/** Whether a transition or step waits only for opens, clicks and replies. The filter would shut out any other signal. */
 function waitsForEmail(value: Value | undefined): boolean {
   const types = isMap(value)
     ? ["on", "absent", "after"].flatMap((key) => stepSignalTypes(value[key]))
@@ -46,7 +46,7 @@ function waitsForEmail(value: Value | undefined): boolean {
 }
 
 /**
- * Wraps an edit of a transition. A new wait for an open or click gets a filter for the stage's email, or else for the
+ * Wraps an edit of a transition. A new wait for such a signal gets a filter for the stage's email, or else for the
  * journey's emails. The filter is removed again when the wait changes to another signal.
  */
 export const withDefaultEmailFilter =
@@ -89,6 +89,7 @@ const rewriteFilters =
       .filter((stage) => only === undefined || valueAt(root, [...stage, "stage"]) === only)
       .flatMap((stage) => itemPaths(root, [...stage, "transitions"]))
       .flatMap((transition) => [transition].concat(stepsOf(root, transition)))
+      .concat(only === undefined ? itemPaths(root, ["exit"]) : [])
       .flatMap((path) => {
         const filter = textOf(valueAt(root, [...path, "where"]));
         return filter.includes(journeyFilter(journey)) && rewrite(filter) !== filter

@@ -188,7 +188,12 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
                 hint="Leave it empty for the default. Your email provider must allow any other address."
                 {...field("senderAddress")}
               />
-              <TextField label="Reply to" type="email" {...field("replyTo")} />
+              <TextField
+                label="Reply to"
+                type="email"
+                hint="For journeys to notice replies, connect your provider’s replies under Signals → Integrations."
+                {...field("replyTo")}
+              />
             </div>
           </Panel>
         )}

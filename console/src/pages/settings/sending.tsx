@@ -21,6 +21,7 @@ import { fieldErrors } from "../../format/api-error";
 import { currentUserName } from "../../format/me";
 import { BroadcastLimitsPanel } from "./broadcast-limits";
 import { NamedRelaysPanel } from "./named-relays";
+import { RelayFailures } from "./relay-failures";
 import { connectionUrl, type SavedConnection, toConnection } from "./relay-connection";
 import { ConnectionFields, TestEmailFields, usePasswordKey } from "./relay-fields";
 import style from "./settings.module.css";
@@ -188,6 +189,7 @@ export default function SendingSection() {
           </Panel>
         ) : (
           <>
+            <RelayFailures />
             <EmailSetupForm status={status} />
             <NamedRelaysPanel status={status} />
             <BroadcastLimitsPanel status={status} />

@@ -19,6 +19,7 @@ const EVENT_TYPE_OPTIONS = [
   ["message.bounced", "An email bounces"],
   ["message.opened", "An email is opened"],
   ["message.clicked", "A link in an email is clicked"],
+  ["message.replied", "An email gets a reply"],
   ["message.complained", "An email is reported as spam"],
   ["message.unsubscribed", "An email’s unsubscribe link is used"],
   ["consent.unsubscribed", "A customer opts out"],

@@ -34,7 +34,7 @@ function timedSignature({ calendar }: Owner, secret: string, body: string) {
   return `t=${time},v1=${hmac(secret, `${time}.${body}`, "hex")}`;
 }
 
-async function post(url: string, body: string, headers: Record<string, string>) {
+export async function post(url: string, body: string, headers: Record<string, string>) {
   const response = await fetch(url, {
     method: "POST",
     body,
@@ -61,13 +61,13 @@ async function enter(user: User, input: Locator, text: string) {
 }
 
 /** Reads a value beside its Copy button, which counts as a click. */
-function copy(user: User, what: string): Promise<string> {
+export function copy(user: User, what: string): Promise<string> {
   user.clicks += 1;
   return user.button(`Copy ${what}`).locator("..").locator("code").innerText();
 }
 
 /** Goes from any page through the application's dialog to the connection's page. */
-async function connect(user: User, title: string, fill?: (dialog: Locator) => Promise<void>) {
+export async function connect(user: User, title: string, fill?: (dialog: Locator) => Promise<void>) {
   const { page } = user;
   const isInSignals = /\/(integrations|signals|hooks)$/.test(new URL(page.url()).pathname);
   await user.navigateTo(...(isInSignals ? [] : ["Signals"]), "Integrations");

@@ -5,6 +5,7 @@ export interface Email {
   to: string;
   from: string;
   subject: string;
+  messageId: string;
   /** The server's time when it was sent, in milliseconds since 1970. */
   at: number;
   /** The plain text part. */
@@ -39,6 +40,7 @@ export const readEmail = ({ to, raw }: Mail): Email => ({
   to,
   from: headerOf(raw, "From"),
   subject: headerOf(raw, "Subject"),
+  messageId: headerOf(raw, "Message-ID"),
   at: Date.parse(headerOf(raw, "Date")),
   text: partOf(raw, "text/plain"),
   html: partOf(raw, "text/html"),

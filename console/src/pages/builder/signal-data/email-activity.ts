@@ -51,7 +51,7 @@ export const withEmailActivityKept =
   (edit: Edit): Edit =>
   (text) => {
     const updateVariables: Edit = (now) => {
-      if (!/\b(?:sent|opened|clicked)__/.test(now)) return { changes: [] };
+      if (!/\b(?:sent|opened|clicked|replied)__/.test(now)) return { changes: [] };
 
       const update = planJourneyEdit((_, root) => {
         const added = listTestableTemplates(root)

@@ -1,4 +1,4 @@
-// Finds steps that look for an open, a click or a tag at a moment when they cannot see it.
+// Finds steps that look for an open, a click, a reply or a tag at a moment when they cannot see it.
 import type { Action, Journey, Stage, Transition } from "../../../document";
 import type { ValidationFinding } from "../checks";
 import { isEngagement } from "../own-email";
@@ -11,7 +11,7 @@ const listensForEngagement = ({ signals }: Transition) => signals.some(isEngagem
 
 function describeEarlyBranch(stage: Stage, way: Transition): string | undefined {
   if (way.trigger !== "condition" || !stage.ways.some(({ otherwise }) => otherwise)) return undefined;
-  if (runsOnEntry(stage, "email") && /email\.(?:opened|clicked)|\b(?:opened|clicked)__/.test(way.text))
+  if (runsOnEntry(stage, "email") && /email\.(?:opened|clicked|replied)|\b(?:opened|clicked|replied)__/.test(way.text))
     return "This branch is decided before anyone can open this step’s email. To test that email, wait first and branch in the next step.";
   if (runsOnEntry(stage, "add_tags", "remove_tags") && way.text.includes("has_tag("))
     return "This branch is decided before this step’s tags change. To test those tags, wait first and branch in the next step.";
@@ -26,9 +26,10 @@ function describeLateWait(journey: Journey, stage: Stage, way: Transition): stri
     ({ from, way: { trigger } }) =>
       trigger === "time" && runsOnEntry(from, "email") && !from.ways.some(listensForEngagement),
   );
+  const missed = way.signals.includes("email.replied") ? "Replies" : "Opens and clicks";
   return (
     earlier &&
-    `Opens and clicks during the wait in ${earlier.from.title} don’t count here. Wait for the signal straight after the email, and add a time limit.`
+    `${missed} during the wait in ${earlier.from.title} don’t count here. Wait for the signal straight after the email, and add a time limit.`
   );
 }
 

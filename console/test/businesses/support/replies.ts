@@ -1,0 +1,27 @@
+// Answers a business's emails through Postmark's inbound webhook.
+import type { Business } from "./business";
+import { connect, copy, post } from "./connection";
+import { expectPlainWords } from "./plain-words";
+
+export async function connectPostmarkReplies({ user, inbox }: Business) {
+  await connect(user, "Postmark replies");
+  await expectPlainWords(user);
+  const url = await copy(user, "the webhook URL");
+
+  /** Replies to the latest email to this address. */
+  return function reply(from: string, extraHeaders: Record<string, string> = {}) {
+    const answered = inbox().findLast(({ to }) => to === from);
+    if (!answered) throw new Error(`${from} has no email to answer`);
+
+    const headers = { "Message-ID": `<reply.${from}>`, "In-Reply-To": answered.messageId, ...extraHeaders };
+    const inbound = {
+      MessageStream: "inbound",
+      From: from,
+      FromFull: { Email: from, Name: "", MailboxHash: "" },
+      Subject: `Re: ${answered.subject}`,
+      TextBody: `Could we talk first?\n\n> ${answered.text}`,
+      Headers: Object.entries(headers).map(([Name, Value]) => ({ Name, Value })),
+    };
+    return post(url, JSON.stringify(inbound), {});
+  };
+}
