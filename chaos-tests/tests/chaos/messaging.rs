@@ -14,6 +14,7 @@ mod mjml;
 mod named_relays;
 mod pausing;
 mod preview_examples;
+mod relay_advice;
 mod relay_reuse;
 mod rendering;
 pub mod sending;

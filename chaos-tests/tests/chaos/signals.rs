@@ -23,6 +23,7 @@ mod past_orders;
 mod preset_people;
 mod preset_profiles;
 mod preset_sequences;
+mod replies;
 mod segment;
 mod types;
 mod unmatched;
