@@ -7,6 +7,7 @@ use sojourn_node_journeys::meanings;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_paths::draft::{DraftError, DraftSource, Nudge, NudgeOptions, RevenueRule};
 use sojourn_proto::v1;
+use std::sync::Arc;
 use tonic::Status;
 
 /// The meanings that earn revenue, each with the field that has the amount.
@@ -22,7 +23,7 @@ pub(super) struct NudgeContext {
 }
 
 impl NudgeContext {
-    pub async fn read(api: &ApiContext, workspace: &str) -> Result<NudgeContext, Status> {
+    pub async fn read(api: &Arc<ApiContext>, workspace: &str) -> Result<NudgeContext, Status> {
         let level = api.catalog.level().get();
         let settings = api.catalog.state().workspaces.get(workspace).cloned();
         let company = settings.and_then(|settings| settings.company).unwrap_or_default();
