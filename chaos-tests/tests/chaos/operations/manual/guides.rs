@@ -21,8 +21,12 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Runs before each script. A busy test machine may need longer than the default deadline.
 const PRELUDE: &str = r#"exec 2>&1; sojourn() { command sojourn --deadline 30s "$@"; }"#;
 /// Commands that show the results of actions, which run after the command that causes them returns.
-const POLLED_COMMANDS: [&str; 3] =
-    ["sojourn inbox ", "sojourn execution timeline ", "sojourn execution count "];
+const POLLED_COMMANDS: [&str; 4] = [
+    "sojourn inbox ",
+    "sojourn execution timeline ",
+    "sojourn execution count ",
+    "sojourn message list",
+];
 
 #[tokio::test]
 async fn the_abandoned_cart_guide_runs_as_documented() -> Result<()> {
@@ -63,6 +67,12 @@ async fn the_team_guide_honours_each_administrators_consent_and_erasure() -> Res
 
     let inbox = reader.run("sojourn inbox list")?;
     ensure!(matches("id …\n… ada@example.com …", &inbox), "{inbox}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_password_reset_guide_runs_as_documented() -> Result<()> {
+    follow("password-resets.md", &[]).await?;
     Ok(())
 }
 
