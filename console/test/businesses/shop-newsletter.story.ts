@@ -46,6 +46,8 @@ async function sendWithTwoSubjects({ user, server }: Business) {
   await page.getByLabel("Test several subjects").check();
   await fillField(page, "Subject 1", plain);
   await fillField(page, "Subject 2", tempting);
+  await page.getByLabel("Stop sending at a set time").check();
+  await fillField(page, "Last day", "2099-01-05");
   await chooseOption(page, "Test on", "40% of the recipients");
   await user.sees("Opens and clicks are not tracked, so the test can’t find a winner.");
   await checkPage(user, "newsletter-test");
@@ -56,6 +58,7 @@ async function sendWithTwoSubjects({ user, server }: Business) {
   await server.api.templates.putContactPolicy({ workspace, actor: "Kim", text: "tracking: everyone" });
   await page.reload();
   await user.sees("because of the daily limit of 45 emails");
+  await user.sees("2099 at 23:59, in UTC");
   await checkPage(user, "newsletter-review");
   await user.button("Send to 60 customers").click();
 }

@@ -68,7 +68,7 @@ export function EmailPanel({ workspace, broadcast }: Props) {
   const { name, state, listed } = broadcast;
   const hasStarted = listed !== undefined;
   const read = useApiQuery(
-    ["broadcast emails", workspace, name, state, hasStarted],
+    ["broadcast emails", workspace, name, state, hasStarted, broadcast.subjectTest?.winner],
     (signal) => call(Audiences.method.getBroadcast, { workspace, name, sentEmails: hasStarted }, signal),
     { every: false, keep: 3 },
   );

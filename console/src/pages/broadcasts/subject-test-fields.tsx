@@ -1,5 +1,5 @@
 // The choices for a broadcast's subject test.
-import { call, useApiQuery } from "../../api";
+import { call, useApiQuery, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
 import {
   Audiences,
@@ -7,13 +7,15 @@ import {
   type SubjectTest,
   SubjectTest_PickBy as PickBy,
 } from "../../api/audiences/audiences";
+import { Templates } from "../../api/messaging/templates";
 import { Button, Checkbox, IconButton, MutedText, Notice, Panel, SelectField, TextField } from "../../components";
 import { SUBJECT_TESTS_FEATURE_LEVEL } from "../../document/feature-levels";
+import { parseTemplate } from "../../email/draft";
 import { pluralise } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import { Link } from "../../routing";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, completeSubjectTest, inlineEmailSubject } from "./choices";
+import { type BroadcastChoices, completeSubjectTest } from "./choices";
 import type { StepProps } from "./steps";
 
 const MIN_SUBJECTS = 2;
@@ -34,6 +36,13 @@ function usePlainReview(workspace: string, choices: BroadcastChoices) {
       call(Audiences.method.previewBroadcast, { workspace, content, estimate: true }, signal, COUNT_TIMEOUT_MS),
     { every: false, when: choices.subjectTest !== undefined },
   ).data;
+}
+
+/** The subject that the broadcast would have without a test. */
+function useOwnSubject(workspace: string, { subject, template, email }: BroadcastChoices): string {
+  const read = useRead(Templates.method.list, { workspace, name: template }, { every: false, when: template !== "" });
+  const text = template === "" ? email : (read.data?.templates[0]?.text ?? "");
+  return subject || (parseTemplate(text).subject ?? "");
 }
 
 interface FieldsProps {
@@ -125,10 +134,11 @@ function WinnerFields({ test, change, reached }: FieldsProps & { reached: bigint
 export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
   const { subjectTest: test, local } = content;
   const review = usePlainReview(workspace, content);
+  const ownSubject = useOwnSubject(workspace, content);
   if (clusterFeatureLevel() < SUBJECT_TESTS_FEATURE_LEVEL) return null;
 
   const change = (part: Partial<SubjectTest>) => choose({ subjectTest: completeSubjectTest({ ...test, ...part }) });
-  const start = () => change({ subjects: [content.subject || inlineEmailSubject(content), ""] });
+  const start = () => change({ subjects: [ownSubject, ""] });
   return (
     <Panel title="Subject test">
       <div className={style.stack}>
