@@ -31,7 +31,7 @@ pub fn setup_with_key(files: &Files) -> Result<Setup> {
 
 /// Waits until a message has a result, and returns its record.
 pub async fn until_finished(client: &Client, message_id: &str) -> Result<MessageRecord> {
-    until("the message has a result", HEALTHY_TIMEOUT, async || {
+    until(&format!("message {message_id} has a result"), HEALTHY_TIMEOUT, async || {
         let record = client.message(message_id).await?;
         Ok(Some(record).filter(|record| record.status() != MessageStatus::Waiting))
     })

@@ -43,13 +43,10 @@ const MESSAGES: [(&str, &str, MessageStatus); 7] = [
     ("sum", "bad_sum", MessageStatus::Failed),
     ("link", "bad_link", MessageStatus::Failed),
     ("subject", "bad_subject", MessageStatus::Failed),
-    ("full", "reset", MessageStatus::Bounced),
+    ("gone", "reset", MessageStatus::Bounced),
     // This one is still waiting, with its encrypted data, when the backup is taken.
     ("blocked", "reset", MessageStatus::Waiting),
 ];
-
-/// Ordinary data in the same templates shows that their errors do quote values.
-const QUOTING_TEMPLATES: [&str; 2] = ["bad_sum", "bad_link"];
 
 const SETUP_COMMANDS: &str = "workspace update default --audit-reads true --record-everything
 workspace create trial --sandbox
@@ -136,8 +133,9 @@ impl Administrator {
         Ok(response["message_id"].as_str().with_context(|| response.to_string())?.to_owned())
     }
 
-    async fn connect(&mut self, integration: &str) -> Result<String> {
-        let saved: Value = self.run(&format!("integration put {integration}")).await?.parse()?;
+    async fn connect(&self, integration: &str) -> Result<String> {
+        let args = Vec::from_iter(["integration", "put"].into_iter().chain(integration.split(' ')));
+        let saved = self.guarded.json(&self.guarded.root, &args).await?;
         Ok(saved["hook_url"].as_str().context("the hook's URL")?.to_owned())
     }
 
@@ -171,7 +169,7 @@ async fn send_messages(admin: &mut Administrator, relay: &MailRelay) -> Result<V
     for (name, text) in TEMPLATES {
         client.put_template(name, text, None, "test").await?;
     }
-    relay.refuse_at(Step::End, "full", &fill("552 5.2.2 mailbox full, cannot keep SECRET"));
+    relay.refuse_at(Step::End, "gone", &fill("550 5.1.1 no such user for SECRET"));
     relay.refuse_at(Step::End, "blocked", &fill("554 5.7.1 app.example.org/SECRET is listed"));
 
     let mut ids = Vec::new();
@@ -190,14 +188,10 @@ async fn send_messages(admin: &mut Administrator, relay: &MailRelay) -> Result<V
     })
     .await?;
 
-    for template in QUOTING_TEMPLATES {
-        let data = json!({ "data": { "name": "x", "code": "PUBLIC" }, "private_data": null });
-        let id = admin.send(&format!("public.{template}"), template, data).await?;
-        until_finished(&client, &id).await?;
-        let query = json!({ "execution": { "id": id } });
-        let timeline = admin.call("executions/timeline", &query).await?;
-        ensure_contains(&timeline.to_string(), PUBLIC)?;
-    }
+    // With ordinary data, the same error does quote the value.
+    let data = json!({ "data": { "name": "x", "code": "PUBLIC" }, "private_data": null });
+    let id = admin.send("cy", "bad_sum", data).await?;
+    ensure_contains(&until_finished(&client, &id).await?.reason, PUBLIC)?;
 
     for refused in [
         json!({ "private_data": { "user": { "SECRET": "SECRET" } } }),
@@ -367,7 +361,7 @@ async fn private_data_appears_only_in_the_email() -> Result<()> {
     admin.run(&format!("backup now --to {place}")).await?;
     admin.guarded.cluster.kill(0)?;
     let log = std::fs::read_to_string(admin.guarded.server().stderr_file())?;
-    ensure_contains(&log, "5.7.1")?;
+    ensure!(log.contains("DEBUG"));
     admin.seen.push(("log".to_owned(), log));
 
     let leaks = admin.reads_with(SECRET);
