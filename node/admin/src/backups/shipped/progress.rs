@@ -41,7 +41,7 @@ pub(super) struct Known {
     /// The latest report of each group's owner, which may be this node.
     pub groups: BTreeMap<GroupKey, GroupShipping>,
     /// Why this node's latest round failed.
-    pub failure: Option<String>,
+    failure: Option<String>,
     /// How often a group that this node owns has taken its position from another node.
     pub adoptions: u64,
     /// An erasure's purge on some node is waiting for entries to be shipped.
@@ -104,6 +104,19 @@ impl Progress {
     pub(crate) fn needs_backup(&self) -> bool {
         let known = self.known.lock();
         known.failure.is_none() && known.gap().is_some()
+    }
+
+    /// Records why a round failed, if it did, and returns whether the previous one failed.
+    pub(super) fn record_outcome(&self, failure: Option<String>) -> bool {
+        // Errors quote durations and object names. A notice whose text changed with every attempt
+        // would be logged as a new problem each time.
+        let gist = |text: &String| text.replace(|c: char| c.is_ascii_hexdigit(), "");
+        let mut known = self.known.lock();
+        let was_failing = known.failure.is_some();
+        if known.failure.as_ref().map(gist) != failure.as_ref().map(gist) {
+            known.failure = failure;
+        }
+        was_failing
     }
 
     /// The number of objects that this node has shipped since it started, and their size.
@@ -192,8 +205,9 @@ impl Progress {
 
         let gap = known.gap();
         let is_broken = gap.is_some();
-        let why = failure.or(gap).unwrap_or_else(|| {
-            format!("{} has not been shipped since then", describe_group(slowest))
+        let why = failure.or(gap).unwrap_or_else(|| match known.base {
+            BaseState::Unknown => "the backup location has not responded yet".to_owned(),
+            _ => format!("no node has shipped the latest changes of {}", describe_group(slowest)),
         });
         let observed = Observed { protected_up_to, why, is_broken, active_for };
         protection::active_status(&self.plan, observed, clock::wall().0)

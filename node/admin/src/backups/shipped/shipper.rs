@@ -153,9 +153,9 @@ impl Shipper {
             Err(_) => Some(format!("an attempt took more than {} s", ROUND_TIMEOUT.as_secs())),
         };
 
-        let previous = std::mem::replace(&mut self.progress.known.lock().failure, failure.clone());
+        let was_failing = self.progress.record_outcome(failure.clone());
         // The first backup creates a directory that is missing.
-        if let (None, Some(error), Some(_)) = (previous, failure, self.last_backup()) {
+        if let Some(error) = failure.filter(|_| !was_failing && self.last_backup().is_some()) {
             tracing::warn!(event = "shipping_failing", %error, "the log cannot be shipped");
         }
         self.progress.exchange();
