@@ -18,6 +18,8 @@ use sojourn_journey::language::template::html::{self, Token};
 
 /// Matches every element, and outweighs any selector with fewer than four IDs.
 const SPECIFICITY_BOOST: &str = ":not(#_#_#_#_)";
+/// Matches the tables that have no `text-align` of their own.
+const UNALIGNED_TABLE: &str = ":is(table):not([style*=text-align])";
 /// An inliner skips the selectors that have these, because an attribute cannot express them.
 const UNINLINABLE_PSEUDO_SELECTORS: [&str; 11] = [
     "::",
@@ -91,6 +93,7 @@ impl InlineStyles {
 
         let boosted = self.to_css(SPECIFICITY_BOOST);
         let mut sheets = format!("<style type=\"text/css\">{boosted}</style>");
+        sheets.extend(self.table_alignment_sheet());
         if is_important(&boosted) {
             sheets.extend(layered_copies(&document, &self.to_css("")));
         }
@@ -101,6 +104,22 @@ impl InlineStyles {
             document.insert_str(end, &hidden_from_outlook);
         }
         document
+    }
+
+    /// The inliner copies a table's `text-align` to its attribute `align`, which places the table
+    /// itself. Like that attribute, a rule in a layer yields to every other rule.
+    fn table_alignment_sheet(&self) -> Option<String> {
+        let items = Vec::from_iter(self.items.iter().filter_map(|item| match item {
+            Item::Rule { selectors, declarations } => Some(Item::Rule {
+                declarations: table_placement(declarations)?.to_owned(),
+                selectors: selectors.clone(),
+            }),
+            Item::Liquid(tag) => Some(Item::Liquid(tag.clone())),
+        }));
+        let has_rules = items.iter().any(|item| matches!(item, Item::Rule { .. }));
+
+        let css = InlineStyles { items, has_dropped_rules: false }.to_css(UNALIGNED_TABLE);
+        has_rules.then(|| format!("<style type=\"text/css\">@layer tables {{ {css} }}</style>"))
     }
 
     fn to_css(&self, selector_suffix: &str) -> String {
@@ -155,6 +174,19 @@ impl InlineStyles {
             self.items.push(Item::Rule { selectors, declarations: declarations.trim().to_owned() });
         }
         after
+    }
+}
+
+/// The declarations that have the effect of `align` on a table, if these set `text-align`.
+fn table_placement(declarations: &str) -> Option<&'static str> {
+    let declarations = declarations.to_ascii_lowercase();
+    let mut pairs = declarations.split(';').filter_map(|one| one.split_once(':'));
+    let (_, value) = pairs.rfind(|(name, _)| name.trim() == "text-align")?;
+    match value.split('!').next()?.trim() {
+        "left" => Some("float: left; margin-inline: 0"),
+        "right" => Some("float: right; margin-inline: 0"),
+        "center" => Some("float: none; margin-inline: auto"),
+        _ => None,
     }
 }
 

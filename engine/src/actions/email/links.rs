@@ -17,6 +17,9 @@ use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, OverBudget, escape_html, url};
 use std::collections::BTreeMap;
 
+/// Keeps a template's rules for `img` from making the tracking image visible.
+const PIXEL_STYLE: &str = "width:1px!important;height:1px!important;margin:0!important;padding:0!important;border:0!important";
+
 /// Where the unsubscribe link of a preview or test message leads.
 pub const PREVIEW_PATH: &str = "/mail/preview";
 /// The query that turns an unsubscribe link into a link to the preference page.
@@ -341,7 +344,7 @@ pub(super) fn fill_html_links(
     budget.spend_on_output(html.len())?;
     if let Some(links) = tracking {
         let pixel = format!(
-            "<img src=\"{}\" width=\"1\" height=\"1\" alt=\"\">",
+            "<img src=\"{}\" width=\"1\" height=\"1\" alt=\"\" style=\"{PIXEL_STYLE}\">",
             escape_html(&links.address(LinkKind::Opened, ""))
         );
         finished.insert_str(body_end.unwrap_or(finished.len()), &pixel);
