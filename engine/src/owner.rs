@@ -23,7 +23,7 @@ use crate::actors::node::Supervisor;
 use crate::actors::session::LeaderSession;
 use crate::actors::shard::{ShardActor, ShardArgs};
 use crate::catalog::View;
-use crate::catalog::broadcasts::subject_test::is_undecided;
+use crate::catalog::broadcasts::ends_hold;
 use crate::decision_id::DecisionId;
 use crate::history::Store;
 use crate::level::ClusterLevel;
@@ -423,8 +423,8 @@ impl Shard {
     }
 }
 
-/// The catalog changes that unblock waiting work: reactivated journeys, subject tests that have
-/// ended, and enabled endpoints that have changed.
+/// The catalog changes that unblock waiting work: reactivated journeys, broadcasts whose emails
+/// need no longer wait, and enabled endpoints that have changed.
 fn unblocked_work(before: &View, now: &View) -> Vec<UnblockedWork> {
     let still = |s: JourneyState| matches!(s, JourneyState::Held | JourneyState::Dropped);
     let mut out = Vec::new();
@@ -441,7 +441,7 @@ fn unblocked_work(before: &View, now: &View) -> Vec<UnblockedWork> {
         }
         for (name, broadcast) in &view.broadcasts {
             let was = old.and_then(|w| w.broadcasts.get(name));
-            if was.is_some_and(|was| is_undecided(was)) && !is_undecided(broadcast) {
+            if was.is_some_and(|was| ends_hold(was, broadcast, crate::clock::wall())) {
                 let journey = journey_name(name);
                 out.push(UnblockedWork::Journey { workspace: workspace.clone(), journey });
             }

@@ -254,11 +254,17 @@ async fn deliver(
     let connection = relay.reuse_or_connect().await?;
     match prepare.await {
         Ok((message, counted_at)) => {
-            let proceed = gate::confirm_admission(context, attempt);
+            let mut was_offered = false;
+            let proceed = async {
+                let confirmed = gate::confirm_admission(context, attempt).await;
+                was_offered = confirmed.is_ok();
+                confirmed
+            };
             let reply = relay
                 .transfer_message(connection, &message.mime, attempt.counted_attempt, proceed)
                 .await;
-            broadcast::uncount_if_unsent(context, relay, counted_at, &reply).await;
+            let outcome = (was_offered, reply.as_ref().err());
+            broadcast::uncount_if_unsent(context, relay, counted_at, outcome).await;
             Ok(reply?
                 .map(|reply| message.into_delivery(private::redact_acceptance(attempt, reply))))
         }

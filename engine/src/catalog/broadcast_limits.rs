@@ -96,7 +96,7 @@ impl DailyLimit {
         self.last_full_until().filter(|until| now < *until && *until < latest)
     }
 
-    /// Like [`DailyLimit::continues_at`], even if that time has passed without further emails.
+    /// Like [`DailyLimit::continues_at`], even if that time has passed.
     pub fn last_full_until(&self) -> Option<Time> {
         self.0.full_until.map(Time)
     }
@@ -147,7 +147,7 @@ impl DailyLimit {
         }
         self.0.limit = Some(new);
         self.0.rises_at = None;
-        self.plan_ahead();
+        self.plan_ahead(now);
     }
 
     fn record_use(&mut self, count: u32, returned: &[i64], now: Time) {
@@ -171,7 +171,7 @@ impl DailyLimit {
         }
         used.retain(|minute| minute.count > 0);
         used.sort_by_key(|minute| minute.at);
-        self.plan_ahead();
+        self.plan_ahead(now);
     }
 
     /// Applies a rise that is due, and forgets the emails that no longer count.
@@ -184,14 +184,14 @@ impl DailyLimit {
     }
 
     /// If the limit has been reached, works out when there is room again, and when it rises.
-    fn plan_ahead(&mut self) {
+    fn plan_ahead(&mut self, now: Time) {
         let mut newer = 0;
         let blocking = self.0.used.iter().rev().find(|minute| {
             newer += minute.count;
             newer >= self.0.current
         });
         let Some(frees_at) = blocking.map(|minute| Time(minute.at).plus(PERIOD)) else {
-            self.0.full_until = None;
+            self.0.full_until.take_if(|until| *until > now.0);
             return;
         };
 

@@ -231,6 +231,12 @@ pub(crate) fn hold_reason(
         .then_some("paused: the broadcast could not send for a day")
 }
 
+/// Whether a change to a broadcast ends a [`hold_reason`].
+pub(crate) fn ends_hold(old: &CatalogBroadcast, new: &CatalogBroadcast, now: Time) -> bool {
+    let is_decided = subject_test::is_undecided(old) && !subject_test::is_undecided(new);
+    is_decided || (old.progress_at != new.progress_at && is_stalled(old, now))
+}
+
 /// Why a broadcast's pending email must never be sent.
 pub(crate) fn withdrawal_reason(
     broadcast: &CatalogBroadcast,

@@ -83,17 +83,15 @@ pub(super) async fn count_towards_limit(
     }
 }
 
-/// Stops counting an email that the relay has certainly not accepted. Without a reply, it may have.
+/// Stops counting an email that the relay has certainly not accepted. `was_offered` says whether the
+/// dialogue got as far as the message itself, which may have been accepted unless a reply refused it.
 pub(super) async fn uncount_if_unsent(
     context: &ActionContext,
     relay: &Relay,
     counted_at: Option<Time>,
-    outcome: &Result<Result<String, AttemptResult>, SendError>,
+    (was_offered, error): (bool, Option<&SendError>),
 ) {
-    let is_unsent = match outcome {
-        Ok(checked) => checked.is_err(),
-        Err(error) => error.code.is_some(),
-    };
+    let is_unsent = !was_offered || error.is_some_and(|error| error.code.is_some());
     if let Some(at) = counted_at.filter(|_| is_unsent) {
         context.authority.uncount_broadcast_email(relay.name(), at).await;
     }

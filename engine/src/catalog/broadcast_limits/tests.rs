@@ -28,6 +28,15 @@ fn the_limit_holds_for_any_24_hours() {
 }
 
 #[test]
+fn the_end_of_the_last_wait_is_still_known_once_sending_has_continued() {
+    let mut limit = daily_limit(20, 0, 0);
+    fill(&mut limit, 1);
+    limit.record_use(1, &[], hour(26));
+    assert_eq!(limit.continues_at(hour(26)), None);
+    assert_eq!(limit.last_full_until(), Some(hour(1).plus(PERIOD)));
+}
+
+#[test]
 fn an_email_that_was_not_sent_stops_counting() {
     let mut limit = daily_limit(20, 100, 80);
     fill(&mut limit, 1);

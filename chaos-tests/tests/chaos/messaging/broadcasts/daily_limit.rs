@@ -37,7 +37,8 @@ fn with_subject(relay: &MailRelay, subject: &str) -> Vec<Mail> {
 /// Waits until this many emails have been sent, and the rest wait for the limit.
 async fn until_limit_is_reached(client: &Client, sent: u64) -> Result<()> {
     until("the daily limit is reached", WAIT_TIMEOUT, async || {
-        let Ok(news) = client.broadcast("news").await else { return Ok(None) };
+        let news = client.broadcast("news").await?;
+        ensure!(news.state() == BroadcastState::Sending, "{news:?}");
         let has_sent = news.counts.unwrap_or_default().sent >= sent;
         Ok((has_sent && news.continues_at.is_some()).then_some(()))
     })
