@@ -126,6 +126,10 @@ export interface PathsRoute {
   /** The keys of a funnel card, as JSON. They replace the three above, which older links have. */
   funnel?: string;
   goal?: string;
+  /** The steps that lead to the goal, if the user has corrected their order without saving it. */
+  order?: string[];
+  /** The outdated nudge for which the user is choosing a step, in order to update it. */
+  nudge?: string;
   /** The two groups that are compared: conditions, or `7d` for paths that began in the last 7 days. `group` against `with`, or
    * against all others. */
   group?: string[];
@@ -427,6 +431,8 @@ const readPathsRoute = (taker: ParamReader): PathsRoute => ({
   mode: taker.one("mode", funnelModes),
   funnel: taker.text("funnel"),
   goal: taker.text("goal"),
+  order: taker.all("order"),
+  nudge: taker.text("nudge"),
   group: taker.all("group"),
   with: taker.all("with"),
   rows: taker.text("rows"),

@@ -65,7 +65,7 @@ test("Path Finder opens with one click, and its map shows where customers wait l
   await user.open(`/w/${testWorkspace}/`);
   user.resetClickCount();
   await user.click(user.link("Path Finder"));
-  await user.sees(/^100 customers · 243 events/);
+  await user.sees(/^100 customers · 251 events/);
   await user.page.locator('[data-activity="shop.seen"]').waitFor();
   await arrow(user, "to ordered: 78").waitFor({ state: "attached" });
   expect(user.clicks).toBe(1);
@@ -89,17 +89,17 @@ test("the path map suggests a goal, lists the largest drop-offs, and can label s
   await user.open(basePath);
   await user.sees("53% of 100 customers reach the goal.");
   await user.sees("30 customers got no further than ordered, 36% of those who reached it.");
-  await arrow(user, "ordered, 64% to goal").waitFor({ state: "attached" });
+  await arrow(user, "ordered, 83 reached, 30 got no further, Largest loss").waitFor({ state: "attached" });
   await arrow(user, "to paid: 64%").waitFor({ state: "attached" });
   expect(await user.accessibilityViolations()).toEqual([]);
 
   await user.pick("Goal", "Goal: ordered");
   await user.sees("83% of 100 customers reach the goal.");
   await user.pick("Name steps by", "Name steps by page");
-  await user.sees("15 customers got no further than Home, 25% of those who reached it.");
-  await user.click(user.link("15 customers"));
+  await user.sees("17 customers got no further than Home, 28% of those who reached it.");
+  await user.click(user.link("17 customers"));
   await user.page.getByRole("table", { name: /^Customers/ }).waitFor();
-  await user.sees(/^15 customers$/);
+  await user.sees(/^17 customers$/);
   expect(user.errors).toEqual([]);
 });
 
@@ -127,13 +127,22 @@ test("the list of paths shows their coverage, and a click highlights one on the 
   const user = await User.create(browser, inject("console"));
   await user.open(basePath);
   await user.page.getByLabel("Merge repeats").uncheck();
-  await user.sees(/^100 customers · 251 events/);
+  await user.sees(/^100 customers · 251 events(?!.*repeats merged)/);
   user.resetClickCount();
   await user.click(user.page.getByRole("button", { name: "Paths", exact: true }));
   const rows = user.page.locator("tbody tr");
   await rows.nth(5).waitFor();
+  await rows.first().getByText("Reached").waitFor();
   const cells = await rows.nth(1).locator("td").allTextContents();
-  expect(cells.map((cell) => cell.trim())).toEqual(["", "2", "seen, ordered,", "30 30%", "70%", "2 h"]);
+  expect(cells.map((cell) => cell.trim())).toEqual([
+    "",
+    "2",
+    "seen, ordered,",
+    "Got as far as ordered",
+    "30 30%",
+    "70%",
+    "2 h",
+  ]);
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(rows.nth(4).getByRole("link").first());
   await user.sees("Path 5 of 6");
@@ -196,12 +205,11 @@ test("a funnel counts the customers who reach each step, in all three modes", as
   expect(user.errors).toEqual([]);
 });
 
-test("the waits view links each wait to its arrow on the map, and shows drop-offs once a goal is set", async () => {
+test("the waits view links each wait to its arrow on the map, and shows drop-offs on the way to the goal", async () => {
   const user = await User.create(browser, inject("console"));
   await user.open(basePath);
   user.resetClickCount();
   await user.click(user.button("Bottlenecks"));
-  await user.pick("Goal", "Goal: paid");
   await user.page.getByRole("row", { name: /^ordered 30 30% 36% 30$/ }).waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
   const waits = user.page.getByRole("table", { name: "Longest median wait" }).locator("tbody tr");
@@ -233,7 +241,7 @@ test("clicking any number in Path Finder lists the customers that it counts", as
   await user.click(user.button("Map"));
   await arrow(user, "to ordered: 91%").waitFor({ state: "attached" });
   await user.pick("Add filter", "with asked");
-  await user.sees(/^5 customers · 20 events/);
+  await user.sees(/^5 customers · 20 steps/);
   await user.click(user.page.getByRole("group", { name: "View" }).getByRole("button", { name: "Customers" }));
   await user.sees(/^5 customers$/);
   await user.click(user.link(/^way4-0@example.com$/));
@@ -337,7 +345,7 @@ test("an activity can be hidden, and the resulting paths downloaded", async () =
   const lines = (await readFile(await file.path(), "utf8")).replace(/^\uFEFF/, "").split("\r\n");
   expect(lines.slice(0, 2)).toEqual(["No.,Path,Customers,Median in seconds", "1,shop.seen > shop.paid,48,90000"]);
   await user.click(user.button("Remove this, and show ordered again"));
-  await user.sees(/^100 customers · 243 events/);
+  await user.sees(/^100 customers · 251 events/);
   expect(user.errors).toEqual([]);
 });
 
@@ -488,7 +496,7 @@ test("choosing a path definition shows its stages instead of all signals", async
   await user.open(basePath);
   await user.pick("Data source", "From looking to paying");
   // The 53 customers who paid each have a second touchpoint.
-  await user.sees(/^100 customers · 153 events/);
+  await user.sees(/^100 customers · 158 events/);
   await arrow(user, "to paid for it: 53").waitFor({ state: "attached" });
   expect(user.page.url()).toContain("of=shop");
   expect(await user.accessibilityViolations()).toEqual([]);
@@ -504,7 +512,7 @@ test("choosing a path definition shows its stages instead of all signals", async
   await user.page.getByRole("columnheader", { name: "bought" }).waitFor();
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.open(basePath);
-  await user.sees(/^100 customers · 243 events/);
+  await user.sees(/^100 customers · 251 events/);
   expect(user.errors).toEqual([]);
 });
 

@@ -130,7 +130,7 @@ stages: [{ stage: done, end: neutral }]
 
   const request = { workspace, journey: "nudge", config: '{"goals":["shop.paid"]}', nudge: { step: "shop.seen" } };
   const generate = () => api.paths.draft(request).then(({ text }) => text, String);
-  await expect.poll(generate).toContain("shop.asked");
+  await expect.poll(generate).toContain("shop.carted");
   await api.journeys.putDraft({ workspace, journey: "nudge", text: await generate(), actor });
 
   const user = await User.create(await sharedBrowser(), inject("console"), { width: 1280, height: 800 });

@@ -166,6 +166,7 @@ test("a user creates and publishes a journey with a holdout from a drop-off on t
   // The demo's live customers enter and continue meanwhile.
   const { started } = await demo.api.journeys.report({ journey });
   expect(Math.abs(Number(started) - Number(stopped))).toBeLessThan(Number(stopped) / 2);
+  await user.page.getByRole("region", { name: "Result" }).getByText("Held out").waitFor();
   await user.sees("Experiment: Nudge");
   expect(user.errors).toEqual([]);
 });

@@ -56,6 +56,8 @@ export interface PathSource {
   where?: string;
   /** Only the members of this audience. */
   audience?: string;
+  /** The order of steps that generated journeys follow, instead of the source's own. */
+  order?: readonly string[];
   /** The keys of the configuration that turn events into steps. A goal keeps its own name. */
   stepRules?: { repeats?: "merge" | "keep"; step_name?: string; goals?: string; hide?: string };
 }
@@ -123,14 +125,15 @@ export function usePathReports<K extends keyof Reports>(
 }
 
 /** A journey along these paths, or the most frequent ones if there are none; or one that nudges those who stop. */
-type DraftKind = { paths: { activities: string[] }[] } | { nudge: { step: string; template: string } };
+type DraftKind =
+  { paths: { activities: string[] }[] } | { nudge: { step: string; template?: string; amount?: string } };
 
 /** Generates a journey that converts on `goal`, and predicts its results. */
 export function usePathDraft(whose: PathSource, goal: string | undefined, kind: DraftKind, when = true) {
   const request = {
     workspace: whose.workspace,
     definition: whose.of,
-    config: buildReportConfig(whose, { goals: goal }),
+    config: buildReportConfig(whose, { goals: goal, order: whose.order }),
     ...kind,
   };
   return useLongReport(Paths.method.draft, request, (draft) => draft, { every: false, when });

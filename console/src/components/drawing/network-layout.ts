@@ -4,7 +4,12 @@ import { useEffect, useState } from "react";
 import type { Point } from "./layout";
 import { enqueueLayout } from "./worker";
 
-export const CARD_SIZE = { width: 216, height: 44 };
+/** The size of a card with a short title. */
+export const CARD_SIZE = { width: 256, height: 44 };
+/** Cards grow to this width for the longest title, and longer titles wrap. */
+const MAX_CARD_WIDTH = 380;
+const CARD_PADDING = 26;
+const TITLE_LINE_HEIGHT = 18;
 export const METRIC_LABEL_SIZE = { width: 56, height: 16 };
 
 /** A network's structure without its metrics, so that new metrics don't change the layout. */
@@ -13,15 +18,48 @@ export interface NetworkShape {
   key: string;
   nodes: readonly string[];
   arrows: readonly (readonly [from: string, to: string])[];
+  /** Each card's size. The default is `CARD_SIZE`. */
+  sizes?: ReadonlyMap<string, typeof CARD_SIZE>;
+  /** The indices of the arrows to keep in one straight line. */
+  straight?: ReadonlySet<number>;
+}
+
+export const cardSize = ({ sizes }: NetworkShape, name: string) => sizes?.get(name) ?? CARD_SIZE;
+
+/** A generous estimate of a title's width, which does not depend on whether its font has loaded. */
+function estimateTitleWidth(title: string): number {
+  let width = 0;
+  for (const letter of title) {
+    if (/[ .,:;'/()ijlI-]/.test(letter)) width += 5;
+    else if (/[mwMW@%]/.test(letter) || letter > "\u2e7f") width += 13.5;
+    else width += /\p{Lu}/u.test(letter) ? 10 : 8.2;
+  }
+  return Math.ceil(width);
+}
+
+/** Gives all cards one width, and each the height that its whole title needs. */
+function sizesForTitles(nodes: readonly { name: string; title: string }[]) {
+  const longest = Math.max(0, ...nodes.map(({ title }) => estimateTitleWidth(title)));
+  const width = Math.min(MAX_CARD_WIDTH, Math.max(CARD_SIZE.width, longest + CARD_PADDING));
+  const heightFor = (title: string) => {
+    const lines = Math.max(1, Math.ceil(estimateTitleWidth(title) / (width - CARD_PADDING)));
+    return CARD_SIZE.height + (lines - 1) * TITLE_LINE_HEIGHT;
+  };
+  return new Map(nodes.map(({ name, title }) => [name, { width, height: heightFor(title) }]));
 }
 
 export const toNetworkShape = (
-  nodes: readonly string[],
-  arrows: readonly { from: string; to: string }[],
+  nodes: readonly { name: string; title: string }[],
+  arrows: readonly { from: string; to: string; look?: string }[],
 ): NetworkShape => ({
-  key: JSON.stringify([nodes.toSorted(), arrows.map(({ from, to }) => `${from}\n${to}`).toSorted()]),
-  nodes,
+  key: JSON.stringify([
+    nodes.map(({ name, title }) => `${name}\n${title}`).toSorted(),
+    arrows.map(({ from, to, look }) => `${from}\n${to}\n${look ?? ""}`).toSorted(),
+  ]),
+  nodes: nodes.map(({ name }) => name),
   arrows: arrows.map(({ from, to }) => [from, to]),
+  sizes: sizesForTitles(nodes),
+  straight: new Set(arrows.flatMap(({ look }, at) => (look === "route" ? [at] : []))),
 });
 
 export interface NetworkLayout {
@@ -52,18 +90,24 @@ const elkOptions = {
 
 const inlineLabelOptions = { "elk.edgeLabels.inline": "true" };
 
-export function toElk({ nodes, arrows }: NetworkShape): ElkNode {
+/** The first arrow from a card is its busiest, and is kept straight if the main route allows it. */
+function straightnessOf({ arrows, straight }: NetworkShape, at: number) {
+  if (straight?.has(at)) return "100";
+  return arrows.findIndex(([from]) => from === arrows[at]?.[0]) === at ? "10" : "0";
+}
+
+export function toElk(shape: NetworkShape): ElkNode {
+  const { nodes, arrows } = shape;
   const number = new Map(nodes.map((name, at) => [name, `n${at}`]));
   return {
     id: "network",
     layoutOptions: elkOptions,
-    children: nodes.map((_, at) => ({ id: `n${at}`, ...CARD_SIZE })),
+    children: nodes.map((name, at) => ({ id: `n${at}`, ...cardSize(shape, name) })),
     edges: arrows.map(([from, to], at) => ({
       id: `a${at}`,
       sources: [number.get(from) ?? ""],
       targets: [number.get(to) ?? ""],
-      // The first arrow from a card is its busiest, and is kept straight if possible.
-      layoutOptions: { "elk.layered.priority.straightness": arrows[at - 1]?.[0] === from ? "0" : "10" },
+      layoutOptions: { "elk.layered.priority.straightness": straightnessOf(shape, at) },
       labels: [{ id: `f${at}`, text: "0", ...METRIC_LABEL_SIZE, layoutOptions: inlineLabelOptions }],
     })),
   };
@@ -85,21 +129,23 @@ export function fromElk({ nodes }: NetworkShape, result: ElkNode): NetworkLayout
 }
 
 /** The fallback without ELK: cards in a grid, joined by direct arrows. */
-export function gridLayout({ nodes, arrows }: NetworkShape): NetworkLayout {
+export function gridLayout(shape: NetworkShape): NetworkLayout {
+  const { nodes, arrows } = shape;
+  const { width } = cardSize(shape, nodes[0] ?? "");
   const columns = Math.max(1, Math.ceil(Math.sqrt(nodes.length / 2)));
-  const stepX = CARD_SIZE.width + 80;
-  const stepY = CARD_SIZE.height + 70;
+  const stepX = width + 80;
+  const stepY = Math.max(...nodes.map((name) => cardSize(shape, name).height), 0) + 70;
   const cards = new Map(
     nodes.map((name, at) => [name, { x: (at % columns) * stepX, y: Math.floor(at / columns) * stepY }]),
   );
   const cardAnchorPoint = (name: string, below: number) => {
     const { x, y } = cards.get(name) ?? { x: 0, y: 0 };
-    return { x: x + CARD_SIZE.width / 2, y: y + below };
+    return { x: x + width / 2, y: y + below };
   };
   return {
     cards,
     arrows: arrows.map(([from, to]) => {
-      const start = cardAnchorPoint(from, CARD_SIZE.height);
+      const start = cardAnchorPoint(from, cardSize(shape, from).height);
       const end = cardAnchorPoint(to, 0);
       return { corners: [start, end], figure: { x: (start.x + end.x) / 2, y: (start.y + end.y) / 2 } };
     }),

@@ -24,7 +24,7 @@ const sampleNetwork: PositionedNetwork = {
 };
 
 test("a subgraph that does not fit the row is placed below the shortest column, together with its arrows", () => {
-  const { cards, arrows, width, height } = packNetwork(sampleNetwork, 500);
+  const { cards, arrows, width, height } = packNetwork(sampleNetwork, 2 * CARD_SIZE.width + 68);
   expect(Object.fromEntries(cards)).toEqual({
     a: { x: 0, y: 0 },
     b: { x: 0, y: 100 },

@@ -1,7 +1,7 @@
 // Rearranges the unconnected parts of a network to fit the width of its pane, which ELK cannot be told.
 import type { Point } from "./layout";
 import {
-  CARD_SIZE,
+  cardSize,
   METRIC_LABEL_SIZE,
   type PositionedNetwork,
   type NetworkLayout,
@@ -28,13 +28,13 @@ export function connectedParts({ nodes, arrows }: Omit<NetworkShape, "key">): st
 }
 
 function boundsOf(names: readonly string[], { shape, layout }: PositionedNetwork): Box {
-  const cards = names.flatMap((name) => layout.cards.get(name) ?? []);
   const arrows = layout.arrows.filter((_, at) => names.includes(shape.arrows[at]?.[0] ?? ""));
   const points = [
-    ...cards.flatMap(({ x, y }) => [
-      { x, y },
-      { x: x + CARD_SIZE.width, y: y + CARD_SIZE.height },
-    ]),
+    ...names.flatMap((name) => {
+      const corner = layout.cards.get(name);
+      const { width, height } = cardSize(shape, name);
+      return corner ? [corner, { x: corner.x + width, y: corner.y + height }] : [];
+    }),
     ...arrows.flatMap(({ corners, figure }) => [
       ...corners,
       ...[-0.5, 0.5].map((side) => ({

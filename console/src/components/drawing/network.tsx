@@ -18,7 +18,7 @@ import type { PaneSize, Point } from "./layout";
 import style from "./network.module.css";
 import { MARGIN_PIXELS } from "./network-fit";
 import {
-  CARD_SIZE,
+  cardSize,
   type PositionedNetwork,
   type NetworkLayout,
   toNetworkShape,
@@ -34,6 +34,11 @@ export interface NetworkNode {
   figure: string;
   /** A second figure, such as "310 end here". */
   ends?: string;
+  /** Whether the second figure is among the largest losses. */
+  isLoss?: boolean;
+  /** A label on the card's edge. */
+  badge?: string;
+  look?: "route" | "goal";
   /** A CSS colour. */
   colour: string;
 }
@@ -44,6 +49,8 @@ export interface NetworkArrow {
   figure: string;
   /** The relative size of the displayed metric, from 0 to 1. */
   weight: number;
+  /** The arrow's part in a map with a main route: on it, another way forward, or back. */
+  look?: "route" | "aside" | "return";
 }
 
 export interface NetworkSelection {
@@ -83,9 +90,15 @@ function fitAllViewport({ width, height }: NetworkLayout, pane: PaneSize) {
 /** The initial view is at full size, so that it can be read, and is centred. A larger network starts at its first card. */
 function initialViewport({ shape, layout }: PositionedNetwork, { width, height }: PaneSize) {
   const spare = width - layout.width;
-  const middle = width / 2 - (layout.cards.get(shape.nodes[0] ?? "")?.x ?? 0) - CARD_SIZE.width / 2;
+  const first = shape.nodes[0] ?? "";
+  const middle = width / 2 - (layout.cards.get(first)?.x ?? 0) - cardSize(shape, first).width / 2;
   const x = spare >= 0 ? spare / 2 : Math.max(spare - MARGIN_PIXELS, Math.min(MARGIN_PIXELS, middle));
   return { x: Math.round(x), y: Math.max(MARGIN_PIXELS, Math.round((height - layout.height) / 2)), zoom: 1 };
+}
+
+function lineWidth({ weight, look }: Pick<NetworkArrow, "weight" | "look">) {
+  if (look === "return") return 1;
+  return 1.25 + (look === "aside" ? 1.5 : 5.75) * weight;
 }
 
 /** A line through the points, with an arrowhead. */
@@ -138,25 +151,26 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
   return (
     <div className={style.picture} data-pale={lit.size > 0}>
       <svg width={1} height={1}>
-        {drawn.map(({ from, to, weight, corners, lit }) => (
+        {drawn.map(({ from, to, weight, look, corners, lit }) => (
           // For the pointer only: keyboard users select arrows through the hidden tree.
           // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
           <g
             key={arrowId(from, to)}
             className={`${style.arrow} ${lit ? style.lit : ""}`}
+            data-look={look}
             style={{ "--weight": weight } as CSSProperties}
             onClick={() => onSelect({ at: from, next: to })}
           >
-            <Arrow corners={corners} width={1.25 + 5.75 * weight} />
+            <Arrow corners={corners} width={lineWidth({ weight, look })} />
           </g>
         ))}
-        {drawn.map(({ from, to, at, words, lit }) => (
-          <text key={arrowId(from, to)} className={lit ? style.lit : undefined} x={at.x} y={at.y + 4}>
+        {drawn.map(({ from, to, at, words, look, lit }) => (
+          <text key={arrowId(from, to)} className={lit ? style.lit : undefined} data-look={look} x={at.x} y={at.y + 4}>
             {words}
           </text>
         ))}
       </svg>
-      {nodes.map(({ name, title, figure, ends, colour }) => {
+      {nodes.map(({ name, title, figure, ends, isLoss, badge, look, colour }) => {
         const at = layout.cards.get(name);
         return (
           at && (
@@ -165,16 +179,18 @@ function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, on
             <div
               key={name}
               data-activity={name}
+              data-look={look}
               title={title === name ? name : `${title} (${name})`}
               className={[style.card, lit.has(name) && style.lit, chosen?.at === name && !path && style.chosen]
                 .filter(Boolean)
                 .join(" ")}
-              style={{ ...CARD_SIZE, left: at.x, top: at.y, "--own": colour } as CSSProperties}
+              style={{ ...cardSize(shape, name), left: at.x, top: at.y, "--own": colour } as CSSProperties}
               onClick={() => onSelect({ at: name })}
             >
               <b>{title}</b>
               <span>{figure}</span>
-              {ends && <span>{ends}</span>}
+              {ends && <span className={isLoss ? style.loss : undefined}>{ends}</span>}
+              {badge && <em>{badge}</em>}
             </div>
           )
         );
@@ -193,10 +209,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
   const pane = usePane(frame);
   useEffect(() => onResize(pane), [onResize, pane]);
   // Reordering the same cards and arrows keeps their layout.
-  const latest = toNetworkShape(
-    nodes.map(({ name }) => name),
-    arrows,
-  );
+  const latest = toNetworkShape(nodes, arrows);
   const [shape, setShape] = useState(latest);
   if (shape.key !== latest.key) setShape(latest);
   const loose = useNetworkLayout(pending ? undefined : shape);
@@ -235,8 +248,8 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
     const top = frame.current?.getBoundingClientRect().top;
     if (!at || !pane || top === undefined) return;
     const { x, y, zoom } = flow.getViewport();
-    const width = CARD_SIZE.width * zoom;
-    const height = CARD_SIZE.height * zoom;
+    const width = cardSize(shape, name).width * zoom;
+    const height = cardSize(shape, name).height * zoom;
     const dx = panDistance(at.x * zoom + x, width, pane.width, MARGIN_PIXELS);
     const dy = panDistance(at.y * zoom + y, height, pane.height, MARGIN_PIXELS);
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
@@ -283,7 +296,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
         aria-activedescendant={index < 0 ? undefined : item(index, way)}
         onKeyDown={onKeyDown}
       >
-        {nodes.map(({ name, title: words, figure, ends }, at) => [
+        {nodes.map(({ name, title: words, figure, ends, badge }, at) => [
           <div
             key={name}
             id={item(at)}
@@ -291,7 +304,7 @@ function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkD
             aria-level={1}
             aria-selected={chosen?.at === name && way === undefined}
           >
-            {[words, figure, ends].filter(Boolean).join(", ")}
+            {[words, figure, ends, badge].filter(Boolean).join(", ")}
           </div>,
           ...(stages[at]?.ways ?? []).map(({ number, to }) => (
             <div

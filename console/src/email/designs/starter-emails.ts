@@ -141,7 +141,9 @@ export const starterEmails: ReadonlyMap<string, StarterEmail> = new Map(
 const nudgeEmail: StarterEmail = {
   subject: "Can we help?",
   title: "Can we help?",
-  message: "You can pick up where you left off at any time. If something got in the way, just reply to this email.",
+  message: "Everything is ready whenever you are. If something got in the way, just reply to this email.",
+  action: "Pick up where you left off",
+  opensWebsite: true,
 };
 
 /** The ready-made email for a template's name: that of a starter journey, or of a nudge from Path Finder. */

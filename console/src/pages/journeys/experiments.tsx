@@ -15,7 +15,7 @@ import style from "./experiments.module.css";
 const MIN_CUSTOMERS_PER_GROUP = 100;
 
 /** A difference in rates, in percentage points. */
-const formatPercentagePoints = (fraction: number) =>
+export const formatPercentagePoints = (fraction: number) =>
   `${fraction < 0 ? "−" : "+"}${formatDecimal(Math.abs(fraction) * 100)}`;
 
 /** Without a goal, an outcome counts as a success. */
@@ -68,7 +68,7 @@ const resultColumns = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   },
 ];
 
-function whyNoWinner(period: ExperimentPeriod): string {
+export function whyNoWinner(period: ExperimentPeriod): string {
   const { groups, current } = period;
   if (!measuresSuccess(period)) return "Give the journey a goal or a converted end to compare the groups.";
   if (groups.length < 2) return "Only one group has a share, so there is nothing to compare.";
@@ -150,7 +150,7 @@ function PeriodResults({ workspace, split, period, failure }: PeriodResultsProps
   );
 }
 
-export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
+export function useExperiments(workspace: string, journey: string) {
   const read = useRead(Experiments.method.get, { workspace, journey, skipMetrics: true }, { every: 10_000 });
   // Metrics and signal goals are computed from history, so the counts are shown without waiting for them.
   const periodsRead = read.data?.experiments.flatMap(({ periods }) => periods) ?? [];
@@ -159,8 +159,13 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
     every: 10_000,
     when: needsHistory,
   });
-  if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
-  const { experiments } = needsHistory && full.data && !full.error ? full.data : read.data;
+  const response = needsHistory && full.data && !full.error ? full.data : read.data;
+  return { read, full, experiments: response?.experiments };
+}
+
+export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
+  const { read, full, experiments } = useExperiments(workspace, journey);
+  if (!experiments) return read.error && <ErrorBox error={read.error} again={read.again} />;
   return experiments.map(({ split, periods }) => (
     <Panel key={split} title={`Experiment: ${humaniseId(split)}`}>
       <ProgressNote {...full} />

@@ -16,7 +16,7 @@ import { type MessageCounts, findEmailResults } from "../../steps/results";
 import style from "./goal.module.css";
 import { findMessageAction } from "./messages";
 
-const Figure = ({ title, value, note }: { title: string; value: string; note: string }) => (
+export const Figure = ({ title, value, note }: { title: string; value: string; note: string }) => (
   <div>
     <dt>{title}</dt>
     <dd>

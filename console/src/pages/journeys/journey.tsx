@@ -2,6 +2,7 @@
 import { lazy, Suspense, useMemo, useState } from "react";
 import { navigate, Link } from "../../routing";
 import { journeyFromJson } from "../../document/model";
+import { isNudge } from "../../document/nudge";
 import { readSteps } from "../../document/steps/read";
 import { Button, buttonClass, EmptyState, ErrorBox, Menu, Page, Panel, ReadResult } from "../../components";
 import { Notice } from "../../components/notice";
@@ -22,6 +23,7 @@ const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
 const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
+const NudgePanels = lazy(() => import("./nudge"));
 const RolloutNotice = lazy(() => import("./rollout"));
 const StrandedNotice = lazy(() => import("./stranded"));
 const ChangeStateDialog = lazy(async () => ({ default: (await import("./state")).ChangeStateDialog }));
@@ -133,6 +135,9 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
           journey, then migrate the customers who are in it.
         </Notice>
       )}
+      <Suspense>
+        {journey && !isOld && isNudge(journey.definition) && <NudgePanels workspace={workspace} journey={journey} />}
+      </Suspense>
       {results && <JourneySummary results={results} live={live} rate={rate} />}
       {read.data && <Toolbar place={place} show={show} as={as} info={info} />}
       {seesReports && report.error && !report.data && (

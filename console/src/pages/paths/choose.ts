@@ -114,12 +114,18 @@ export interface MapDetailOptions {
   arrows?: number;
   /** An activity, arrow or path to show regardless of the limits. */
   also?: readonly string[];
+  /** The main route, whose arrows are shown between any of its activities that are. */
+  route?: readonly string[];
+  /** The order of the drawing. The default is how early activities occur. */
+  positions?: ReadonlyMap<string, number>;
 }
 
 export interface MapContents {
   /** In the order of the drawing. */
   activities: string[];
   arrows: Edge[];
+  /** The moves of the main route between shown activities. */
+  routeMoves: (readonly [from: string, to: string])[];
   /** The sliders' current values and limits. */
   points: number;
   least: number;
@@ -145,9 +151,9 @@ function rankArrows({ log }: RankedLog, shown: ReadonlySet<string>): { least: nu
 
 export function chooseMapContents(
   ranked: RankedLog,
-  { points: wanted, arrows: count, also = [] }: MapDetailOptions,
+  { points: wanted, arrows: count, also = [], route = [], positions = ranked.early }: MapDetailOptions,
 ): MapContents {
-  const { activities: all, log, early } = ranked;
+  const { activities: all, log } = ranked;
   const points = Math.max(1, Math.min(wanted, all.length));
   const names = new Set(all.slice(0, points));
   const { least, arrows: between } = rankArrows(ranked, names);
@@ -172,13 +178,18 @@ export function chooseMapContents(
     names.add(name);
     if (at > 0) ids.add(arrowId(also[at - 1] ?? "", name));
   }
-  const positionOf = (name: string) => early.get(name) ?? Number.MAX_SAFE_INTEGER;
+  const moves = route.slice(1).map((to, at) => [route[at] ?? "", to] as const);
+  const routeMoves = moves.filter(([from, to]) => names.has(from) && names.has(to));
+  for (const [from, to] of routeMoves) ids.add(arrowId(from, to));
+
+  const positionOf = (name: string) => positions.get(name) ?? Number.MAX_SAFE_INTEGER;
   const activities = [...names].toSorted((a, b) => positionOf(a) - positionOf(b));
   return {
     activities,
     arrows: log.dfg
       .filter(({ from, to }) => ids.has(arrowId(from, to)))
       .toSorted((a, b) => activities.indexOf(a.from) - activities.indexOf(b.from) || b.n - a.n),
+    routeMoves,
     points,
     least,
     count: slider,

@@ -3,16 +3,17 @@ import type { Condition, PathMeasure } from "../../routing";
 import { Button, Panel } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
-import type { Edge, GoalProgress } from "../../api/path-reports";
+import type { Edge } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
 import { DEFAULT_MEASURE, formatMeasure, arrowMeasureValue } from "./measures";
 import { findVariant, formatShare, formatShortDuration, pathHash } from "./names";
 import { NudgeButton } from "./nudge-button";
 import style from "./paths.module.css";
+import { type GoalReports, stoppedAt } from "./progress";
 import { StepPair, PathStep, PathSteps } from "./steps";
 import type { ViewProps } from "./view";
 
-type DetailsProps = ViewProps & { progress: GoalProgress | undefined };
+type DetailsProps = ViewProps & { reports: GoalReports | undefined };
 
 /** Labelled values. A value with a condition (`of`) links to the matching customers. */
 type MetricRows = readonly (readonly [words: string, value: string, of?: Condition])[];
@@ -75,14 +76,24 @@ function NeighbourActivities({
   );
 }
 
-function ActivityDetails({ name, place, ranked: { log }, names, change, progress }: DetailsProps & { name: string }) {
+function ActivityDetails({ name, place, ranked: { log }, names, change, reports }: DetailsProps & { name: string }) {
+  const progress = reports?.goal_progress;
   const { measure = DEFAULT_MEASURE } = place;
   const own = Object.hasOwn(log.activities, name) ? log.activities[name] : undefined;
   if (!own) return <p className={style.note}>Activity not found.</p>;
   const all = log.summary.cases;
   const share = (value = 0) => `${formatNumber(value)}, ${formatShare(value, all)}`;
+  const { stopped = 0, converted = 0 } = progress?.steps[name] ?? {};
+  const goalFigures: MetricRows =
+    reports && progress?.goals.length && !progress.goals.includes(name)
+      ? [
+          ["Got no further", share(stopped), stoppedAt(name, reports, place.stages !== undefined)],
+          ["Reach the goal from here", formatShare(converted, own.cases)],
+        ]
+      : [];
   const figures: MetricRows = [
     [names.unit, share(own.cases), { has: name }],
+    ...goalFigures,
     ["Event count", formatNumber(own.events)],
     ["Start here", share(log.start_activities[name]), { begins: name }],
     [
@@ -101,18 +112,10 @@ function ActivityDetails({ name, place, ranked: { log }, names, change, progress
     <>
       <MetricList place={place} figures={figures.filter(([, value]) => value !== share(0))} />
       <div className={style.buttons}>
-        {progress && !progress.goals.includes(name) && (
+        {reports && !progress?.goals.includes(name) && (
           <>
-            {(log.end_activities[name] ?? 0) > 0 && (
-              <NudgeButton
-                place={place}
-                names={names}
-                step={name}
-                lost={{ ends: name, lacks: progress.goals }}
-                goal={progress.goals[0]}
-              />
-            )}
-            <Button small onClick={() => change({ goal: name })}>
+            <NudgeButton place={place} names={names} step={name} reports={reports} />
+            <Button small onClick={() => change({ goal: name, order: undefined })}>
               Make this the goal
             </Button>
           </>

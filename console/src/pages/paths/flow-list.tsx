@@ -23,6 +23,7 @@ export function FlowList({ flows, current, ranked, names, change }: FlowListProp
             {
               flow,
               goal: undefined,
+              order: undefined,
               points: undefined,
               arrows: undefined,
               at: undefined,

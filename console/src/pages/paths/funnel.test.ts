@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { GoalProgress } from "../../api/path-reports";
 import { type LogReports, rankActivities } from "./choose";
 import { moveStep, suggestSteps } from "./funnel";
 
@@ -31,6 +32,23 @@ test("the suggested funnel uses the steps of a frequent path at which customers 
     },
   };
   expect(suggestSteps(rankActivities(log))).toEqual(["seen", "ordered", "paid"]);
+
+  // Only half of the conversions pass "ordered", and "paid" is not the goal.
+  const converted = [40, 40, 20, 40, 0];
+  const progress: GoalProgress = {
+    goals: ["packed"],
+    suggestions: [],
+    cases: 100,
+    converted: 40,
+    order: path.slice(0, 3),
+    order_source: "paths",
+    route: path.slice(0, 3),
+    steps: Object.fromEntries(
+      path.map((name, at) => [name, { cases: 0, converted: converted[at] ?? 0, lost: 0, stopped: 0 }]),
+    ),
+  };
+  expect(suggestSteps(rankActivities(log), progress)).toEqual(["seen", "packed"]);
+
   for (const variant of log.variants.top) variant.path = ["seen"];
   expect(suggestSteps(rankActivities(log))).toEqual(["seen", "looked"]);
 });

@@ -1,27 +1,28 @@
 // The map's goal, and its largest losses in a sentence each.
-import { Panel, Picker, ReadResult } from "../../components";
-import type { GoalProgress, Reports } from "../../api/path-reports";
+import { lazy, Suspense, useState } from "react";
+import { useCan } from "../../routing";
+import { Button, Panel, Picker, ReadResult } from "../../components";
 import { CustomersLink } from "./behind";
 import type { Flow } from "./flows";
 import { formatShare } from "./names";
 import { NudgeButton } from "./nudge-button";
 import style from "./paths.module.css";
-import type { useGoalProgress } from "./use-goal";
+import { type GoalReports, largestLosses, stoppedAt } from "./progress";
+import type { useGoal } from "./use-goal";
 import type { ViewProps } from "./view";
 
-const MAX_NAMED_LOSSES = 3;
+const OrderDialog = lazy(() => import("./order-dialog"));
 
-export const largestLosses = (progress: GoalProgress, flow: Flow | undefined) =>
-  Object.entries(progress.steps)
-    .filter(([name, { lost }]) => lost > 0 && (!flow || flow.activities.includes(name)))
-    .toSorted(([, a], [, b]) => b.lost - a.lost)
-    .slice(0, MAX_NAMED_LOSSES);
+type OutcomeProps = ViewProps & { flow: Flow | undefined; reports: GoalReports };
 
-type OutcomeProps = ViewProps & { flow: Flow | undefined; reports: Pick<Reports, "goal_progress" | "dropoff"> };
-
-function GoalChoice({ place, ranked, names, change, flow, reports: { goal_progress: progress } }: OutcomeProps) {
+function GoalChoice({ flow, reports: { goal_progress: progress }, ...view }: OutcomeProps) {
+  const { place, ranked, names, change } = view;
+  const [isOrdering, setOrdering] = useState(false);
   const { cases, converted } = (flow && progress.steps[flow.start]) ?? progress;
   const goal = progress.goals.map(names.title).join(" or ");
+
+  const isChanged = (place.goal ?? place.order) !== undefined;
+  const hasUnsavedChoice = useCan("paths.publish") && place.of !== undefined && place.by === undefined && isChanged;
   return (
     <div>
       {goal === "" ? (
@@ -32,46 +33,51 @@ function GoalChoice({ place, ranked, names, change, flow, reports: { goal_progre
           {flow ? `get from ${names.title(flow.start)} to` : "reach"} the goal.
         </p>
       )}
-      <Picker
-        small
-        label="Goal"
-        value={place.goal ?? ""}
-        placeholder={goal === "" ? "Choose a goal…" : `Goal: ${goal}`}
-        options={ranked.activities.map((name) => ({ value: name, label: `Goal: ${names.title(name)}` }))}
-        choose={(name) => change({ goal: name })}
-      />
+      <div className={style.buttons}>
+        <Picker
+          small
+          label="Goal"
+          value={place.goal ?? ""}
+          placeholder={goal === "" ? "Choose a goal…" : `Goal: ${goal}`}
+          options={ranked.activities.map((name) => ({ value: name, label: `Goal: ${names.title(name)}` }))}
+          choose={(name) => change({ goal: name, order: undefined })}
+        />
+        {goal !== "" && (
+          <Button small onClick={() => setOrdering(true)}>
+            {hasUnsavedChoice ? "Save goal and order…" : "Order of steps…"}
+          </Button>
+        )}
+      </div>
+      <Suspense>
+        {isOrdering && <OrderDialog {...view} progress={progress} close={() => setOrdering(false)} />}
+      </Suspense>
     </div>
   );
 }
 
-function LargestLosses({ place, names, flow, reports: { goal_progress: progress, dropoff } }: OutcomeProps) {
+function LargestLosses({ place, names, flow, reports }: OutcomeProps) {
+  const { goal_progress: progress, dropoff } = reports;
   // Without a goal, the end of a path of signals is not a loss.
   if (progress.goals.length === 0 && place.stages === undefined) return null;
 
   const losses = largestLosses(progress, flow);
   if (losses.length === 0) return <p className={style.note}>Nobody has dropped off.</p>;
 
-  const lostAt = (step: string) => ({
-    ends: step,
-    lacks: progress.goals.filter((goal) => goal in progress.steps),
-    ...((dropoff[step]?.in_progress ?? 0) > 0 && { open: false }),
-    ...(place.stages !== undefined && { merged: false }),
-  });
-  return losses.map(([step, { lost, cases }]) => (
+  return losses.map(([step, { stopped, cases }]) => (
     <div key={step}>
       <p>
-        <CustomersLink place={place} of={lostAt(step)}>
-          {names.count(lost)}
+        <CustomersLink place={place} of={stoppedAt(step, reports, place.stages !== undefined)}>
+          {names.count(stopped)}
         </CustomersLink>{" "}
         {dropoff[step]?.in_progress === undefined ? "got no further than" : "stopped after"} <b>{names.title(step)}</b>,{" "}
-        {formatShare(lost, cases)} of those who reached it.
+        {formatShare(stopped, cases)} of those who reached it.
       </p>
-      <NudgeButton place={place} names={names} step={step} lost={lostAt(step)} goal={progress.goals[0]} />
+      <NudgeButton place={place} names={names} step={step} reports={reports} />
     </div>
   ));
 }
 
-type GoalSummaryProps = Omit<OutcomeProps, "reports"> & { read: ReturnType<typeof useGoalProgress> };
+type GoalSummaryProps = Omit<OutcomeProps, "reports"> & Pick<ReturnType<typeof useGoal>, "read">;
 
 export const GoalSummary = ({ read, ...props }: GoalSummaryProps) => (
   <Panel>

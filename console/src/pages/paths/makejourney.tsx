@@ -7,8 +7,7 @@ import type { DraftProof } from "../../api/generated/sojourn/v1/paths_pb";
 import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import style from "./paths.module.css";
-import { useFlows } from "./use-flows";
-import { useGoalProgress } from "./use-goal";
+import { useGoal } from "./use-goal";
 import type { ViewProps } from "./view";
 
 function ReplayedConversions({ proof }: { proof: DraftProof }) {
@@ -32,12 +31,13 @@ interface MakeJourneyDialogProps extends Omit<ViewProps, "change"> {
 export function MakeJourneyDialog({ place, ranked, names, paths, close }: MakeJourneyDialogProps) {
   const [title, setTitle] = useState("");
   const [chosenGoal, setChosenGoal] = useState(place.goal);
-  const { flow } = useFlows(place, ranked, paths[0]?.[0]);
-  const progress = useGoalProgress(place, flow?.activities);
-  const goal = chosenGoal ?? progress.data?.reports.goal_progress.goals[0];
-  const isGoalKnown = (goal ?? progress.data ?? progress.error) !== undefined;
+  const { progress, isSettled } = useGoal(place, ranked, paths[0]?.[0]);
+  const goal = chosenGoal ?? progress?.goals[0];
+  const isGoalKnown = goal !== undefined || isSettled;
+  // A corrected order leads to the map's goal, and to no other.
+  const source = chosenGoal === place.goal ? place : { ...place, order: undefined };
   const request = { paths: paths.map((path) => ({ activities: [...path] })) };
-  const read = usePathDraft(place, goal, request, isGoalKnown);
+  const read = usePathDraft(source, goal, request, isGoalKnown);
 
   return (
     <ConfirmDialog

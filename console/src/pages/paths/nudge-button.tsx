@@ -1,14 +1,17 @@
 // Offers to act on a drop-off.
 import { lazy, Suspense, useState } from "react";
-import { type Condition, useCan } from "../../routing";
+import { useCan } from "../../routing";
 import { Button } from "../../components";
 import { clusterFeatureLevel } from "../../api/access/session";
+import { usePathDefinitions } from "../../api/analytics/paths";
 import { REORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import { useCatalogue } from "../../api/signals/catalogue";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { slugify } from "../../document/ids";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { canGenerateJourney } from "./generated-journey";
 import { pathHash } from "./names";
+import type { GoalReports } from "./progress";
 import type { ViewProps } from "./view";
 
 const NudgeDialog = lazy(() => import("./nudge-dialog"));
@@ -18,40 +21,57 @@ const EnrolStoppedDialog = lazy(() => import("./enrol-stopped-dialog"));
 interface NudgeProps extends Pick<ViewProps, "place" | "names"> {
   /** The activity at which customers stop. */
   step: string;
-  goal: string | undefined;
-  /** Selects the paths that stopped there. */
-  lost: Condition;
+  reports: GoalReports;
 }
 
 export interface NudgeDialogProps extends NudgeProps {
+  goal: string;
   /** The signal type that adds a customer to this step's nudge. */
   entrySignal: string;
   close: () => void;
 }
 
+/** A step's entry signal, and the live journeys that use it. A signal type is the same step in every data source. */
+function usePublishedNudge({ workspace, of = "", by = "" }: ViewProps["place"], step: string) {
+  const types = useCatalogue(workspace).data?.types ?? [];
+  const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
+  const { typeOf } = useSignalTitles(workspace);
+
+  const isStage = by === "" && typeOf(step) === undefined && !types.some(({ type }) => type === step);
+  const sources = isStage ? [of] : [of, "", ...definitions.map(({ name }) => name)];
+  const signalFor = (source: string) =>
+    `${NUDGE_SIGNAL_PREFIX}${slugify(step, "step")}_${pathHash([source, by, step])}`;
+  const [published] = sources
+    .map(signalFor)
+    .flatMap((signal) => types.filter(({ type, journeys }) => type === signal && journeys.length > 0));
+  return { entrySignal: published?.type ?? signalFor(of), journeys: published?.journeys ?? [] };
+}
+
 export function NudgeButton(props: NudgeProps) {
+  const { place, step, reports } = props;
   const [isOpen, setOpen] = useState(false);
   const mayGenerate = useCan("paths.draft");
-  const { workspace, of = "", by = "" } = props.place;
-  const entrySignal = `${NUDGE_SIGNAL_PREFIX}${slugify(props.step, "step")}_${pathHash([of, by, props.step])}`;
-  const journeys = useCatalogue(workspace).data?.types.find(({ type }) => type === entrySignal)?.journeys ?? [];
-  const isPublished = journeys.length > 0;
-  const dialog = { ...props, entrySignal, close: () => setOpen(false) };
+  const { entrySignal, journeys } = usePublishedNudge(place, step);
 
-  if (props.goal === undefined) return null;
-  if (!mayGenerate || !canGenerateJourney(props.place) || clusterFeatureLevel() < REORDER_FEATURE_LEVEL) return null;
+  const [goal] = reports.goal_progress.goals;
+  if (goal === undefined) return null;
+  if (!mayGenerate || !canGenerateJourney(place) || clusterFeatureLevel() < REORDER_FEATURE_LEVEL) return null;
+
+  const dialog = { ...props, goal, entrySignal, close: () => setOpen(false) };
+  const enrols = journeys.length > 0 && place.nudge === undefined;
+  const createLabel = place.nudge === undefined ? "Nudge these customers" : "Update the nudge for this step…";
   return (
     <>
       <Button
         small
-        look={isPublished ? "primary" : undefined}
-        needs={isPublished ? "signals.send" : "journeys.draft"}
+        look={journeys.length > 0 ? "primary" : undefined}
+        needs={enrols ? "signals.send" : "journeys.draft"}
         onClick={() => setOpen(true)}
       >
-        {isPublished ? "Add them to the nudge…" : "Nudge these customers"}
+        {enrols ? "Add them to the nudge…" : createLabel}
       </Button>
       <Suspense>
-        {isOpen && (isPublished ? <EnrolStoppedDialog {...dialog} journeys={journeys} /> : <NudgeDialog {...dialog} />)}
+        {isOpen && (enrols ? <EnrolStoppedDialog {...dialog} journeys={journeys} /> : <NudgeDialog {...dialog} />)}
       </Suspense>
     </>
   );

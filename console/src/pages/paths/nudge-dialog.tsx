@@ -1,83 +1,144 @@
 // Explains the journey that nudges the customers who stop at a step, and opens it.
-import { useCan } from "../../routing";
+import { navigate, useCan } from "../../routing";
 import { rememberNudgeOrigin } from "../../routing/nudge-origin";
-import { ConfirmDialog, ReadResult } from "../../components";
-import { useRead } from "../../api";
+import { ConfirmDialog, Notice, ReadResult } from "../../components";
+import { callWrite, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
+import type { NudgeSummary } from "../../api/generated/sojourn/v1/paths_pb";
 import { Templates } from "../../api/messaging/templates";
 import { firstUnusedId } from "../../document/ids";
+import type { Value } from "../../document/nodes";
+import { NUDGE_EMAIL_INTERVAL_DAYS } from "../../document/nudge";
+import { clientSideError, OperationError } from "../../format/api-error";
+import { currentUserName } from "../../format/me";
+import { formatNumber, pluralise } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import type { NudgeDialogProps } from "./nudge-button";
+import { useRevenueChoice } from "./nudge-revenue";
+import { asNextVersion, EMAIL_STAGE, withManualEntry } from "./nudge-text";
 import style from "./paths.module.css";
+import { useCustomersToAdd } from "./use-stopped";
 
 /** Stands for the email's template until the journey has an ID. */
 const TEMPLATE_PLACEHOLDER = "unsaved_nudge_email";
-/** The generated journey's stage that sends the email. */
-const EMAIL_STAGE = "nudged";
 
-export default function NudgeDialog({ place, names, step, goal, entrySignal, close }: NudgeDialogProps) {
-  const { workspace } = place;
+type SummaryProps = NudgeDialogProps & { nudge: NudgeSummary };
+
+function Reach({ nudge, ...props }: SummaryProps) {
+  const { read } = useCustomersToAdd(props, useCan("signals.send") ? nudge.laterSteps : undefined);
+  if (!nudge.replay) return null;
+  const { customers, stalled, emailed, estimated } = nudge.replay;
+  return (
+    <Notice tone={stalled > 0n ? "good" : "warn"}>
+      <p>
+        A replay would email about <b>{pluralise(emailed, "customer")}</b>, if they have an address. Of the{" "}
+        {formatNumber(customers)} who reached {props.names.title(props.step)}, {estimated && "about "}
+        {formatNumber(stalled)} stalled there for longer than the wait.
+      </p>
+      {read.data && (
+        <p>
+          <b>{pluralise(read.data.length, "customer has", "customers have")}</b> stopped there now, and can be added
+          once you publish.
+        </p>
+      )}
+    </Notice>
+  );
+}
+
+const Plan = ({ nudge, names, step, goal }: SummaryProps) => (
+  <ol className={style.plan}>
+    <li>
+      Start when a customer reaches <b>{names.title(step)}</b>. Imported history starts no nudge.
+    </li>
+    <li>
+      Wait <b>{formatDuration(Number(nudge.waitSeconds))}</b>.
+      {nudge.continued > 0n &&
+        ` Of those who continue, ${formatShare(Number(nudge.continuedInTime), Number(nudge.continued))} have done so by then.`}
+    </li>
+    <li>
+      End at the goal or a further step. Going back changes nothing.
+      <details className={style.note}>
+        <summary>The steps that end it</summary>
+        {nudge.laterSteps.map(names.title).join(", ")}. To change them, correct the order of steps above the map.
+      </details>
+    </li>
+    <li>Otherwise, send one email, unless any nudge has sent one in the last {NUDGE_EMAIL_INTERVAL_DAYS} days.</li>
+    <li>
+      Hold back {nudge.holdoutPercent}%, so that the journey’s page can show whether the email helps customers reach{" "}
+      <b>{names.title(goal)}</b>
+      {nudge.amount !== "" && ", and what it earns"}.
+    </li>
+  </ol>
+);
+
+/** Saves the text as the draft of a published journey, unless that already has one. */
+async function openAsNextVersion(workspace: string, journey: string, text: string) {
+  const request = { workspace, journey, text, expectedRevision: 0n, actor: currentUserName() };
+  if (!(await callWrite(Journeys.method.putDraft, request)).saved)
+    throw new OperationError(clientSideError("The nudge already has a draft", "Publish or discard it first."));
+  navigate({ page: "builder", workspace, name: journey });
+  return journey;
+}
+
+export default function NudgeDialog(props: NudgeDialogProps) {
+  const { place, names, step, goal, entrySignal, close } = props;
+  const { workspace, nudge: outdated } = place;
+  const isUpdate = outdated !== undefined;
+  const published = useRead(Journeys.method.get, { workspace, journey: outdated, values: true }, { when: isUpdate });
   const title = `Nudge after ${names.title(step)}`;
+
   // For someone who may not save templates, the journey has the email's text itself.
   const maySaveTemplate = useCan("journeys.publish");
-  const read = usePathDraft(place, goal, { nudge: { step, template: maySaveTemplate ? TEMPLATE_PLACEHOLDER : "" } });
+  const template = maySaveTemplate || isUpdate ? TEMPLATE_PLACEHOLDER : "";
   const saved = useRead(Templates.method.list, { workspace }, { when: maySaveTemplate });
   const takenNames = saved.data?.templates.map(({ name }) => name) ?? [];
 
+  const revenue = useRevenueChoice(workspace, goal);
+  const read = usePathDraft(place, goal, { nudge: { step, template, amount: revenue.amount } }, revenue.isKnown);
+
   // The template is named after the journey. Like a starter's, it is saved only when it is edited or published.
   const textForId = (journey: string) =>
-    (read.data?.text ?? "")
-      .replace(TEMPLATE_PLACEHOLDER, firstUnusedId(journey, takenNames))
-      .replace(/^stages:/m, `  - { on: [${entrySignal}] } # for those who had already stopped\nstages:`);
+    withManualEntry(read.data?.text ?? "", entrySignal).replace(
+      TEMPLATE_PLACEHOLDER,
+      firstUnusedId(journey, takenNames),
+    );
+  const nextVersion = (journey: string) =>
+    asNextVersion(textForId(journey), JSON.parse(published.data?.values ?? "null") as Value);
   const open = async () => {
-    rememberNudgeOrigin(workspace, await openGeneratedJourney(workspace, title, textForId, EMAIL_STAGE), place);
+    const journey = isUpdate
+      ? await openAsNextVersion(workspace, outdated, nextVersion(outdated))
+      : await openGeneratedJourney(workspace, title, textForId, EMAIL_STAGE);
+    rememberNudgeOrigin(workspace, journey, { ...place, nudge: undefined });
   };
 
+  const isLoaded = (!maySaveTemplate || saved.data !== undefined) && (!isUpdate || published.data !== undefined);
   return (
     <ConfirmDialog
       title={title}
       verb="Open journey"
-      ready={read.data?.nudge !== undefined && (!maySaveTemplate || saved.data !== undefined)}
+      ready={read.data?.nudge !== undefined && isLoaded}
       close={close}
       act={open}
       done="Draft saved"
     >
-      <ReadResult read={read} lines={5}>
+      <ReadResult read={published.error ? { ...read, data: undefined, error: published.error } : read} lines={8}>
         {({ nudge, warnings, warningCodes }) =>
           nudge && (
             <>
-              <ol className={style.plan}>
-                <li>
-                  Start when a new or returning customer reaches <b>{names.title(step)}</b>. Once it is published, you
-                  can add those who have already stopped from this map.
-                </li>
-                <li>
-                  Wait <b>{formatDuration(Number(nudge.waitSeconds))}</b>.
-                  {nudge.continued > 0n &&
-                    ` Of those who continue, ${formatShare(Number(nudge.continuedInTime), Number(nudge.continued))} have done so by then.`}
-                </li>
-                <li>
-                  End if the customer continues.
-                  <details className={style.note}>
-                    <summary>What counts as continuing</summary>
-                    {nudge.laterSteps.map(names.title).join(", ")}. To leave out a step, hide it on the map.
-                  </details>
-                </li>
-                <li>Otherwise, send one email, at most once in 30 days.</li>
-                <li>
-                  Hold back {nudge.holdoutPercent}%, so that the journey’s page can show whether the email helps
-                  customers reach {goal === undefined ? "the next step" : <b>{names.title(goal)}</b>}.
-                </li>
-              </ol>
+              <Reach {...props} nudge={nudge} />
+              <Plan {...props} nudge={nudge} />
               <GenerationWarnings place={place} warnings={warnings} warningCodes={warningCodes} />
             </>
           )
         }
       </ReadResult>
+      {revenue.field}
       <p className={style.note}>
-        You can edit the email before you publish. Imported history starts no nudge by itself.
+        {isUpdate
+          ? "The draft keeps the nudge’s email and settings, and replaces its rules and steps. Emails from the earlier version don’t count towards the limit."
+          : "You can edit the email before you publish."}
       </p>
     </ConfirmDialog>
   );

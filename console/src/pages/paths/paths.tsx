@@ -83,15 +83,22 @@ function PathsSummary({
   totals,
   throughput,
 }: ReportsResult<(typeof baseReports)[number]>["reports"] & Pick<ViewProps, "place">) {
+  // Merging repeats leaves out events, and with them perhaps the last day. Filters may depend on it, so it then stays.
+  const mergesRepeats = place.stepRules?.repeats === "merge";
+  const canUnmerge = mergesRepeats && place.only === undefined;
+  const unmerged = usePathReports(place, ["summary"], { repeats: "keep" }, { when: canUnmerge });
+  const all = canUnmerge ? unmerged.data?.reports.summary : summary;
+
   const entries = `${pluralise(totals.cases, "entry", "entries")}, ${pluralise(totals.customers, "customer")}`;
-  const days = [summary.first_event, summary.last_event].map((at) => (at ? formatDate(toMicros(Date.parse(at))) : ""));
+  const [first, last] = [all?.first_event, all?.last_event].map((at) => at && formatDate(toMicros(Date.parse(at))));
+  const events = all && pluralise(all.events, mergesRepeats && !canUnmerge ? "step" : "event");
   const median = throughput.median;
   return (
     <>
-      {place.stages === undefined ? describePathCount(totals) : entries} · {pluralise(summary.events, "event")} ·{" "}
-      {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
+      {place.stages === undefined ? describePathCount(totals) : entries}
+      {events && ` · ${events} · ${first === last ? first : `${first} to ${last}`}`}
       {median !== undefined && ` · median duration ${formatDuration(median)}`}
-      {place.stepRules?.repeats === "merge" && " · repeats count once"} <Explanation />
+      {mergesRepeats && " · repeats merged"} <Explanation />
     </>
   );
 }
@@ -237,7 +244,10 @@ export default function PathsPage({ place: route }: { place: Extract<WorkspaceRo
           )}
           <SourcePicker place={place} />
           {place.stepRules?.step_name !== undefined && (
-            <Chip description="these step names" remove={() => change({ by: undefined, goal: undefined }, false)}>
+            <Chip
+              description="these step names"
+              remove={() => change({ by: undefined, goal: undefined, order: undefined }, false)}
+            >
               steps by {place.stepRules.step_name.replace(/^event\./, "")}
             </Chip>
           )}

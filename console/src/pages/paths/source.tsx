@@ -31,7 +31,7 @@ export function SourcePicker({ place }: { place: Extract<WorkspaceRoute, { page:
     name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
   // Another source has different activities, so drop the selection and filters that name the current ones.
   const show = (next: Pick<PathsRoute, "of" | "stages" | "version" | "details" | "model" | "messages">) =>
-    navigate({ page: place.page, workspace, view, since, until, during, audience, ...next });
+    navigate({ page: place.page, workspace, view, since, until, during, audience, nudge: place.nudge, ...next });
   return (
     <>
       <Picker

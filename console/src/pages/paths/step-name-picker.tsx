@@ -1,19 +1,27 @@
 // Chooses the field of the events that names the steps, such as a page or a department.
 import { Picker } from "../../components";
 import { fieldName, useCatalogue } from "../../api/signals/catalogue";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import type { ViewProps } from "./view";
 
-export default function StepNamePicker({ place, change }: Pick<ViewProps, "place" | "change">) {
-  const fields = (useCatalogue(place.workspace).data?.types ?? []).flatMap(({ data }) => data);
+type StepNamePickerProps = Pick<ViewProps, "place" | "change"> & { goal: string | undefined };
+
+export default function StepNamePicker({ place, goal, change }: StepNamePickerProps) {
+  const types = useCatalogue(place.workspace).data?.types ?? [];
+  const { typeOf } = useSignalTitles(place.workspace);
+  const fields = types.flatMap(({ data }) => data);
   const plain = fields.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => fieldName(path));
   if (plain.length === 0) return null;
 
-  // Other names make other steps, so the selection and a goal under the previous names no longer apply.
+  // Other names make other steps, so the selection and the order are dropped, and so is a goal that is a field's value.
+  const isSignal = (name: string) => typeOf(name) !== undefined || types.some(({ type }) => type === name);
+  const keptGoal = goal !== undefined && (place.by === undefined || isSignal(goal)) ? goal : undefined;
   const choose = (by: string) =>
     change(
       {
         by: by || undefined,
-        goal: place.by ? undefined : place.goal,
+        goal: keptGoal,
+        order: undefined,
         flow: undefined,
         at: undefined,
         next: undefined,

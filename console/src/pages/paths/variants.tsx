@@ -1,17 +1,19 @@
 // Whole paths, the most frequent first.
 import { useMemo, useState } from "react";
 import { Link } from "../../routing";
-import { Button, type Column, Panel, Table } from "../../components";
+import { Button, type Column, MutedText, Panel, Table, Tag } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
 import { fetchCompleteReport, NO_ROW_LIMIT } from "../../api/analytics/path-records";
-import type { Variant } from "../../api/path-reports";
+import type { GoalProgress, Variant } from "../../api/path-reports";
 import { CustomersLink } from "./behind";
 import { canGenerateJourney } from "./generated-journey";
 import { MakeJourneyDialog } from "./makejourney";
 import { formatShare, pathHash } from "./names";
 import style from "./paths.module.css";
+import { furthestStep } from "./progress";
 import { StepPair, ShareBar, PathStep, PathSteps } from "./steps";
+import { useGoal } from "./use-goal";
 import type { ViewProps } from "./view";
 
 interface VariantRow extends Variant {
@@ -32,7 +34,24 @@ function toVariantRows(variants: readonly Variant[], at: string | undefined, nex
     .map((variant): VariantRow => ({ ...variant, sofar: (sofar += variant.count) }));
 }
 
+/** Whether a path reaches the goal, or else its furthest step. */
+const outcomeColumn = (progress: GoalProgress, names: ViewProps["names"]): Column<VariantRow> => ({
+  key: "outcome",
+  title: `Goal: ${progress.goals.map(names.title).join(" or ")}`,
+  render: ({ path }) => {
+    const furthest = furthestStep(progress, path);
+    return progress.goals.some((goal) => path.includes(goal)) ? (
+      <Tag tone="good" icon="check">
+        Reached
+      </Tag>
+    ) : (
+      <MutedText>{furthest === undefined ? "Not reached" : `Got as far as ${names.title(furthest)}`}</MutedText>
+    );
+  },
+});
+
 export function VariantsView({ place, ranked, names, change }: ViewProps) {
+  const { progress } = useGoal(place, ranked);
   const { log } = ranked;
   const [ticked, setTicked] = useState<ReadonlyMap<string, readonly string[]>>(new Map());
   const [making, setMaking] = useState(false);
@@ -90,6 +109,7 @@ export function VariantsView({ place, ranked, names, change }: ViewProps) {
       ),
       saved: [["Path", (row) => row.path.join(" > ")]],
     },
+    ...(progress?.goals.length ? [outcomeColumn(progress, names)] : []),
     {
       key: "customers",
       title: names.unit,

@@ -8,6 +8,7 @@ import { CustomersLink } from "./behind";
 import { formatShare, formatShortDuration } from "./names";
 import style from "./paths.module.css";
 import { StepPair, ShareBar, PathStep } from "./steps";
+import { useGoal } from "./use-goal";
 import type { ViewProps } from "./view";
 
 interface DropoffRow {
@@ -33,9 +34,9 @@ const dropoffRows = (dropoff: Reports["dropoff"]): DropoffRow[] =>
       lost: dropped ?? lost ?? ends,
     }));
 
-function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
-  const { place, ranked, names, change } = props;
-  const { goal } = place;
+function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"]; goals: readonly string[] }) {
+  const { place, ranked, names, change, goals } = props;
+  const [goal] = goals;
   const rows = dropoffRows(dropoff);
   const all = ranked.log.summary.cases;
   const most = Math.max(1, ...rows.map(({ ends }) => ends));
@@ -100,7 +101,7 @@ function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dr
         ) : (
           <CustomersLink
             place={place}
-            of={{ ends: name, lacks: goal, ...closed, ...(place.stages !== undefined && { merged: false }) }}
+            of={{ ends: name, lacks: goals, ...closed, ...(place.stages !== undefined && { merged: false }) }}
           >
             {formatNumber(lost)}
           </CustomersLink>
@@ -123,7 +124,7 @@ function DropoffsPanel({ dropoff, ...props }: ViewProps & { dropoff: Reports["dr
               { value: "", label: "Choose a goal…" },
               ...ranked.activities.map((name) => ({ value: name, label: `Goal: ${names.title(name)}` })),
             ]}
-            choose={(value) => change({ goal: value || undefined })}
+            choose={(value) => change({ goal: value || undefined, order: undefined })}
           />
         </span>
       }
@@ -191,7 +192,11 @@ function WaitsPanel({
 export function WaitsView(props: ViewProps) {
   const { place, names } = props;
 
-  const read = usePathReports(place, ["dropoff", "bottlenecks"], { goals: place.goal });
+  const { progress, isSettled } = useGoal(place, props.ranked);
+  const goals = progress?.goals ?? [];
+  // The server knows the goals of a journey, and which of their executions converted.
+  const config = { goals: place.stages === undefined ? goals : place.goal };
+  const read = usePathReports(place, ["dropoff", "bottlenecks"], config, { when: isSettled });
   const allWaits = (by: "sum" | "median") =>
     props.ranked.log.dfg
       .map((step): Wait => [step.from, step.to, step.n, step[by] ?? 0])
@@ -218,7 +223,7 @@ export function WaitsView(props: ViewProps) {
               names={names}
             />
           </div>
-          <DropoffsPanel {...props} dropoff={dropoff} />
+          <DropoffsPanel {...props} dropoff={dropoff} goals={goals} />
         </>
       )}
     </ReadResult>

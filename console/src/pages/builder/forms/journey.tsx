@@ -1,5 +1,7 @@
 // The form of the journey as a whole.
 import { type Path, renameKey } from "../../../document";
+import { clusterFeatureLevel } from "../../../api/access/session";
+import { LIVE_ENTRIES_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { firstUnusedId } from "../../../document/ids";
 import { useDeveloperMode } from "../../../components";
 import { describeEnd } from "../../../components/drawing/words";
@@ -11,6 +13,7 @@ import { readOwnVariables, readVariables } from "../variable-signals";
 import { RequireConsentField } from "./consent";
 import { useForm, useValue } from "./context";
 import {
+  CheckboxField,
   ChipsField,
   CountField,
   DateField,
@@ -54,7 +57,7 @@ function EntryTriggersSection() {
           <RuleTriggerFields path={path} />
           <AdvancedFields
             path={path}
-            keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day"] : [])]}
+            keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day", "history"] : [])]}
           >
             <DropdownField path={[...path, "stage"]} label="Start in" options={[["", "The first stage"], ...stages]} />
             <div className={style.pair}>
@@ -69,6 +72,9 @@ function EntryTriggersSection() {
             />
             {isSignal(path) && (
               <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
+            )}
+            {isSignal(path) && clusterFeatureLevel() >= LIVE_ENTRIES_FEATURE_LEVEL && (
+              <CheckboxField path={[...path, "history"]} label="Also start from imported history" fallback />
             )}
           </AdvancedFields>
         </SectionItem>

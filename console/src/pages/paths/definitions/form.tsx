@@ -142,7 +142,7 @@ function StageFields({
 }
 
 function OutcomeFields({ definition, edit }: Props) {
-  const { stages, touchpoints, goal, endsAfter, endsAt, keepsRepeats } = definition;
+  const { stages, touchpoints, goal, order, endsAfter, endsAt, keepsRepeats } = definition;
   const exact = touchpoints.filter((type) => !type.endsWith("*"));
   const named = [...stages.map(({ name }) => name), ...exact, ...endsAt, goal ?? ""];
   const steps = [...new Set(named)].filter((name) => name !== "");
@@ -172,6 +172,20 @@ function OutcomeFields({ definition, edit }: Props) {
           onChange={({ target }) => edit(model.setOrRemove(["ends", "after"], target.value))}
         />
       </div>
+      {order.length > 0 && (
+        <fieldset className={style.ends}>
+          <legend>Order of steps, which you can change above the map</legend>
+          {order.map((name, at) => (
+            <Chip
+              key={name}
+              description={`${name} from the order`}
+              remove={() => edit(model.setOrRemove(["order"], order.toSpliced(at, 1)))}
+            >
+              {at + 1}. {name}
+            </Chip>
+          ))}
+        </fieldset>
+      )}
       {steps.length > 0 && (
         <fieldset className={style.ends}>
           <legend>End the path at</legend>

@@ -5,6 +5,7 @@ import * as model from "./model";
 const text = `# Kept by the form
 paths: loan
 goal: paid
+order: [paid]
 stages:
   - { stage: applied, on: web.form } # the first step
   - { stage: paid, all: [bank.sent, bank.received], within: 3d }
@@ -44,6 +45,7 @@ test("renaming a stage keeps its references and the comments", () => {
   const renamed = applyEdits(text, ...names, () => model.setVariable("amount", "signal.data.total"));
   expect(parse(renamed)).toMatchObject({
     goal: "won",
+    order: ["won"],
     ends: { at: ["won"] },
     variables: { amount: { type: "number", from: "signal.data.total" } },
   });

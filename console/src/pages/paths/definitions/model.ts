@@ -18,6 +18,7 @@ export interface Definition {
   touchpoints: string[];
   variables: { name: string; from: string }[];
   goal: string | undefined;
+  order: string[];
   endsAfter: string;
   endsAt: string[];
   keepsRepeats: boolean;
@@ -74,6 +75,7 @@ export function parseDefinition(text: string): Definition | undefined {
         from: textOf(typeof source === "object" ? parseFields(source).from : source),
       })),
       goal: fields.goal === undefined || fields.goal === null ? undefined : textOf(fields.goal),
+      order: toStringList(fields.order),
       endsAfter: textOf(ends.after),
       endsAt: toStringList(ends.at),
       keepsRepeats: fields.repeats === "keep",
@@ -145,16 +147,17 @@ export const moveStage =
     if (isSeq(stages)) stages.items.splice(to, 0, ...stages.items.splice(from, 1));
   };
 
-/** Points the goal and the ends at a stage's new name, or drops them from it if `name` is missing. */
-function updateReferences(document: Document, { stages, goal, endsAt }: Definition, index: number, name?: string) {
+/** Points the goal, the order and the ends at a stage's new name, or drops them from it if `name` is missing. */
+function updateReferences(document: Document, definition: Definition, index: number, name?: string) {
+  const { stages, goal, order, endsAt } = definition;
   const old = stages[index]?.name;
   // While a name is being typed, it may briefly equal that of another stage, which keeps its references.
   if (old === undefined || stages.some((other, at) => at !== index && other.name === old)) return;
   if (goal === old) (name === undefined ? removeAndPrune(["goal"]) : setValue(["goal"], name))(document);
-  if (endsAt.includes(old)) {
-    const ends = endsAt.flatMap((end) => (end === old ? (name ?? []) : end));
-    setOrRemove(["ends", "at"], ends)(document);
-  }
+
+  const renamed = (steps: readonly string[]) => steps.flatMap((step) => (step === old ? (name ?? []) : step));
+  if (order.includes(old)) setOrRemove(["order"], renamed(order))(document);
+  if (endsAt.includes(old)) setOrRemove(["ends", "at"], renamed(endsAt))(document);
 }
 
 export const renameStage =
