@@ -150,6 +150,15 @@ pub fn leading_status_codes(reply: &str) -> String {
     Vec::from_iter(codes.into_iter().flatten()).join(" ")
 }
 
+/// Like [`leading_status_codes`], but also finds a status that qmail has appended.
+pub(crate) fn status_codes(reply: &str) -> String {
+    let leading = leading_status_codes(reply);
+    match reply.strip_prefix(&leading).filter(|_| leading.len() == 3).and_then(enhanced_status) {
+        Some((subject, detail)) => format!("{leading} {}.{subject}.{detail}", &leading[..1]),
+        None => leading,
+    }
+}
+
 /// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
 /// the relay rejected the recipient or the message.
 fn classify_stored_error(error: &str, recipient: &str) -> Option<SmtpFault> {

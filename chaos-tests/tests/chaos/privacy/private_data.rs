@@ -31,7 +31,7 @@ const PUBLIC: &str = "pb4ml8ty2cd";
 
 const TEMPLATES: [(&str, &str); 4] = [
     ("reset", "Subject: For {{ vars.name }}\n\n[Reset]({{ vars.link }}) or enter {{ vars.code }}."),
-    ("bad_sum", "Subject: For {{ vars.name }}\n\n{{ vars.code | plus: 1 }}"),
+    ("bad_number", "Subject: For {{ vars.name }}\n\n{{ int(vars.code) }}"),
     ("bad_link", "Subject: For {{ vars.name }}\n\n[Reset]({{ vars.code }})"),
     ("bad_subject", "Subject: Enter {{ vars.code }}\n\nHello"),
 ];
@@ -40,7 +40,7 @@ const TEMPLATES: [(&str, &str); 4] = [
 const MESSAGES: [(&str, &str, MessageStatus); 7] = [
     ("ann", "reset", MessageStatus::Sent),
     ("bob", "reset", MessageStatus::Sent),
-    ("sum", "bad_sum", MessageStatus::Failed),
+    ("number", "bad_number", MessageStatus::Failed),
     ("link", "bad_link", MessageStatus::Failed),
     ("subject", "bad_subject", MessageStatus::Failed),
     ("gone", "reset", MessageStatus::Bounced),
@@ -190,7 +190,7 @@ async fn send_messages(admin: &mut Administrator, relay: &MailRelay) -> Result<V
 
     // With ordinary data, the same error does quote the value.
     let data = json!({ "data": { "name": "x", "code": "PUBLIC" }, "private_data": null });
-    let id = admin.send("cy", "bad_sum", data).await?;
+    let id = admin.send("cy", "bad_number", data).await?;
     ensure_contains(&until_finished(&client, &id).await?.reason, PUBLIC)?;
 
     for refused in [

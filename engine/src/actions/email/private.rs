@@ -8,7 +8,7 @@ use super::smtp::SendError;
 use crate::actions::attempt::{ActionContext, Attempt, retry_or_give_up};
 use crate::actions::backoff::Backoff;
 use crate::erasure::quotes::without_quote;
-use crate::messages::smtp_reply::{SmtpFault, leading_status_codes};
+use crate::messages::smtp_reply::{SmtpFault, leading_status_codes, status_codes};
 use crate::secrets::PrivateData;
 use crate::shard::decision::delivery::Delivery;
 use sojourn_journey::customers::transactional::sealed_data;
@@ -132,7 +132,7 @@ fn without_reply_text(refusal: SendError) -> SendError {
                 SmtpFault::SoftBounce => "the mailbox cannot take it; the reply's text is withheld",
                 _ => "the reply's text is withheld, because the sender included private data",
             };
-            format!("{step}{REFUSED}{} ({meaning})", leading_status_codes(reply))
+            format!("{step}{REFUSED}{} ({meaning})", status_codes(reply))
         }
     };
     SendError { text, ..refusal }
