@@ -3,9 +3,11 @@
 mod histories;
 mod total_loss;
 
+use super::bucket;
 use crate::support::{customer, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
+use sojourn_chaos_tests::cli;
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{STOP_TIMEOUT, Server, Setup};
@@ -31,21 +33,7 @@ impl Location {
     }
 
     fn setup(&self) -> Setup {
-        Setup::default()
-            .env("SOJOURN_BACKUP__TO", &self.place)
-            .env("SOJOURN_BACKUP__SHIP_EVERY_SECONDS", "1")
-    }
-
-    /// Starts a node with a journey, and returns it with the ID of its first backup.
-    async fn start(&self) -> Result<(Server, String)> {
-        let server = Server::start(self.setup()).await?;
-        let client = server.client()?;
-        let first = until("the first backup is made", HEALTHY_TIMEOUT, async || {
-            Ok(client.cluster_status().await?.last_backup)
-        })
-        .await?;
-        publish(&client, JOURNEY).await?;
-        Ok((server, first.id))
+        shipping_setup(&self.place)
     }
 
     /// Restores with these flags. Returns the groups that are there, and the command's output.
@@ -72,6 +60,22 @@ impl Location {
         objects.retain(|file| file.extension().is_some_and(|extension| extension == "log"));
         Ok(objects)
     }
+}
+
+fn shipping_setup(place: &str) -> Setup {
+    Setup::default().env("SOJOURN_BACKUP__TO", place).env("SOJOURN_BACKUP__SHIP_EVERY_SECONDS", "1")
+}
+
+/// Starts a node with a journey, and returns it with the ID of its first backup.
+async fn start_with_backup(setup: Setup) -> Result<(Server, String)> {
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    let first = until("the first backup is made", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.last_backup)
+    })
+    .await?;
+    publish(&client, JOURNEY).await?;
+    Ok((server, first.id))
 }
 
 fn sorted_files(folder: &Path) -> Result<Vec<PathBuf>> {
@@ -131,7 +135,7 @@ async fn a_restore_replays_the_log_unless_it_is_given_a_backup() -> Result<()> {
     const GROUPS: &[&str] = &["early", "late"];
     let location = Location::new()?;
     let place = location.place.as_str();
-    let (mut server, first) = location.start().await?;
+    let (mut server, first) = start_with_backup(location.setup()).await?;
     let cli = server.commands();
     add_group(&server, "early").await?;
     let second = cli.json(&["backup", "now", "--to", place]).await?;
@@ -168,11 +172,12 @@ async fn a_restore_replays_the_log_unless_it_is_given_a_backup() -> Result<()> {
 #[ignore = "slow"]
 async fn a_restore_keeps_later_definitions_and_names_the_secrets_key() -> Result<()> {
     let location = Location::new()?;
-    let (mut server, _) = location.start().await?;
+    let (mut server, _) = start_with_backup(location.setup()).await?;
     let client = server.client()?;
     let cli = server.commands();
     let key = client.create_secrets_key("test").await?;
     client.set_secret(SecretScope::Workspace, "stripe", "sk_test", "test").await?;
+    let key_id = client.rekey_secrets("test").await?.key_id;
     cli.expect_exit(0, &["endpoint", "put", "shop", "--url", "http://127.0.0.1:9/"]).await?;
     wait_until_protected(&client).await?;
     server.kill()?;
@@ -180,8 +185,7 @@ async fn a_restore_keeps_later_definitions_and_names_the_secrets_key() -> Result
     let mut restored = Server::new(Setup::default())?;
     let data = restored.data().display().to_string();
     let screen = cli.expect_exit(0, &["restore", &location.place, "--data", &data]).await?;
-    let named = screen.split_once("need the secrets key ").context("no key is named")?.1;
-    let key_id = named.split(',').next().unwrap_or_default();
+    ensure_contains(&screen, &format!("need the secrets key {key_id},"))?;
     ensure!(!screen.contains("--review-changes") && !screen.contains("set back"), "{screen}");
 
     restored.launch()?;
@@ -189,14 +193,52 @@ async fn a_restore_keeps_later_definitions_and_names_the_secrets_key() -> Result
     let cli = restored.commands();
     let status = cli.expect_exit(1, &["cluster", "status"]).await?;
     ensure!(!status.contains("--review-changes"), "{status}");
-    ensure_contains(&status, &format!("lacks the key {key_id}"))?;
+    ensure_contains(&status, "cannot use stored secrets")?;
     ensure_contains(&cli.expect_exit(0, &["endpoint", "list"]).await?, "shop")?;
 
     // Follow the advice.
     std::fs::copy(key, restored.data().join("secrets.key"))?;
     until("the node has the key", HEALTHY_TIMEOUT, async || {
         let status = cli.expect_exit(1, &["cluster", "status"]).await?;
-        Ok((!status.contains(key_id)).then_some(()))
+        Ok((!status.contains("stored secrets")).then_some(()))
     })
     .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_encrypted_log_is_restored_from_a_bucket() -> Result<()> {
+    const PLACE: &str = "s3://ours/shop";
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let endpoint = format!("http://{}", listener.local_addr()?);
+    let store = axum::Router::new().fallback(bucket::serve).with_state(bucket::Objects::default());
+    tokio::spawn(async { axum::serve(listener, store).await });
+
+    let mut restored = Server::new(Setup::default())?;
+    let key = restored.scratch().join("backup.key").display().to_string();
+    restored.commands().expect_exit(0, &["backup", "keygen", &key]).await?;
+    let variables = [
+        ("AWS_ACCESS_KEY_ID", "ann"),
+        ("AWS_SECRET_ACCESS_KEY", "secret"),
+        ("AWS_ENDPOINT_URL", endpoint.as_str()),
+        ("AWS_METADATA_ENDPOINT", endpoint.as_str()),
+        ("SOJOURN_BACKUP__KEY_FILE", key.as_str()),
+    ];
+
+    let setup = shipping_setup(PLACE);
+    let setup = variables.iter().fold(setup, |setup, (name, value)| setup.env(name, value));
+    let (mut lost, _) = start_with_backup(setup).await?;
+    add_group(&lost, "late").await?;
+    lost.kill()?;
+
+    let data = restored.data().display().to_string();
+    let mut restore = restored.cli(["--json", "restore", PLACE, "--data", &data])?;
+    restore.env_clear().envs(variables);
+    let summary = cli::json(&cli::output(restore).await?)?;
+    ensure!(summary["log"].is_object() && summary["lacks"][0].is_null(), "{summary}");
+
+    restored.launch()?;
+    restored.wait_until_listening().await?;
+    assert_eq!(present_groups(&restored, &["late"]).await?, "late");
+    Ok(())
 }

@@ -1,6 +1,6 @@
 //! Several histories can reach one location. A restore must follow only one of them.
 
-use super::{Location, add_group, present_groups, sorted_files};
+use super::{Location, add_group, present_groups, sorted_files, start_with_backup};
 use crate::support::ensure_contains;
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::process::Server;
@@ -29,7 +29,7 @@ async fn check_both_histories(location: &Location, mut server: Server, first: &s
 #[ignore = "slow"]
 async fn a_cold_copy_is_never_joined_to_the_history_that_it_replaced() -> Result<()> {
     let location = Location::new()?;
-    let (mut server, first) = location.start().await?;
+    let (mut server, first) = start_with_backup(location.setup()).await?;
     add_group(&server, "common").await?;
     server.kill()?;
     let copy = server.copy()?;
@@ -45,7 +45,7 @@ async fn a_cold_copy_is_never_joined_to_the_history_that_it_replaced() -> Result
 #[ignore = "slow"]
 async fn a_repaired_node_is_never_joined_to_the_entries_that_it_lost() -> Result<()> {
     let location = Location::new()?;
-    let (mut server, first) = location.start().await?;
+    let (mut server, first) = start_with_backup(location.setup()).await?;
     add_group(&server, "common").await?;
     add_group(&server, "abandoned").await?;
     server.kill()?;
@@ -75,7 +75,7 @@ async fn a_rehearsal_and_a_second_restore_keep_their_own_histories() -> Result<(
     const GROUPS: &[&str] = &["before", "rehearsed", "after", "restored"];
     let location = Location::new()?;
     let place = location.place.as_str();
-    let (mut production, _) = location.start().await?;
+    let (mut production, _) = start_with_backup(location.setup()).await?;
     let original = cluster_id(&production).await?;
     add_group(&production, "before").await?;
 
