@@ -20,6 +20,8 @@ from truth import DAY, OPENING, SEASON, Event, Json
 HERE = Path(__file__).parent
 PRICES_IN_CENTS = {"Lamp": 4999, "Desk, oak": 25_000, "Chair": 8950, "Bulb": 199, "Größe 7": 1250}
 PRODUCT_QUESTION = 4
+# No further order starts after this, so that every event is in the past.
+LAST_START = OPENING + 240 * DAY
 
 PAID: Json = {"activities": "shop.paid"}
 PERIOD_CONDITION = "day between getvariable('first_day') and getvariable('last_day')"
@@ -80,6 +82,9 @@ def generate_shop(chance: random.Random, people: int, most_items: int) -> Shop:
     for person in range(people):
         time = OPENING + chance.randrange(SEASON)
         for number in range(chance.choice([1, 1, 2, 3, 5])):
+            if time > LAST_START:
+                break
+
             time += chance.randrange(60, 40 * DAY)
             add(shop.visits, "web.visit", person, time, {"source": chance.choice(["ads", "search", "newsletter"])})
 

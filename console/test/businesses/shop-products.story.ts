@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { button } from "../support/canvas";
 import { expectTexts, saveScreenshot } from "../support/screens";
-import { type Business, openBusiness } from "./support/business";
+import { type Business, openBusiness, workspace } from "./support/business";
 import { HOUR } from "./support/calendar";
 import { connectShopify } from "./support/connection";
 import { fern, onDay } from "./support/shop";
@@ -17,6 +17,8 @@ const buyer = (name: string) => ({ email: `${name}@example.com`, firstName: name
 /** Ann is a returning customer, Bo a new one, and Cy leaves his checkout. Tess tests the shop. */
 async function trade(shop: Business) {
   const { user, calendar } = shop;
+  // No journey uses checkouts here, so those of new visitors would be discarded.
+  await shop.server.api.workspaces.update({ workspace, settings: { recordEverything: true }, actor: "Kim" });
   const send = await connectShopify(shop);
   const past = { number: 901, buyer: buyer("ann"), lines: [largeFern, clayPot], placedAt: onDay(shop, -3) };
   await user.link("Import past orders").click();
@@ -66,7 +68,7 @@ test("a shop sees its revenue by product, and who had bought before", { tags: ["
   expect(await user.accessibilityViolations()).toEqual([]);
 
   await dialog.getByRole("button", { name: "Funnel" }).click();
-  await choose("Add a step", "Checkout started");
+  await choose("Add a step", "checkouts.create");
   await choose("Add a step", "Purchase (each order once)");
   await choose("Split by", "Had bought before");
   await dialog.getByRole("group", { name: "Purchase, Had bought before" }).getByText("100").waitFor();

@@ -1,6 +1,8 @@
 // A broadcast's web version: what it shows, what it cannot do in a browser, and taking it down.
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { expect, onTestFinished, test } from "vitest";
-import { BroadcastState } from "../../src/api/audiences/audiences";
+import { Audiences, BroadcastState } from "../../src/api/audiences/audiences";
 import { type Business, openBusiness, workspace } from "../businesses/support/business";
 import { sharedBrowser } from "../support/browser";
 import { button, chooseOption } from "../support/canvas";
@@ -60,9 +62,9 @@ test(
     await page.getByLabel("Add a “View in browser” link").check();
     await saveScreenshot(user, "web-version-choice");
     await user.button("4. Review").click();
-    await user.sees("2 people will be contacted");
+    await user.sees("2 customers will be contacted");
     await saveScreenshot(user, "web-version-review");
-    await user.button("Send to 2 people").click();
+    await user.button("Send to 2 customers").click();
     await user.button("Resend to non-openers…").waitFor();
     await saveScreenshot(user, "web-version-broadcast");
     expect(await user.accessibilityViolations()).toEqual([]);
@@ -102,7 +104,7 @@ test(
 
 test("a web version runs no script, and has no access to the console's origin", { tags: ["slow"] }, async () => {
   const business = await openBusiness(company);
-  const { audiences } = business.server.api;
+  const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: business.server.url }));
   await addReaders(business);
   const content = { everyone: true, email: activeDocument, webVersion: true };
   await audiences.sendBroadcast({ workspace, name: "active", content, atMost: 2n, actor: "Kim" });

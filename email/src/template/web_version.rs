@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 /// Stands for a reader's own value until the page is finished. No escaping changes it.
 pub(super) const PERSONAL_VALUE_MARK: &str = "sojournpersonalvalue";
+const VIEWPORT_TAG: &str = r#"<meta name="viewport" content="width=device-width">"#;
 const LINE_STYLE: &str =
     "padding:12px 8px 0;text-align:center;font:12px/1.5 Arial,Helvetica,sans-serif;color:#6b7280";
 
@@ -109,23 +110,36 @@ fn is_public_link(href: &str) -> bool {
 /// Gives a document the title, unless it has one.
 fn with_title(mut html: String, title: &str) -> String {
     let mut position = 0;
+    let mut root_start = None;
     let mut head_start = None;
     let mut is_in_title = false;
+    let mut has_title = false;
     for token in html::tokens(&html) {
         position += token.source().len();
         match token {
-            Token::RawText(text) if is_in_title && !text.trim().is_empty() => return html.clone(),
+            Token::RawText(text) => has_title |= is_in_title && !text.trim().is_empty(),
             Token::Tag(tag) => {
                 is_in_title = tag.name == "title" && !tag.closing;
-                if tag.name == "head" && !tag.closing {
-                    head_start.get_or_insert(position);
+                match tag.name.as_str() {
+                    "html" => root_start = root_start.or(Some(position)),
+                    "head" => head_start = head_start.or(Some(position)),
+                    _ => {}
                 }
             }
-            _ => {}
+            Token::Text(_) | Token::Comment(_) => {}
         }
     }
-    if let Some(start) = head_start {
-        html.insert_str(start, &format!("<title>{}</title>", escape_html(title)));
+    if has_title {
+        return html;
+    }
+
+    let title = format!("<title>{}</title>", escape_html(title));
+    match (head_start, root_start) {
+        (Some(start), _) => html.insert_str(start, &title),
+        (None, Some(start)) => {
+            html.insert_str(start, &format!("<head>{VIEWPORT_TAG}{title}</head>"))
+        }
+        (None, None) => {}
     }
     html
 }
