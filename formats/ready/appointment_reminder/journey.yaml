@@ -57,11 +57,11 @@ stages:
       - before: vars.start
         by: 24h
         do:
-          - email: { to: "{{ customer.email }}", template: ${email.day}, required: true }
+          - email: { to: "{{ customer.email }}", template: ${email.day}, required: true, track: false }
       - before: vars.start
         by: 1h
         do:
-          - email: { to: "{{ customer.email }}", template: ${email.hour}, required: true }
+          - email: { to: "{{ customer.email }}", template: ${email.hour}, required: true, track: false }
     transitions:
 #if invitation
       - to: called_off
