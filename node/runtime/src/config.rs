@@ -148,12 +148,6 @@ impl Backup {
             let seconds = self.ship_every_seconds;
             return Err(format!("backup.ship_every_seconds is {seconds}: expected 1 to 3600"));
         }
-        if self.continuous == Some(true) && !self.is_scheduled() {
-            return Err(
-                "backup.continuous needs scheduled backups: set backup.to, and backup.every_seconds above 0"
-                    .into(),
-            );
-        }
         Ok(())
     }
 }

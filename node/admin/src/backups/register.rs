@@ -91,11 +91,12 @@ fn register_shipping(registry: &mut Registry<'_>) -> Arc<Progress> {
 
     // The node owns its notices, so a strong reference would keep it alive.
     let node = Arc::downgrade(&node);
+    let plan = registry.config.backup.clone();
     let is_trial = registry.config.is_trial;
     registry.add_notices(Box::new(move |state| {
         let status = node.upgrade().and_then(|node| node.shipping.lock().status.clone());
         let may_offer = !is_trial && Feature::ContinuousBackup.is_available_at(state.cluster.level);
-        Vec::from_iter(status.and_then(|status| protection::notice(&status, may_offer)))
+        Vec::from_iter(status.and_then(|status| protection::notice(&plan, &status, may_offer)))
     }));
     progress
 }

@@ -27,7 +27,6 @@ fn an_invalid_configuration_is_rejected_with_the_setting_at_fault() {
         ),
         ("[backups]\nto = \"a\"\n", "no section [backups]; did you mean backup?"),
         ("[backup]\nto = \"ftp://a\"\n", "backup.to"),
-        ("[backup]\ncontinuous = true\n", "backup.continuous needs scheduled backups"),
         ("[backup]\nship_every_seconds = 0\n", "expected 1 to 3600"),
         (
             "[listen]\ngrpc = \"localhost:7411\"\n",

@@ -65,11 +65,19 @@ pub(super) fn active_status(
 
 /// The notice that a status calls for. A cluster whose upgrade is unfinished cannot act on the
 /// offer yet, and `dev` and `demo` need none.
-pub(crate) fn notice(status: &ContinuousBackup, may_offer: bool) -> Option<HealthProblem> {
+pub(crate) fn notice(
+    plan: &config::Backup,
+    status: &ContinuousBackup,
+    may_offer: bool,
+) -> Option<HealthProblem> {
     match status.state() {
         State::NotEnabled if may_offer => Some(Kind::ContinuousBackupOff.notice(
             "continuous backup is off, so a restore would lose everything after the last backup",
             "set backup.continuous = true on every node to lose only seconds, or false to dismiss this",
+        )),
+        State::Unscheduled if plan.continuous == Some(true) => Some(Kind::ContinuousBackupOff.notice(
+            "backup.continuous has no effect, because no backups are scheduled",
+            "set backup.to, and a backup.every_seconds above 0",
         )),
         State::Behind => {
             let why = &status.why;
@@ -131,8 +139,18 @@ mod tests {
     }
 
     #[test]
+    fn asking_for_continuous_backup_without_a_schedule_gets_a_notice() {
+        for (continuous, has_notice) in [(Some(true), true), (None, false)] {
+            let plan = config::Backup { every_seconds: 0, ..plan(continuous) };
+            let status = inactive_status(&plan, true, 12).unwrap();
+            assert_eq!(notice(&plan, &status, true).is_some(), has_notice);
+        }
+    }
+
+    #[test]
     fn the_notice_says_up_to_when_data_is_protected_and_why() {
-        let notice_for = |status: &ContinuousBackup| notice(status, true).map(|one| one.text);
+        let notice_for =
+            |status: &ContinuousBackup| notice(&plan(None), status, true).map(|one| one.text);
         assert_eq!(notice_for(&status(10, 7_200, false)), None);
         assert_eq!(
             notice_for(&status(3_600, 7_200, false)).unwrap(),
