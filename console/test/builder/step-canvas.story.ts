@@ -144,6 +144,18 @@ test("an email's panel changes its subject, previews the latest signal and sends
   expect(user.errors).toEqual([]);
 });
 
+test("a wait for a reply is about the email before it", { tags: ["slow"] }, async () => {
+  const { user, page, panel } = await openCheckout("reply", "/edit");
+  await button(page, "Add a step after “Email Your basket”").click();
+  await page.getByRole("menuitem", { name: "Wait for a signal" }).click();
+  await field(panel, "Signal").fill("repl");
+  await page.getByRole("option", { name: /^Replied to an email/ }).click();
+
+  await stepButton(page, /until they reply to (this|the) email/).waitFor();
+  await checkScreen(user, "steps-reply");
+  expect(user.errors).toEqual([]);
+});
+
 test(
   "deleting a branch asks which path stays, and a loop sends the journey to stages",
   { tags: ["slow"] },

@@ -1,5 +1,6 @@
 // A consultancy connects Zoho CRM, Books and Desk and Calendly, onboards its new clients and reminds them of meetings.
 import { expect, test } from "vitest";
+import { saveScreenshot } from "../support/screens";
 import { type Business, openBusiness, workspace } from "./support/business";
 import { DAY, HOUR, MINUTE } from "./support/calendar";
 import { type Booking, inviteeEvent } from "./support/calendly";
@@ -180,5 +181,6 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   expect(await revenueOnPage(business, "onboarding")).toMatch(expectedRevenue);
   await user.open(`/w/${workspace}/customers?email=${jon.email}`);
   await user.page.getByText(/^Replied: “Re: Welcome aboard/).waitFor();
+  await saveScreenshot(user, "customer-with-reply");
   expect(user.errors).toEqual([]);
 });

@@ -9,6 +9,7 @@ import { button, chooseOption, fillField, field } from "../support/canvas";
 import { startRelay } from "../support/relay";
 import { startProductionServer } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
+import { publish, send } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -72,4 +73,44 @@ test("a relay for broadcasts is added, tested with its saved password and remove
   await button(dialog, "Remove relay").click();
   await user.sees("Keep newsletters apart from receipts");
   expect(user.errors).toEqual([]);
+});
+
+test("the wrong encryption is explained by the test, and while emails fail", { tags: ["slow"] }, async () => {
+  const folder = mkdtempSync(join(tmpdir(), "sojourn-relays-"));
+  const relay = await startRelay("news", "violet kettle");
+  const server = await startProductionServer(folder, {}, "--bootstrap", "--shards", "2");
+  onTestFinished(async () => {
+    await server.stop();
+    relay.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const user = await User.create(await sharedBrowser(), server.page);
+  const { page } = user;
+  const advice = `port ${relay.port} does not start with TLS: set the encryption to STARTTLS`;
+
+  await user.open("/");
+  await user.navigateTo("Settings");
+  await user.link("Email sending").click();
+  await enterLocalAddress(page, relay.port);
+  await field(page, "Encryption").selectOption("implicit");
+  await page.getByPlaceholder("Acme <hello@example.com>").fill("hello@example.com");
+  await fillField(page, "Send a test to", "kim@example.com");
+  await button(page, "Send test email").click();
+  await page.getByText(advice).scrollIntoViewIfNeeded();
+  await checkAccessibility(user, "relay-test-advice");
+  await button(page, "Save settings").click();
+  await user.sees("Settings saved");
+
+  const { api } = server;
+  const email = `{ to: "{{ customer.email }}", subject: Hi, text: Hi }`;
+  const stages = `[{ stage: sent, enter: [{ email: ${email} }], end: neutral }]`;
+  await publish(api, `journey: hello\nentry: [{ on: shop.joined }]\nstages: ${stages}`, "Ada", "default");
+  await send(api, [{ who: "ann@example.com", type: "shop.joined" }], "default");
+
+  await page.getByText("The email provider is failing.").scrollIntoViewIfNeeded();
+  await page.getByText(advice).first().waitFor();
+  await checkAccessibility(user, "relay-failing");
+  await user.open("/w/default");
+  await page.getByText(advice).first().scrollIntoViewIfNeeded();
+  await checkAccessibility(user, "relay-failing-home");
 });

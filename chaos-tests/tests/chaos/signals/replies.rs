@@ -101,7 +101,7 @@ async fn a_reply_moves_its_journey_once_and_its_text_is_kept_nowhere() -> Result
     }
     ensure!(stage_of(&shop, "ann").await? == "replied");
     let listed = ["customer", "messages", "id=ann", "--only", "replied"];
-    ensure!(shop.server.commands().json(&listed).await?[0]["reply_subject"] == "Yes, please");
+    ensure!(shop.server.commands().json(&listed).await?["reply_subject"] == "Yes, please");
 
     let shown = shop.run(&["--json", "hook", "show", "postmark_replies"]).await?;
     ensure!(!shown.contains(RESET_TOKEN) && !shop.server.stderr().contains(RESET_TOKEN));

@@ -1,4 +1,5 @@
 // Answers a business's emails through Postmark's inbound webhook.
+import { saveScreenshot } from "../../support/screens";
 import type { Business } from "./business";
 import { connect, copy, post } from "./connection";
 import { expectPlainWords } from "./plain-words";
@@ -6,6 +7,7 @@ import { expectPlainWords } from "./plain-words";
 export async function connectPostmarkReplies({ user, inbox }: Business) {
   await connect(user, "Postmark replies");
   await expectPlainWords(user);
+  await saveScreenshot(user, "connect-replies");
   const url = await copy(user, "the webhook URL");
 
   /** Replies to the latest email to this address. */
