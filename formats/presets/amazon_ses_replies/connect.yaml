@@ -1,3 +1,4 @@
+title: Amazon SES
 steps:
   - >-
     Add an MX record that points a subdomain, such as replies.example.com, at the inbound endpoint of your SES region.

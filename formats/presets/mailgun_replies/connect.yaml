@@ -1,3 +1,4 @@
+title: Mailgun
 steps:
   - >-
     Give one of your Mailgun domains its MX records, so that it can receive email.

@@ -1,3 +1,4 @@
+title: Postmark
 steps:
   - >-
     In Postmark, open your server’s inbound stream and then Settings. Enter this URL as the inbound webhook, and copy the inbound

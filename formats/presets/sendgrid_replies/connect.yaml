@@ -1,3 +1,4 @@
+title: SendGrid
 steps:
   - >-
     Add an MX record that points a subdomain, such as replies.example.com, at mx.sendgrid.net.

@@ -15,8 +15,7 @@ const BUILT_IN_GUIDES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/gui
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Guide {
-    /// The application's name, from `preset.yaml`.
-    #[serde(skip)]
+    /// The application's name. It defaults to the title in `preset.yaml`.
     pub title: String,
     /// What to do in the application.
     pub steps: Vec<String>,
@@ -93,7 +92,7 @@ fn read(preset: &str, text: &str) -> Result<Guide, String> {
     let (_, files) = found.ok_or("there is no such preset")?;
     let manifest: Manifest = parse("preset.yaml", &files.preset)?;
     let guide: Guide = parse("connect.yaml", text)?;
-    Ok(Guide { title: manifest.title, ..guide })
+    Ok(if guide.title.is_empty() { Guide { title: manifest.title, ..guide } } else { guide })
 }
 
 #[cfg(test)]

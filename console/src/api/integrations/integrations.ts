@@ -1,4 +1,6 @@
 // Integrations: applications that are connected from presets.
+import type { Checklist } from "../generated/sojourn/v1/integrations_pb";
+
 export {
   type Checklist,
   type ChecklistArrival,
@@ -11,3 +13,7 @@ export {
   type Preset,
   type PresetSignal,
 } from "../generated/sojourn/v1/integrations_pb";
+
+/** Whether a checklist sets up an email provider's replies, which have no events to choose from. */
+export const isForReplies = ({ events }: Pick<Checklist, "events">) =>
+  events.some(({ type }) => type === "email.replied");

@@ -1,7 +1,6 @@
 // Where the cluster's email goes, and whether it is getting there.
 import { Link } from "../../routing";
 import { Panel, MutedText, Tag, Time } from "../../components";
-import { InlineCode } from "../../components/inline-code";
 import { formatNumber } from "../../format/numbers";
 import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useApiQuery, useRead } from "../../api";
 import { summariseRelay, type RelaySummary } from "../../api/messaging/relay";
@@ -54,11 +53,6 @@ function RelayStatus({ relay: { urls, sent, bounced, waiting, failure } }: { rel
         </Tag>
       )}
       <code>{urls.join(", ")}</code>
-      {failure && (
-        <span>
-          <InlineCode>{failure.error}</InlineCode>
-        </span>
-      )}
       {waiting > 0n && (
         <span>
           <b>{formatNumber(waiting)}</b> due to be sent

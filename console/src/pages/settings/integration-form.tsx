@@ -7,6 +7,7 @@ import {
   IntegrationParts,
   Integrations,
   type Preset,
+  isForReplies,
 } from "../../api/integrations/integrations";
 import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
 import { useSession } from "../../api/access/session";
@@ -193,7 +194,9 @@ export function PutIntegrationDialog({
         <p>
           {subscribes
             ? checklist?.steps.join(" ")
-            : `Next, you get a URL to paste into ${preset.title}, and the list of events to send to it.`}
+            : checklist && isForReplies(checklist)
+              ? `Next, you get a URL to paste into ${checklist.title}, and the steps that send replies to it.`
+              : `Next, you get a URL to paste into ${preset.title}, and the list of events to send to it.`}
         </p>
       )}
       {who.fields}

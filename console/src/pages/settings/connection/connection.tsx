@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 import { callWrite, refreshAll, useRead } from "../../../api";
 import { useCan } from "../../../api/access/can";
-import { type Checklist, type Integration, Integrations } from "../../../api/integrations/integrations";
+import { type Checklist, type Integration, Integrations, isForReplies } from "../../../api/integrations/integrations";
 import { type Secret, useSecrets } from "../../../api/integrations/secrets";
 import {
   Button,
@@ -109,7 +109,11 @@ function NextSteps({ checklist, hasOrders }: { checklist: Checklist; hasOrders: 
     <div className={style.next}>
       <Panel title="Switch on journeys">
         <div className={style.stack}>
-          <p>Ready journeys use {title}’s events and your brand, so there is little left to decide.</p>
+          <p>
+            {isForReplies(checklist)
+              ? "In the builder, choose “Replied to an email” to wait for a reply or to stop on one. The ready onboarding can stop on a reply too."
+              : `Ready journeys use ${title}’s events and your brand, so there is little left to decide.`}
+          </p>
           {ownReminders.map((reminder) => (
             <Notice key={reminder} tone="warn">
               {reminder}

@@ -1,7 +1,12 @@
 // The events to subscribe to, which of them have arrived, and who the first was about.
 import { Customers, parseIdentifier, useRead } from "../../../api";
 import { customerName } from "../../../api/customers/customer-name";
-import type { Checklist, ChecklistArrival, ChecklistEvent } from "../../../api/integrations/integrations";
+import {
+  type Checklist,
+  type ChecklistArrival,
+  type ChecklistEvent,
+  isForReplies,
+} from "../../../api/integrations/integrations";
 import { type Column, CopyableCommand, MutedText, Notice, Panel, Table, Tag, Time } from "../../../components";
 import { Link } from "../../../routing";
 import style from "./connection.module.css";
@@ -38,7 +43,7 @@ function Arrival({ workspace, arrival }: { workspace: string; arrival: Checklist
 export function EventsPanel({ workspace, name, checklist }: { workspace: string; name: string; checklist: Checklist }) {
   const { title, events, arrival, refusal, writeKey, subscribes } = checklist;
   const isWaiting = !arrival && !refusal && events.every(({ lastSeen }) => lastSeen === undefined);
-  const hasToSubscribe = events.length > 0 && !writeKey && !subscribes;
+  const hasToSubscribe = events.length > 0 && !writeKey && !subscribes && !isForReplies(checklist);
   return (
     <Panel
       title={hasToSubscribe ? `Events to subscribe to in ${title}` : "Events"}

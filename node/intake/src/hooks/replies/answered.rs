@@ -179,9 +179,8 @@ mod tests {
     /// 2026-03-10, at midnight in UTC.
     const NOW: i64 = 20_522 * DAY;
 
-    /// The place of the email that a reply with these headers answers: `unknown` if the signal names
-    /// none, and `ignored` if there is no signal.
-    fn answered_place(headers: &str) -> String {
+    /// The data of the signal that a reply with these headers raises, if it raises one.
+    fn signal_data(headers: &str, has_private_data: bool) -> Option<serde_json::Value> {
         let key = Identifier::new("id", "ann").unwrap();
         let emails = [
             ("old", 100, "Your trial", ""),
@@ -201,16 +200,36 @@ mod tests {
             };
             (event, key.clone())
         });
-        let candidates =
-            Candidates { sent: sent.into(), customers: vec![key], ..Candidates::default() };
+        let candidates = Candidates {
+            sent: sent.into(),
+            customers: vec![key],
+            has_waiting_email: false,
+            has_private_data,
+        };
 
         let body = format!("From: {ANN}\n{headers}\n\nHello").into_bytes();
         let read = InboundFormat::Mime.read(Request { body, ..Request::default() }).unwrap();
-        let Ok(signal) = candidates.to_signal(&read.email.unwrap(), ANN, NOW) else {
-            return "ignored".to_owned();
-        };
-        let data: serde_json::Value = serde_json::from_slice(&signal.data).unwrap();
+        let signal = candidates.to_signal(&read.email.unwrap(), ANN, NOW).ok()?;
+        Some(serde_json::from_slice(&signal.data).unwrap())
+    }
+
+    /// The place of the answered email: `unknown` if the signal names none, and `ignored` if there is
+    /// no signal.
+    fn answered_place(headers: &str) -> String {
+        let Some(data) = signal_data(headers, false) else { return "ignored".to_owned() };
         data["place"].as_str().unwrap_or("unknown").to_owned()
+    }
+
+    #[test]
+    fn a_changed_subject_is_withheld_after_private_data() {
+        for (subject, has_private_data, expected) in [
+            ("Re: Welcome", true, "Re: Welcome"),
+            ("Re: Welcome, but 481516 fails", true, WITHHELD),
+            ("Re: Welcome, but 481516 fails", false, "Re: Welcome, but 481516 fails"),
+        ] {
+            let data = signal_data(&format!("Subject: {subject}"), has_private_data).unwrap();
+            assert_eq!(data["subject"], expected);
+        }
     }
 
     #[test]
