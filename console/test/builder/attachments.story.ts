@@ -17,7 +17,7 @@ test("an email gets an attachment, a copy and an invitation", { tags: ["slow"] }
   const { user, page, panel, addBlock, publish } = await blankCanvas(workspace);
   await fillField(panel, "Name", "Workshop");
   await fillField(panel, "Signal", "workshop.booked");
-  await addBlock("Send email");
+  await addBlock("Email");
   await startPlainEmail(panel, "Your workshop");
   await fillField(panel, "Message", "See you there.");
 

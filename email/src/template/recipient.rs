@@ -65,7 +65,7 @@ impl<'a> Recipient<'a> {
     }
 
     /// Whether unsubscribing would stop emails like this one.
-    pub(super) fn can_unsubscribe(&self) -> bool {
+    pub fn can_unsubscribe(&self) -> bool {
         !self.is_required && !self.is_staff
     }
 

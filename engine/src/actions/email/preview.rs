@@ -86,7 +86,7 @@ pub fn render(
 
     let mut warnings = distinct(content.warnings().into_iter().chain(source.warnings()));
     warnings.extend(saved.and_then(|saved| outdated_syntax_warning(saved)).map(str::to_owned));
-    warnings.extend(delivery_warning(relay, &content));
+    warnings.extend(delivery_warning(relay, &content, to.can_unsubscribe()));
 
     let public_url = relay.and_then(Relay::public_url);
     let header = AddressHeaders {
@@ -250,12 +250,17 @@ fn address_of(customer: &Customer) -> Option<String> {
 
 /// Warns if the message could not be delivered, or if its reader would have no easy way to
 /// unsubscribe.
-fn delivery_warning(relay: Option<&Relay>, content: &RenderedContent) -> Option<String> {
+fn delivery_warning(
+    relay: Option<&Relay>,
+    content: &RenderedContent,
+    needs_link: bool,
+) -> Option<String> {
     let has_link = content.html.as_deref().is_some_and(has_unsubscribe_link);
     let warning = match (relay.map(Relay::public_url), has_link) {
         (None, _) => {
             "this message would be skipped: the server has no relay; set up sending in the console, or set `email.relay`"
         }
+        (Some(_), false) if !needs_link => return None,
         (Some(None), false) => {
             "readers cannot unsubscribe: set a public URL in the sending settings or `listen.public_url`, and add a link such as [Unsubscribe](unsubscribe:)"
         }

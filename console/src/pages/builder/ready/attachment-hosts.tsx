@@ -15,7 +15,7 @@ export function AttachmentHostsNote({ hosts, mayAllow }: { hosts: readonly strin
   if (hosts.length === 0) return null;
   const names = hosts.join(" and ");
   return mayAllow ? (
-    <MutedText>This also lets your workspace fetch attachments from {names}.</MutedText>
+    <MutedText>Switching it on or editing it lets this workspace fetch attachments from {names}.</MutedText>
   ) : (
     <Notice tone="warn">
       Before you switch it on, ask an administrator to add {names} to the attachment hosts in the workspace’s settings.
