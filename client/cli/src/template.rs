@@ -118,6 +118,7 @@ impl RenderArgs {
             company: None,
             use_examples: self.examples,
             journey_text: String::new(),
+            web_version_link: false,
         })
     }
 }

@@ -63,6 +63,7 @@ test(
     await saveScreenshot(user, "web-version-choice");
     await user.button("4. Review").click();
     await user.sees("2 customers will be contacted");
+    await page.frameLocator("iframe").getByText("View in browser").waitFor();
     await saveScreenshot(user, "web-version-review");
     await user.button("Send to 2 customers").click();
     await user.button("Resend to non-openers…").waitFor();

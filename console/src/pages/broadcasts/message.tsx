@@ -228,7 +228,7 @@ async function findSampleRecipient(workspace: string, content: BroadcastChoices,
 
 /** The email as one of the members would get it, or else a sample customer. */
 export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
-  const { audience, tag, topic, template, email } = content;
+  const { audience, tag, topic, template, email, webVersion } = content;
   const subject = content.subjectTest?.subjects[0] ?? content.subject;
   const sample = useApiQuery(
     ["broadcast sample", workspace, audience, tag, topic],
@@ -242,7 +242,10 @@ export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">
   return (
     <Panel title="Preview" beside={isKnown && <MutedText>For {customer?.value ?? "a sample customer"}</MutedText>}>
       {isKnown && (
-        <EmailReview request={{ workspace, name: template, text: email, customer }} subject={subject || undefined} />
+        <EmailReview
+          request={{ workspace, name: template, text: email, customer, webVersionLink: webVersion }}
+          subject={subject || undefined}
+        />
       )}
     </Panel>
   );

@@ -50,8 +50,28 @@ pub fn render(
     templates: &Library,
     name: &str,
     text: Option<&str>,
+    to: Recipient<'_>,
+    with: BTreeMap<String, Value>,
+) -> v1::PreviewTemplateResponse {
+    render_with_options(relay, templates, name, text, to, with, Options::default())
+}
+
+/// What a broadcast adds to its email.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// Whether to show the link to a web version, which also needs a public URL.
+    pub web_version_link: bool,
+}
+
+/// As [`render`], with what a broadcast adds.
+pub fn render_with_options(
+    relay: Option<&Relay>,
+    templates: &Library,
+    name: &str,
+    text: Option<&str>,
     mut to: Recipient<'_>,
     with: BTreeMap<String, Value>,
+    options: Options,
 ) -> v1::PreviewTemplateResponse {
     // A preview shows the first round of a repeat or reminder, unless `with` names another.
     let round = with.get(ROUND_VARIABLE).and_then(|round| round.to_text().parse().ok());
@@ -102,11 +122,16 @@ pub fn render(
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
     let error = content.check_no_missing_values().and(pictures).err().unwrap_or_default();
     let missing = content.missing.clone();
+    let language = content.language.clone();
 
-    let email = match finish_email(content, header, None, budget) {
+    let mut email = match finish_email(content, header, None, budget) {
         Ok(email) => email,
         Err(error) => return error_response(error),
     };
+    if let Some(base) = public_url.filter(|_| options.web_version_link) {
+        let url = format!("{base}{}", super::links::web_version::PREVIEW_PATH);
+        sojourn_email::template::web_version::add_link(&mut email, &url, &language);
+    }
     unfinished.extend(content_warnings(&[&email.from, &email.subject, &email.preheader], ""));
     v1::PreviewTemplateResponse {
         error,

@@ -267,7 +267,9 @@ pub(super) async fn preview(
 
     let starts_at = record.starts_at;
     let time_zone = record.time_zone.clone();
-    let sample = Box::pin(email::render_sample(api.api.clone(), record.clone())).await?;
+    let (sample, web_version_warning) =
+        Box::pin(email::render_sample(api.api.clone(), record.clone())).await?;
+    warnings.extend(web_version_warning);
     let (reach, estimate) = count_or_estimate_reach(api, call, wanted).await?;
     let finish = match &reach {
         Some(reach) => expected_finish(api, call, (&*state, &record), reach, entry_rate).await?,

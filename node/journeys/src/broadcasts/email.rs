@@ -99,16 +99,20 @@ pub(super) fn subject_override_warning(
         .then(|| format!("the email has {languages} languages, and all of them get this subject"))
 }
 
-/// A broadcast's email in its default language, for a customer without attributes.
+/// A broadcast's email in its default language, for a customer without attributes, and a warning if
+/// it cannot have the web version that it asks for.
 pub(super) async fn render_sample(
     api: Arc<ApiContext>,
     record: CatalogBroadcast,
-) -> Result<v1::PreviewTemplateResponse, Status> {
+) -> Result<(v1::PreviewTemplateResponse, Option<String>), Status> {
     let library = api.actions.templates(&record.workspace).with_broadcast_email(&record);
     run_blocking_read(move || {
-        let mut sample = render_variant_sample(&api, &library, &record, &template_name(&record));
-        super::web_version::add_to_sample(&api, &library, &record, &mut sample);
-        Ok(sample)
+        let problem = super::web_version::review_warning(&api, &library, &record);
+        let web_version_link = super::web_version::is_wanted(&record) && problem.is_none();
+        let options = preview::Options { web_version_link };
+        let sample =
+            render_variant_sample(&api, &library, &record, &template_name(&record), options);
+        Ok((sample, problem))
     })
     .await
 }
@@ -125,6 +129,7 @@ fn render_variant_sample(
     library: &Library,
     record: &CatalogBroadcast,
     variant: &str,
+    options: preview::Options,
 ) -> v1::PreviewTemplateResponse {
     let space = &record.workspace;
     let base = workspace_settings(api, space);
@@ -134,7 +139,15 @@ fn render_variant_sample(
     let execution = blank_execution(&customer, now);
     let to = Recipient::new(&customer, &execution, &base, now);
     let relay = api.actions.relay_for(space);
-    let mut sample = preview::render(relay.as_deref(), library, variant, None, to, BTreeMap::new());
+    let mut sample = preview::render_with_options(
+        relay.as_deref(),
+        library,
+        variant,
+        None,
+        to,
+        BTreeMap::new(),
+        options,
+    );
 
     let subject = main_subject(record);
     if let Some(email) = sample.email.as_mut().filter(|_| !subject.is_empty()) {
@@ -179,7 +192,13 @@ pub(super) async fn with_new_email_copy_if_changed(
         let since = clock::wall().0;
         let is_own = record.content.iter().any(|content| !content.email.is_empty());
         for variant in library.with_variants(&template) {
-            let sample = render_variant_sample(&api, &library, &record, &variant.name);
+            let sample = render_variant_sample(
+                &api,
+                &library,
+                &record,
+                &variant.name,
+                preview::Options::default(),
+            );
             let copy = BroadcastEmailCopy {
                 since,
                 language: split_name(&variant.name).1.unwrap_or_default().to_owned(),

@@ -26,7 +26,7 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Status;
 
-fn is_wanted(record: &CatalogBroadcast) -> bool {
+pub(super) fn is_wanted(record: &CatalogBroadcast) -> bool {
     record.content.as_ref().is_some_and(|content| content.web_version)
 }
 
@@ -101,28 +101,21 @@ pub(super) async fn with_current_pages(
     run_blocking_read(render).await.ok()
 }
 
-/// Adds the link to a review's sample, or else a warning that says why emails would not have it.
-pub(super) fn add_to_sample(
+/// Says why the emails would lack the web version that the broadcast asks for.
+pub(super) fn review_warning(
     api: &ApiContext,
     library: &Library,
     record: &CatalogBroadcast,
-    sample: &mut v1::PreviewTemplateResponse,
-) {
-    let Some(email) = sample.email.as_mut().filter(|_| is_wanted(record)) else { return };
-    let why = match (public_url(api, &record.workspace), render_pages(api, library, record)) {
-        (Some(base), Ok(pages)) => {
-            let url = format!("{base}{}", links::web_version::PREVIEW_PATH);
-            let language = pages.first().map_or("", |page| page.language.as_str());
-            web_version::add_link(email, &url, language);
-            return;
-        }
-        (None, _) => {
-            "it needs a public URL: set one in the sending settings, or `listen.public_url`"
-                .to_owned()
-        }
-        (_, Err(why)) => why,
+) -> Option<String> {
+    if !is_wanted(record) {
+        return None;
+    }
+    let why = match public_url(api, &record.workspace) {
+        Some(_) => render_pages(api, library, record).err()?,
+        None => "it needs a public URL: set one in the sending settings, or `listen.public_url`"
+            .to_owned(),
     };
-    sample.warnings.push(format!("the email would have no web version, because {why}"));
+    Some(format!("the email would have no web version, because {why}"))
 }
 
 pub(super) async fn set_online(

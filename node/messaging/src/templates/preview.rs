@@ -50,6 +50,7 @@ struct Preview {
     attributes: BTreeMap<String, Value>,
     vars: BTreeMap<String, Value>,
     journey: JourneyChoice,
+    options: preview::Options,
 }
 
 /// Renders the preview that a request asks for.
@@ -95,6 +96,7 @@ pub(super) async fn render(
         attributes,
         vars: parse_json_object("vars", &request.vars)?,
         journey: JourneyChoice::from_request(request),
+        options: preview::Options { web_version_link: request.web_version_link },
     });
 
     let Some(target) = parse_recipient(space, request)? else {
@@ -274,8 +276,15 @@ impl Preview {
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();
         let vars = self.vars.clone();
-        let mut rendered =
-            preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
+        let mut rendered = preview::render_with_options(
+            relay.as_deref(),
+            &self.templates,
+            &self.name,
+            text,
+            to,
+            vars,
+            self.options,
+        );
 
         rendered.warnings.extend(self.unseen_name_warnings(&rendered.template, senders));
         // Sample attributes must not let someone who cannot view customers look up an address in
