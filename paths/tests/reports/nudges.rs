@@ -147,6 +147,14 @@ fn the_limit_of_30_days_counts_the_emails_of_all_nudges_and_not_entries() {
 }
 
 #[test]
+fn a_nudge_does_not_email_the_holdout_of_another() {
+    let path = [("view", 0), ("cart", DAY)];
+    let from_first = emails_on_path(&nudges(&["view"]), 20, &path);
+    assert!(from_first.contains(&0));
+    assert_eq!(emails_on_path(&nudges(&["view", "cart"]), 20, &path), from_first);
+}
+
+#[test]
 fn going_back_starts_a_new_attempt_only_after_the_deadline() {
     let cart = nudges(&["cart"]);
     assert_eq!(most_emails(&cart, &[("cart", 0), ("address", 1), ("cart", 6 * DAY)]), 0);

@@ -236,6 +236,9 @@ impl<'a> NudgeWriter<'a> {
 
     /// Both groups have until the journey's deadline to convert. Leaving `nudged` withdraws an email
     /// that is still waiting to be sent.
+    ///
+    /// The holdout counts as nudged too. Otherwise the next step's nudge would email only them, and
+    /// the experiment would compare one email with another.
     fn experiment_stages(&self) -> Vec<String> {
         let holdout = Nudge::HOLDOUT_PERCENT;
         let recipient = r#"to: "{{ customer.email }}""#;
@@ -243,6 +246,9 @@ impl<'a> NudgeWriter<'a> {
 
         let mut lines = vec![
             stage_header_lines(SPLIT_STAGE, "Email or holdout"),
+            format!(
+                "    enter: [{{ signal: {{ type: {NUDGE_SENT} }} }}] # every nudge checks for this"
+            ),
             "    split:\n      name: nudge\n      groups:".to_owned(),
             format!("        - {{ group: email, share: {}, to: nudged }}", 100 - holdout),
             format!(
@@ -250,7 +256,6 @@ impl<'a> NudgeWriter<'a> {
             ),
             stage_header_lines("nudged", "Send the nudge"),
             format!("    enter:\n      - email: {{ {recipient}, {content}, only_in_stage: true }}"),
-            format!("      - signal: {{ type: {NUDGE_SENT} }} # every nudge checks for this"),
         ];
         let without_goal = self.goals.is_empty().then_some("converted");
         lines.extend(self.goal_and_continuation_transitions(without_goal.or(Some("watching"))));
