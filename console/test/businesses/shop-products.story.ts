@@ -1,12 +1,13 @@
-// A Shopify shop asks which products earn the most, over its imported orders and its new ones.
+// Connected shops ask which products earn the most. The Shopify shop has imported orders as well as new ones.
 import { expect, test } from "vitest";
 import { button } from "../support/canvas";
 import { expectTexts, saveScreenshot } from "../support/screens";
 import { type Business, openBusiness, workspace } from "./support/business";
 import { HOUR } from "./support/calendar";
-import { connectShopify } from "./support/connection";
+import { connectSegment, connectShopify, connectWooCommerce } from "./support/connection";
 import { fern, onDay } from "./support/shop";
 import { checkoutBody, type Line, orderBody, ordersExport } from "./support/shopify";
+import { wooOrderBody } from "./support/woocommerce";
 
 const largeFern: Line = ["Boston fern", "Large", 2, 12.5];
 const smallFern: Line = ["Boston fern", "Small", 1, 7];
@@ -75,4 +76,55 @@ test("a shop sees its revenue by product, and who had bought before", { tags: ["
   await dialog.getByRole("group", { name: "Purchase, Had not bought before" }).getByText("50").waitFor();
   await saveScreenshot(user, "shop-bought-before");
   expect(user.errors).toEqual([]);
+});
+
+async function expectRevenueByProduct({ user }: Business, expected: string[]) {
+  await user.open(`/w/${workspace}/analytics`);
+  await user.button("Which products bring the most revenue?").click();
+  await expectTexts(user.page.getByRole("dialog").locator("dl > div"), expected);
+  expect(user.errors).toEqual([]);
+}
+
+test("a WooCommerce shop's products count paid orders, each once", { tags: ["slow"] }, async () => {
+  const shop = await openBusiness(fern);
+  await shop.server.api.workspaces.update({ workspace, settings: { recordEverything: true }, actor: "Kim" });
+  const send = await connectWooCommerce(shop);
+  const now = shop.calendar.now();
+  const order = (id: number, product: string, total: number) => ({
+    ...buyer(`u${id}`),
+    id,
+    customerId: id,
+    product,
+    total,
+    createdAt: now,
+  });
+
+  await send("order.created", wooOrderBody(order(1, "Fern", 99), "pending", now));
+  for (const paid of [order(2, "Fern", 12.5), order(3, "Fern", 25), order(4, "Pot", 19.5)]) {
+    await send("order.created", wooOrderBody({ ...paid, paidAt: now }, "processing", now));
+    await send("order.updated", wooOrderBody({ ...paid, paidAt: now, completedAt: now }, "completed", now));
+  }
+
+  await expectRevenueByProduct(shop, ["Fern €37.50", "Pot €19.50"]);
+});
+
+test("the products of Segment's orders earn their price times their quantity", { tags: ["slow"] }, async () => {
+  const shop = await openBusiness(fern);
+  await shop.server.api.workspaces.update({ workspace, settings: { recordEverything: true }, actor: "Kim" });
+  const send = await connectSegment(shop);
+  const orders = [
+    {
+      order_id: "1",
+      total: 28,
+      products: [
+        { name: "Fern", price: 19 },
+        { name: "Pot", price: 3, quantity: 2 },
+      ],
+    },
+    { order_id: "2", total: 41, products: [{ name: "Fern", price: 19, quantity: 2 }] },
+  ];
+  for (const order of orders)
+    await send({ type: "track", userId: "ann", event: "Order Completed", properties: { ...order, currency: "EUR" } });
+
+  await expectRevenueByProduct(shop, ["Fern €57.00", "Pot €6.00"]);
 });
