@@ -4,7 +4,8 @@ mod histories;
 mod total_loss;
 
 use super::bucket;
-use crate::support::{customer, ensure_contains, now, publish, send, signal};
+use crate::privacy::erasure::erase;
+use crate::support::{customer, disk_search, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::cli;
@@ -240,5 +241,28 @@ async fn an_encrypted_log_is_restored_from_a_bucket() -> Result<()> {
     restored.launch()?;
     restored.wait_until_listening().await?;
     assert_eq!(present_groups(&restored, &["late"]).await?, "late");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_customer_who_was_erased_between_backups_is_in_no_restored_file() -> Result<()> {
+    let location = Location::new()?;
+    let (mut server, _) = start_with_backup(location.setup()).await?;
+    let client = server.client()?;
+    for name in ["quillfeather", "marrowgate"] {
+        send(&client, signal("l.tick", &customer(name), "1")).await?;
+    }
+    wait_until_protected(&client).await?;
+    erase(&server.commands(), "id=quillfeather").await?;
+    wait_until_protected(&client).await?;
+    server.kill()?;
+
+    let data = server.scratch().join("new");
+    let restore = ["restore", &location.place, "--data", &data.display().to_string()];
+    server.commands().expect_exit(0, &restore).await?;
+    let erased = disk_search::search(&data, &["quillfeather"], &[])?.places;
+    let kept = disk_search::search(&data, &["marrowgate"], &[])?.places;
+    ensure!(erased.is_empty() && !kept.is_empty(), "erased: {erased:?}, kept: {kept:?}");
     Ok(())
 }
