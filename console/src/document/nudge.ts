@@ -4,7 +4,7 @@ import { isMap, listOf, valueAt } from "./values";
 
 /** The name of a nudge's experiment. */
 export const NUDGE_SPLIT = "nudge";
-/** The signal with which a nudge records its email, so that no other nudge sends one for a while. */
+/** The signal with which a nudge records its email or holdout, so that no nudge sends another for a while. */
 export const NUDGE_SENT_SIGNAL = "path_finder.nudge.sent";
 export const NUDGE_EMAIL_INTERVAL_DAYS = 30;
 

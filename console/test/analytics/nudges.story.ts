@@ -66,7 +66,7 @@ test("a nudge reaches those who went back, and its page leads with revenue", { t
   const user = await openShop(workspace);
   await user.click(user.button("Nudge these customers").first());
   await user.sees("A replay would email about 32 customers");
-  await user.sees("40 customers have stopped there now");
+  await user.sees("you can add the 40 customers who had already stopped");
   expect(await user.page.getByLabel("Revenue of the goal").inputValue()).toBe("total");
   await picture(user, "nudge-dialog");
   await user.click(user.button("Open journey"));

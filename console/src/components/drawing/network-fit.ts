@@ -22,18 +22,32 @@ async function largestFittingShape(shapes: readonly NetworkShape[], pane: PaneSi
   return shapes[low];
 }
 
-/** The number of cards in the largest shape that fits. During a search, `settled` is false and the last number stays. */
+async function findFit(shapes: readonly NetworkShape[], pane: PaneSize, signal: AbortSignal) {
+  const shape = await largestFittingShape(shapes, pane, signal);
+  const [first] = shapes;
+  const layout = first && (await layOutNetwork(first, signal));
+  if (!shape || !first || !layout) return undefined;
+
+  const { height } = packNetwork({ shape: first, layout }, pane.width - 2 * MARGIN_PIXELS);
+  return { size: shape.nodes.length, neededHeight: Math.ceil(height) + 2 * MARGIN_PIXELS };
+}
+
+/**
+ * The number of cards in the largest shape that fits, and the height of the pane that the first shape needs.
+ * During a search, `settled` is false and the last results stay.
+ */
 export function useFittingSize(shapes: readonly NetworkShape[], pane: PaneSize | undefined) {
   const key = pane && shapes.length > 0 ? `${pane.width} ${pane.height} ${shapes.at(-1)?.key}` : undefined;
-  const [found, setFound] = useState<{ key: string; size: number }>();
-  const search = useEffectEvent(async (signal: AbortSignal) => pane && largestFittingShape(shapes, pane, signal));
+  const [found, setFound] = useState<{ key: string; size: number; neededHeight: number }>();
+  const search = useEffectEvent(async (signal: AbortSignal) => pane && findFit(shapes, pane, signal));
   useEffect(() => {
     if (key === undefined) return undefined;
     const control = new AbortController();
-    void search(control.signal).then((shape) => {
-      if (shape && !control.signal.aborted) setFound({ key, size: shape.nodes.length });
+    void search(control.signal).then((fit) => {
+      if (fit && !control.signal.aborted) setFound({ key, ...fit });
     });
     return () => control.abort();
   }, [key]);
-  return { size: found?.size, settled: shapes.length === 0 || (found !== undefined && found.key === key) };
+  const settled = shapes.length === 0 || (found !== undefined && found.key === key);
+  return { size: found?.size, neededHeight: found?.neededHeight ?? 0, settled };
 }

@@ -1,6 +1,6 @@
 // Leads a nudge's page with its result, and offers to update an outdated nudge.
 import { Link, useCan } from "../../routing";
-import { buttonClass, MutedText, Notice, Panel } from "../../components";
+import { MutedText, Notice, Panel } from "../../components";
 import { clusterFeatureLevel } from "../../api/access/session";
 import type { ExperimentGroup, ExperimentMetric, ExperimentPeriod } from "../../api/analytics/experiments";
 import { useSignalTitles } from "../../api/signals/signal-titles";
@@ -26,20 +26,21 @@ const GroupRate = ({ title, group: { goals, customers } }: { title: string; grou
 function Revenue({ metric: { title, currency, groups } }: { metric: ExperimentMetric }) {
   const emailed = groups.find(({ group }) => group === EMAIL_GROUP);
   if (!emailed) return null;
-  const { total, customers, difference } = emailed;
+  const { total, mean = 0, customers, difference } = emailed;
+  const meanHeldOut = groups.find(({ group }) => group !== EMAIL_GROUP)?.mean ?? 0;
   const money = (amount: number) => formatMoney({ amount, currency });
   return (
     <>
       <Figure
         title={title.replace(/^Goal revenue/, "Revenue")}
         value={money(total)}
-        note="from those who were nudged"
+        note={`${money(mean)} per nudged customer, against ${money(meanHeldOut)}`}
       />
-      {difference && (
+      {difference?.significant && (
         <Figure
           title="Added by the nudge"
           value={money(difference.estimate * Number(customers))}
-          note={difference.significant ? "estimated from the holdout" : "could still be chance"}
+          note="estimated from the holdout"
         />
       )}
     </>
@@ -66,6 +67,7 @@ function NudgeResult({ workspace, journey }: { workspace: string; journey: strin
   const heldOut = period?.groups.find(({ baseline }) => baseline);
   if (!period || !emailed || !heldOut) return null;
 
+  const revenue = period.metrics.filter(({ title }) => title.startsWith("Goal revenue"));
   const failure = period.metricsError || full.error?.title;
   return (
     <Panel title="Result">
@@ -76,13 +78,15 @@ function NudgeResult({ workspace, journey }: { workspace: string; journey: strin
           <dl className={style.figures}>
             <GroupRate title="Nudged" group={emailed} />
             <GroupRate title="Held out" group={heldOut} />
-            {period.metrics
-              .filter(({ title }) => title.startsWith("Goal revenue"))
-              .map((metric) => (
-                <Revenue key={metric.title} metric={metric} />
-              ))}
-            {period.signalGoal?.amount === "" && (
-              <Figure title="Revenue" value="–" note="choose the goal’s amount in the journey’s settings" />
+            {revenue.map((metric) => (
+              <Revenue key={metric.title} metric={metric} />
+            ))}
+            {revenue.length === 0 && period.signalGoal && (
+              <Figure
+                title="Revenue"
+                value="–"
+                note={period.signalGoal.amount ? "none yet" : "choose the goal’s amount in the journey’s settings"}
+              />
             )}
           </dl>
           <Verdict period={period} emailed={emailed} />
@@ -103,13 +107,9 @@ function UpdateOffer({ workspace, journey }: { workspace: string; journey: Journ
   const map = { at: step && titles.of(step), goal: goal && titles.of(goal), nudge: journey.name };
   return (
     <Notice tone="warn">
-      <p>
-        This nudge misses customers who go back to an earlier step, or who were in an uploaded file. Its new form
-        reaches them, and measures revenue. Nothing changes until you publish it.
-      </p>
-      <Link to={{ page: "paths", ...map }} className={buttonClass({ small: true })}>
-        Update the nudge…
-      </Link>
+      This nudge misses customers who go back to an earlier step, or who were in an uploaded file. Its new form reaches
+      them, and measures revenue. Nothing changes until you publish it.{" "}
+      <Link to={{ page: "paths", ...map }}>Update the nudge…</Link>
     </Notice>
   );
 }

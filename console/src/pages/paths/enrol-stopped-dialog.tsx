@@ -54,8 +54,9 @@ export default function EnrolStoppedDialog({ journeys, ...props }: EnrolStoppedD
         }
       </ReadResult>
       <p className={style.note}>
-        This leaves out anyone who is in the journey, or was nudged in the last {NUDGE_EMAIL_INTERVAL_DAYS} days. To
-        leave out old drop-offs, filter the map by date. If your events come from files, import the latest first.
+        This leaves out anyone who is in the journey, or was nudged or held out in the last {NUDGE_EMAIL_INTERVAL_DAYS}{" "}
+        days. To leave out old drop-offs, filter the map by date. If your events come from files, import the latest
+        first.
       </p>
     </ConfirmDialog>
   );

@@ -142,7 +142,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
           ) : (
             <FullHeightContainer
               className={style.map}
-              minHeight={essentialSteps * HEIGHT_PIXELS.step + HEIGHT_PIXELS.footer}
+              minHeight={Math.max(essentialSteps * HEIGHT_PIXELS.step, fit.neededHeight) + HEIGHT_PIXELS.footer}
             >
               <NetworkDiagram
                 label="Activities, and what follows them"

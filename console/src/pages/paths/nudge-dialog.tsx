@@ -2,7 +2,7 @@
 import { navigate, useCan } from "../../routing";
 import { rememberNudgeOrigin } from "../../routing/nudge-origin";
 import { ConfirmDialog, Notice, ReadResult } from "../../components";
-import { callWrite, Journeys, useRead } from "../../api";
+import { callWrite, type GetJourneyResponse, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
 import type { NudgeSummary } from "../../api/generated/sojourn/v1/paths_pb";
 import { Templates } from "../../api/messaging/templates";
@@ -39,8 +39,7 @@ function Reach({ nudge, ...props }: SummaryProps) {
       </p>
       {read.data && (
         <p>
-          <b>{pluralise(read.data.length, "customer has", "customers have")}</b> stopped there now, and can be added
-          once you publish.
+          Once you publish, you can add the <b>{pluralise(read.data.length, "customer")}</b> who had already stopped.
         </p>
       )}
     </Notice>
@@ -73,9 +72,12 @@ const Plan = ({ nudge, names, step, goal }: SummaryProps) => (
   </ol>
 );
 
-/** Saves the text as the draft of a published journey, unless that already has one. */
-async function openAsNextVersion(workspace: string, journey: string, text: string) {
-  const request = { workspace, journey, text, expectedRevision: 0n, actor: currentUserName() };
+/** Saves the generated text as the draft of a published nudge, unless that already has one. */
+async function openAsNextVersion(workspace: string, published: GetJourneyResponse, generated: string) {
+  const { journey: info, version: baseVersion, values, tests } = published;
+  const journey = info?.name ?? "";
+  const text = asNextVersion(generated, JSON.parse(values) as Value);
+  const request = { workspace, journey, text, tests, baseVersion, expectedRevision: 0n, actor: currentUserName() };
   if (!(await callWrite(Journeys.method.putDraft, request)).saved)
     throw new OperationError(clientSideError("The nudge already has a draft", "Publish or discard it first."));
   navigate({ page: "builder", workspace, name: journey });
@@ -104,12 +106,11 @@ export default function NudgeDialog(props: NudgeDialogProps) {
       TEMPLATE_PLACEHOLDER,
       firstUnusedId(journey, takenNames),
     );
-  const nextVersion = (journey: string) =>
-    asNextVersion(textForId(journey), JSON.parse(published.data?.values ?? "null") as Value);
   const open = async () => {
-    const journey = isUpdate
-      ? await openAsNextVersion(workspace, outdated, nextVersion(outdated))
-      : await openGeneratedJourney(workspace, title, textForId, EMAIL_STAGE);
+    const journey =
+      isUpdate && published.data
+        ? await openAsNextVersion(workspace, published.data, textForId(outdated))
+        : await openGeneratedJourney(workspace, title, textForId, EMAIL_STAGE);
     rememberNudgeOrigin(workspace, journey, { ...place, nudge: undefined });
   };
 

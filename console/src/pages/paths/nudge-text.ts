@@ -27,9 +27,10 @@ export const withManualEntry = (text: string, signal: string) =>
 export function asNextVersion(generated: string, published: Value): string {
   const stages = listOf(valueAt(parse(generated) as Value, ["stages"]));
   const emailStage = stages.findIndex((stage) => valueAt(stage, ["stage"]) === EMAIL_STAGE);
+  const email = nudgeEmailOf(published);
   const kept = [
     ...KEPT_KEYS.map((key) => [[key], valueAt(published, [key])] as const),
-    [["stages", emailStage, "enter", 0, "email"], nudgeEmailOf(published)] as const,
+    [["stages", emailStage, "enter", 0, "email"], email && { only_in_stage: true, ...email }] as const,
   ];
 
   let text = generated;

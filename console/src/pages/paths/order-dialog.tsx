@@ -129,13 +129,13 @@ export default function OrderDialog({ place, ranked, names, change, progress, cl
     >
       <p>
         A customer is lost at the furthest of these steps that they reach, and only a further step ends a nudge.{" "}
-        {sourceNotes[source]}
+        {!edited && sourceNotes[source]}
       </p>
       <StepList steps={steps} progress={progress} names={names} set={setEdited} />
       {others.length > 0 && (
         <SelectField
           label="Add a step"
-          hint="Steps outside the order are no progress."
+          hint="Other steps do not count as progress."
           value=""
           onChange={({ target }) => setEdited([...steps, target.value])}
         >

@@ -74,7 +74,7 @@ export function MapDetailSliders({ ranked: { activities, log }, shown, inFlow, c
         most={most}
         set={(value) => change({ points, arrows: value })}
       />
-      {all > 0 && (
+      {all > 0 && (covered > 0 || !partial) && (
         <p>
           {listed < all && partial && "At least "}
           <b>{formatPercent(partial ? covered : all, all)}</b> of{" "}

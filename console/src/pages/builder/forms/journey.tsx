@@ -1,6 +1,5 @@
 // The form of the journey as a whole.
 import { type Path, renameKey } from "../../../document";
-import { clusterFeatureLevel } from "../../../api/access/session";
 import { LIVE_ENTRIES_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { firstUnusedId } from "../../../document/ids";
 import { useDeveloperMode } from "../../../components";
@@ -43,7 +42,7 @@ import { KeptFieldProblems, VariableSourceFields } from "./variable-fields";
 import { DurationField } from "./wait";
 
 function EntryTriggersSection() {
-  const { journey, value, act } = useForm();
+  const { journey, value, known, act } = useForm();
   const isSignal = (path: Path) => ruleKindOf(value, path) === "on";
   const stages = useStageOptions();
   return (
@@ -73,7 +72,7 @@ function EntryTriggersSection() {
             {isSignal(path) && (
               <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
             )}
-            {isSignal(path) && clusterFeatureLevel() >= LIVE_ENTRIES_FEATURE_LEVEL && (
+            {isSignal(path) && known.featureLevel >= LIVE_ENTRIES_FEATURE_LEVEL && (
               <CheckboxField path={[...path, "history"]} label="Also start from imported history" fallback />
             )}
           </AdvancedFields>
