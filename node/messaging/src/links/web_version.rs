@@ -62,7 +62,7 @@ pub(super) async fn show(
 
 /// The name of a page's language in links. Only the default page's language can be unknown.
 fn language_name(page: &BroadcastWebPage) -> &str {
-    if page.language.is_empty() { "default" } else { &page.language }
+    if page.language.is_empty() { "original" } else { &page.language }
 }
 
 /// The page in the first of the `wanted` languages that there is one for, or else the default.
@@ -71,7 +71,10 @@ fn choose_page<'a>(
     wanted: &[String],
 ) -> Option<&'a BroadcastWebPage> {
     let primary = |tag: &str| tag.split('-').next().unwrap_or_default().to_ascii_lowercase();
-    let best = wanted.iter().find_map(|tag| {
+    // A default in an unknown language may be in the first choice, so a second choice is no better.
+    let is_default_known = !pages.first()?.language.is_empty();
+    let choices = if is_default_known { wanted.len() } else { 1 };
+    let best = wanted.iter().take(choices).find_map(|tag| {
         let exact = pages.iter().find(|page| language_name(page).eq_ignore_ascii_case(tag));
         exact.or_else(|| pages.iter().find(|page| primary(language_name(page)) == primary(tag)))
     });
@@ -89,4 +92,26 @@ fn add_language_links(html: &mut String, pages: &[BroadcastWebPage]) {
 pub(super) async fn explain_preview() -> Response {
     let body = "<p>Once the broadcast is being sent, this link shows its email as a web page.</p>";
     notice_page(StatusCode::OK, "This was a preview", body)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_choice_beats_the_default_only_if_the_defaults_language_is_known() {
+        let choose = |default: &str, wanted: &[&str]| {
+            let pages = [default, "de"].map(|language| BroadcastWebPage {
+                language: language.to_owned(),
+                ..Default::default()
+            });
+            let wanted = Vec::from_iter(wanted.iter().copied().map(str::to_owned));
+            choose_page(&pages, &wanted).map(|page| language_name(page).to_owned())
+        };
+
+        assert_eq!(choose("", &["de-AT", "en"]).as_deref(), Some("de"));
+        assert_eq!(choose("", &["en", "de"]).as_deref(), Some("original"));
+        assert_eq!(choose("", &["original", "de"]).as_deref(), Some("original"));
+        assert_eq!(choose("en", &["fr", "de"]).as_deref(), Some("de"));
+    }
 }
