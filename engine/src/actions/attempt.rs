@@ -193,9 +193,9 @@ pub trait ActionRunner: ClusterServices {
         SendStatus::Wanted
     }
 
-    /// Whether a limit has been reached since an attempt was queued, so that [`Self::screen`] would
-    /// pause it. The attempt is then called off, which records nothing.
-    fn must_wait(&self, _attempt: &Attempt) -> bool {
+    /// Whether a journey is a broadcast whose daily limit has been reached, so that
+    /// [`Self::screen`] pauses its emails.
+    fn is_at_limit(&self, _workspace: &str, _journey: &str) -> bool {
         false
     }
 
@@ -327,8 +327,8 @@ impl ActionRunner for ActionContext {
         }
     }
 
-    fn must_wait(&self, attempt: &Attempt) -> bool {
-        self.is_at_broadcast_limit(&attempt.customer.workspace, &attempt.key.journey)
+    fn is_at_limit(&self, workspace: &str, journey: &str) -> bool {
+        self.is_at_broadcast_limit(workspace, journey)
     }
 
     fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {

@@ -9,6 +9,7 @@ mod attempts;
 mod blocked;
 mod catalog;
 mod examine;
+mod held;
 mod lag;
 mod linking;
 mod order;
@@ -118,6 +119,7 @@ struct Scheduler {
     /// `None`.
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
     blocked: blocked::BlockedCustomers,
+    held: held::HeldEmails,
     /// Background tasks that complete merges and unlinks, and forward or resubmit results.
     /// `running_link_jobs` prevents duplicate merge and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
@@ -183,6 +185,7 @@ pub async fn run(
         postponed: HashSet::default(),
         attempts: JoinSet::new(),
         blocked,
+        held: held::HeldEmails::default(),
         link_jobs: JoinSet::new(),
         running_link_jobs: HashSet::default(),
         claims: VecDeque::new(),
@@ -323,7 +326,7 @@ impl Scheduler {
 
     fn time_until_next_due(&mut self) -> Duration {
         let first = self.due.first().map(|(due, _)| due);
-        let first = [first, self.board.next_expiry()];
+        let first = [first, self.board.next_expiry(), self.held.next_recheck()];
         let recheck = (!self.parked.is_empty())
             .then(|| self.context.env.clock.now().plus(TRANSIENT_RETRY_DELAY));
         let Some(due) = first.into_iter().chain([recheck]).flatten().min() else {
@@ -349,6 +352,7 @@ impl Scheduler {
         }
 
         self.unpark(now);
+        self.release_held_emails(now);
         self.reclaim_expired_leases(now);
         let mut budget = MAX_CUSTOMERS_PER_PASS;
         self.refill_attempt_queues(now, &mut budget);

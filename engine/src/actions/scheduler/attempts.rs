@@ -143,7 +143,9 @@ impl Scheduler {
             context.outlet.queue(action.clone());
         }
         self.attempts.spawn(async move {
-            if runner.must_wait(&attempt) {
+            // The limit may have been reached while the attempt was queued. Calling the attempt off
+            // records nothing.
+            if runner.is_at_limit(&attempt.customer.workspace, &attempt.key.journey) {
                 return (attempt, None);
             }
             let made = AssertUnwindSafe(runner.make_attempt(&attempt, place)).catch_unwind();

@@ -7,6 +7,7 @@ use crate::request::{CustomerInput, CustomerKey, ExecutionKey};
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::state::Lookup;
 use sojourn_journey::customers::audience::{AudienceKey, parse_notice_type};
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::{message::SendStatus, screen};
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::customers::waiting::{can_release, is_catching_up};
@@ -18,7 +19,7 @@ use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or
 /// deleted during the hold.
-const PAUSED_RECHECK_INTERVAL: Span = Span::from_seconds(60);
+pub(super) const PAUSED_RECHECK_INTERVAL: Span = Span::from_seconds(60);
 /// After a restore, how long an overdue timer waits for a notice that the customer has joined or
 /// left an audience. The wait counts from the latest of the notice's due time, the end of the hold
 /// and the start of this leadership.
@@ -257,6 +258,9 @@ impl Scheduler {
                         .filter_map(|o| screen::message_order_deadline(o, Some(resumed)))
                         .filter(|end| *end > now)
                         .for_each(&mut later);
+                }
+                (SendStatus::Paused(why), _) if broadcast_of_journey(&ours.1.journey).is_some() => {
+                    self.held.hold(&ours.0, (&execution.journey, why), view.position, now);
                 }
                 (SendStatus::Paused(_), _) => later(now.plus(PAUSED_RECHECK_INTERVAL)),
                 (SendStatus::Withdrawn(reason), _) => {
