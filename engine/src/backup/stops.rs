@@ -13,6 +13,7 @@ mod restrictions;
 pub use definitions::carry_over_undecided_definitions;
 
 use crate::catalog::broadcasts::email::{copy_sent_email_from_earlier_record, without_sent_email};
+use crate::catalog::broadcasts::subject_test;
 use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::{CatalogParts, CatalogState};
@@ -245,13 +246,16 @@ fn upsert_broadcast(
     // Keep the backup's batch number and drop the later counts, because the restored shards know
     // nothing of later progress.
     let batch = known.map_or(0, |place| all[place].batch);
+    let backed_up_test = known.and_then(|place| all[place].subject_test.clone());
     if let Some(place) = known {
         copy_sent_email_from_earlier_record(&mut later, all.remove(place));
     }
+    subject_test::rewind_to_backup(&mut later, backed_up_test.as_ref());
     all.push(CatalogBroadcast {
         batch,
         listed: None,
         entries: None,
+        nearly_sent: false,
         reasons: Vec::new(),
         note: note.to_owned(),
         needs_attention: later.ended_at.is_none() && later.batch > 0,

@@ -73,6 +73,27 @@ fn no_broadcast_resumes_automatically_after_a_restore() {
 }
 
 #[test]
+fn a_restore_keeps_a_subject_tests_winner_but_not_a_wait_that_began_after_the_backup() {
+    let waiting = v1::SubjectTestResult { ends_at: Some(5), ..Default::default() };
+    let decided = v1::SubjectTestResult { winner: Some(1), ..waiting.clone() };
+    let record = |test: Option<&v1::SubjectTestResult>| CatalogBroadcast {
+        batch: 7,
+        subject_test: test.cloned(),
+        ..Default::default()
+    };
+    for (backed_up, later, expected) in [
+        (None, &waiting, None),
+        (Some(&waiting), &waiting, Some(&waiting)),
+        (None, &decided, Some(&decided)),
+        (Some(&waiting), &decided, Some(&decided)),
+    ] {
+        let mut all = vec![record(backed_up)];
+        upsert_broadcast(&mut all, record(Some(later)));
+        assert_eq!(all[0].subject_test.as_ref(), expected, "{backed_up:?}, then {later:?}");
+    }
+}
+
+#[test]
 fn a_restore_keeps_a_broadcasts_email_that_was_discarded_after_the_backup() {
     let email = "Subject: Sale".to_owned();
     let content = Some(v1::BroadcastContent { email, ..Default::default() });

@@ -76,10 +76,26 @@ pub fn with_winner(broadcast: &CatalogBroadcast, result: SubjectTestResult) -> C
     let mut new = broadcast.clone();
     new.progress_at = result.picked_at;
     new.subject_test = Some(result);
+    show_winner_in_sent_emails(&mut new);
+    new
+}
 
-    let subject = main_subject(&new).to_owned();
-    for email in new.sent_emails.iter_mut().filter_map(|copy| copy.email.as_mut()) {
+/// Adapts a record that is newer than a backup to the restored shards. A winner stays. A wait that
+/// started after the backup starts again, because the test that it was waiting for has been lost.
+pub(crate) fn rewind_to_backup(
+    later: &mut CatalogBroadcast,
+    backed_up: Option<&SubjectTestResult>,
+) {
+    if winner(later).is_some() {
+        show_winner_in_sent_emails(later);
+    } else {
+        later.subject_test = backed_up.cloned();
+    }
+}
+
+fn show_winner_in_sent_emails(broadcast: &mut CatalogBroadcast) {
+    let subject = main_subject(broadcast).to_owned();
+    for email in broadcast.sent_emails.iter_mut().filter_map(|copy| copy.email.as_mut()) {
         email.subject.clone_from(&subject);
     }
-    new
 }
