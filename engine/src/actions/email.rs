@@ -214,7 +214,7 @@ pub(super) async fn run(
                 SmtpFault::RecipientBusy
                 | SmtpFault::Throttled
                 | SmtpFault::Relay
-                | SmtpFault::RelayDown => broadcast::retry(attempt, &relay, refusal.fault, error),
+                | SmtpFault::RelayDown => broadcast::retry(attempt, &relay, &refusal, error),
             }
         }
     }

@@ -120,6 +120,23 @@ pub(crate) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
     }
 }
 
+/// Whether a refusal may be about the amount of email, so that waiting could end it.
+pub(crate) fn mentions_quota(reply: &str) -> bool {
+    let reply = reply.to_lowercase();
+    let phrases = [
+        "5.4.5",
+        "quota",
+        "limit",
+        "exceed",
+        "too many",
+        "daily",
+        "per day",
+        "credit",
+        "allowance",
+    ];
+    phrases.iter().any(|phrase| reply.contains(phrase))
+}
+
 /// The subject and detail of the enhanced status code. It normally comes first, but qmail appends
 /// it as `(#5.1.1)`.
 fn enhanced_status(text: &str) -> Option<(u16, u16)> {
@@ -180,7 +197,20 @@ pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
 mod tests {
     use super::SmtpFault::*;
     use super::SmtpStep::*;
-    use super::classify;
+    use super::{classify, mentions_quota};
+
+    #[test]
+    fn a_quota_is_told_from_a_policy() {
+        for (reply, expected) in [
+            ("550 5.4.5 Daily user sending limit exceeded", true),
+            ("554 5.2.0 SubmissionQuotaExceededException", true),
+            ("451 Maximum credits exceeded", true),
+            ("554 5.7.1 Recipient address rejected: Access denied", false),
+            ("554 Message rejected: Email address is not verified", false),
+        ] {
+            assert_eq!(mentions_quota(reply), expected, "{reply}");
+        }
+    }
 
     #[test]
     fn only_a_refusal_of_the_recipient_is_a_bounce() {

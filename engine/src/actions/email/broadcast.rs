@@ -11,7 +11,7 @@ use crate::catalog::CatalogState;
 use crate::catalog::broadcast_limits::DailyLimit;
 use crate::catalog::broadcasts::subject_test;
 use crate::clock;
-use crate::messages::smtp_reply::SmtpFault;
+use crate::messages::smtp_reply::{SmtpFault, mentions_quota};
 use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::time::{Span, Time};
@@ -114,21 +114,30 @@ pub(super) fn set_tested_subject(attempt: &Attempt, action: &mut EmailAction) {
     }
 }
 
-/// Schedules the next attempt after a temporary failure, or gives up. A broadcast's email never
-/// fails because of the relay: a provider's quota can hold it up for many days, and a broadcast that
-/// cannot send at all is paused.
+/// Schedules the next attempt after a temporary failure, or gives up. A broadcast's email does not
+/// fail because of the relay: a provider's quota can hold it up for many days, and a broadcast that
+/// cannot send at all is paused. But if the relay has accepted nearly all the other emails and names
+/// no quota, it objects to this recipient.
 pub(super) fn retry(
     attempt: &Attempt,
     relay: &Relay,
-    fault: SmtpFault,
+    refusal: &SendError,
     error: String,
 ) -> AttemptResult {
-    if record_of(attempt).is_none_or(|broadcast| broadcast.progress_at.is_none()) {
+    let Some(broadcast) = record_of(attempt).filter(|one| one.progress_at.is_some()) else {
         return retry_or_give_up(attempt, error, &relay.backoff(), Duration::ZERO);
+    };
+
+    let is_persistent = attempt.counted_attempt > MAX_COUNTED_RELAY_FAILURES;
+    let is_singled_out = broadcast.nearly_sent
+        && refusal.fault == SmtpFault::Relay
+        && !mentions_quota(&refusal.text);
+    if is_persistent && is_singled_out && matches!(refusal.code, Some(500..)) {
+        return AttemptResult::Failed { error };
     }
 
     let backoff = Backoff::new(MAX_ATTEMPTS, FIRST_DELAY_MS, MAX_RETRY_DELAY_MS);
-    if fault != SmtpFault::RecipientBusy && attempt.counted_attempt > MAX_COUNTED_RELAY_FAILURES {
+    if is_persistent && !is_singled_out && refusal.fault != SmtpFault::RecipientBusy {
         defer_during_outage(attempt, error, &backoff, Duration::ZERO, Duration::ZERO)
     } else {
         retry_or_give_up(attempt, error, &backoff, Duration::ZERO)

@@ -94,16 +94,21 @@ async fn next_update(
         return Some(Update::Step(step));
     }
 
-    // Waiting for the daily limit is progress, for as long as it lasts.
+    let progress_count = progress.counts.sent + progress.counts.failed;
+    let nearly_sent = broadcast.entries.is_some() && progress.is_nearly_sent();
     let with_progress_at = |at: Time| {
-        let progress_count = progress.counts.sent + progress.counts.failed;
-        let new = CatalogBroadcast { progress_at: Some(at.0), progress_count, ..broadcast.clone() };
-        Update::Replace(Box::new(new))
+        Update::Replace(Box::new(CatalogBroadcast {
+            progress_at: Some(at.0),
+            progress_count,
+            nearly_sent,
+            ..broadcast.clone()
+        }))
     };
     let Some(recorded) = broadcast.progress_at.map(Time) else {
         return api.catalog.level().has(Feature::LongBroadcasts).then(|| with_progress_at(now));
     };
     let next_record = recorded.plus(PROGRESS_INTERVAL);
+    // Waiting for the daily limit is progress, for as long as it lasts.
     let limit_ends = limit.and_then(|limit| limit.last_full_until());
     if let Some(end) = limit_ends.filter(|end| *end > next_record) {
         return Some(with_progress_at(end));
@@ -115,7 +120,8 @@ async fn next_update(
     if let Some(advanced) = subject_test::advance(broadcast, &tally, now) {
         return Some(Update::Replace(Box::new(advanced)));
     }
-    let has_progressed = progress.counts.sent + progress.counts.failed != broadcast.progress_count;
+    let has_progressed =
+        progress_count != broadcast.progress_count || nearly_sent != broadcast.nearly_sent;
     (has_progressed && now > next_record).then(|| with_progress_at(now))
 }
 

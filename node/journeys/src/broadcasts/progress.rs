@@ -7,6 +7,10 @@ use sojourn_journey::reports::tally::{JourneyTally, MessageTally, Tally};
 use sojourn_proto::stored::CatalogBroadcast;
 use sojourn_proto::v1;
 
+/// A broadcast is nearly sent with this many emails left, or this percentage of those sent.
+const FEW_EMAILS: u64 = 3;
+const FEW_EMAILS_PERCENT: u64 = 2;
+
 /// The counters of a broadcast's journey.
 pub(super) fn journey_tally(broadcast: &CatalogBroadcast, tally: &Tally) -> JourneyTally {
     let key = (broadcast.workspace.clone(), journey_name(&broadcast.name), 1);
@@ -24,6 +28,13 @@ pub(super) struct BroadcastProgress {
 }
 
 impl BroadcastProgress {
+    /// Whether so few emails are left that a relay which refuses them must object to their recipients.
+    pub fn is_nearly_sent(&self) -> bool {
+        let sent = self.counts.sent;
+        let few = (sent * FEW_EMAILS_PERCENT / 100).max(FEW_EMAILS.min(sent));
+        self.before_email == 0 && self.counts.waiting <= few
+    }
+
     /// `batch` is the broadcast's batch with its current results, unless it has ended.
     pub fn new(
         broadcast: &CatalogBroadcast,

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::customers::merges::signal;
 use crate::journeys::batches::words;
-use crate::support::mailing::{eventually, with_relay};
+use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -17,7 +17,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{AlertKind, BroadcastState};
 use sojourn_client::{Client, DEADLINE_MAX};
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const OVER_A_DAY: Duration = Duration::from_mins(24 * 60 + 5);
 const RECEIPT_JOURNEY: &str = r#"
@@ -62,7 +62,8 @@ async fn on_three_nodes_five_days_of_email_stay_within_the_limit_despite_a_failo
     let mut delivered = 0;
     for day in 1.. {
         // Each node fails once in the middle of a day's emails, so the catalog's owner does too.
-        if (2..=4).contains(&day) {
+        let has_failover = (2..=4).contains(&day);
+        if has_failover {
             eventually("the day has begun", || with_subject(&relay, "News").len() > delivered)
                 .await?;
             cluster.kill(day - 2)?;
@@ -83,12 +84,13 @@ async fn on_three_nodes_five_days_of_email_stay_within_the_limit_despite_a_failo
         tokio::time::sleep(Duration::from_secs(2)).await;
         let today = with_subject(&relay, "News").len() - delivered;
         ensure!(today <= LIMIT, "{today} emails on day {day}");
-        ensure!(day > 1 || today == LIMIT, "only {today} emails on the first day");
         delivered += today;
 
         if news.ended_at.is_some() || client.broadcast("news").await?.ended_at.is_some() {
             break;
         }
+        // A crash wastes the room of the emails in flight. Every other day uses all of the limit.
+        ensure!(has_failover || today == LIMIT, "only {today} emails on day {day}");
         ensure!(day < 8, "the failovers have cost more than a day each: {news:?}");
         relay.delay(Duration::from_millis(200));
         for place in 0..3 {
@@ -166,5 +168,46 @@ async fn refused_emails_use_none_of_the_limit_and_pause_the_broadcast_after_a_da
     run(&cli, 1, &format!("{again} --at-most 6 --wait")).await?;
     let limits = client.email_setup().await?.broadcast_limits;
     ensure!(limits.len() == 1 && limits[0].used == 11, "{limits:?}");
+    Ok(())
+}
+
+/// Moves the clock by an hour, and waits until the relay has been offered another email.
+async fn until_next_retry(shop: &Shop) -> Result<()> {
+    let before = shop.relay.attempted_recipients().len();
+    shop.server.faults()?.skip(Duration::from_mins(61))?;
+    until("the email is retried", WAIT_TIMEOUT, async || {
+        // A signal wakes the scheduler, which would otherwise notice the jump only seconds later.
+        let now = json!({ "seen": format!("{:?}", Instant::now()) });
+        set_attributes(&shop.client, "email=c0@example.org", now).await?;
+        let has_ended = shop.client.broadcast("news").await?.ended_at.is_some();
+        Ok((has_ended || shop.relay.attempted_recipients().len() > before).then_some(()))
+    })
+    .await?;
+    tokio::time::sleep(Duration::from_millis(200)).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn the_last_email_outlasts_a_quota_but_fails_if_the_relay_refuses_its_address() -> Result<()>
+{
+    let (shop, cli) = open_shop_with_members(setup().with_faults(), 6).await?;
+    let client = &shop.client;
+    shop.relay.refuse("c0", "550 5.4.5 daily sending quota exceeded");
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 6")).await?;
+    until_broadcast(client, "the others are sent", |_, counts| counts.sent == 5).await?;
+    for _ in 0..16 {
+        until_next_retry(&shop).await?;
+    }
+    let news = client.broadcast("news").await?;
+    ensure!(news.counts.unwrap_or_default().waiting == 1, "{news:?}");
+
+    shop.relay.accept_all();
+    shop.relay.refuse("c0", "554 5.7.1 Recipient address rejected: Access denied");
+    for _ in 0..3 {
+        until_next_retry(&shop).await?;
+    }
+    let counts = wait_until_sent(client).await?;
+    ensure!((counts.sent, counts.failed) == (5, 1), "{counts:?}");
     Ok(())
 }
