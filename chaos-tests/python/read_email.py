@@ -27,18 +27,28 @@ def describe_invitation(text: str) -> dict[str, Any]:
 
 
 def main() -> None:
-    message: Any = email.message_from_bytes(sys.stdin.buffer.read(), policy=email.policy.default)
-    calendars = [part for part in message.walk() if part.get_content_type() == "text/calendar"]
+    message: Any = email.message_from_bytes(
+        sys.stdin.buffer.read(), policy=email.policy.default
+    )
+    calendars = [
+        part for part in message.walk() if part.get_content_type() == "text/calendar"
+    ]
     files = [part for part in message.walk() if part.is_attachment()]
     summary = {
         "defects": [repr(defect) for part in message.walk() for defect in part.defects],
         "text": message.get_body(("plain",)).get_content().strip(),
         "files": [
-            [part.get_filename(), part.get_content_type(), hashlib.sha256(part.get_payload(decode=True)).hexdigest()]
+            [
+                part.get_filename(),
+                part.get_content_type(),
+                hashlib.sha256(part.get_payload(decode=True)).hexdigest(),
+            ]
             for part in files
         ],
         "invitations": [
-            describe_invitation(part.get_content()) | {"part_method": part.get_param("method")} for part in calendars
+            describe_invitation(part.get_content())
+            | {"part_method": part.get_param("method")}
+            for part in calendars
         ],
     }
     print(json.dumps(summary))

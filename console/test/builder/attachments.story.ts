@@ -42,6 +42,7 @@ test("an email gets an attachment, a copy and an invitation", { tags: ["slow"] }
   await page.getByText("Your workshop").first().click();
   await user.sees("Agenda.pdf");
   await user.sees("office@example.org");
+  expect(await page.getByText("See you there.").innerText()).toBe("See you there.");
   await page.getByText("Calendar invitation").click();
   await user.sees(/DTSTART:20310301T100000Z\s+DTEND:20310301T110000Z/);
   await saveScreenshot(user, "inbox-extras");

@@ -1,6 +1,7 @@
 //! Attachments, copies, invitations and untracked email, as the relay receives them.
 
-use crate::support::mailing::{Shop, eventually};
+use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use axum::Router;
@@ -13,7 +14,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use sojourn_chaos_tests::mail::Mail;
+use sojourn_chaos_tests::mail::{Mail, MailRelay};
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
@@ -334,4 +335,32 @@ async fn only_marketing_offers_to_unsubscribe_and_a_bad_copy_stops_nobody() -> R
     let timeline = shop.timeline("copied", "copied").await?;
     ensure_contains(&timeline, "refused the copy to gone@example.org with 550")?;
     ensure_contains(&timeline, "blocked@example.org is on the suppression list")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_copy_that_was_ignored_before_the_upgrade_is_sent_only_after_an_edit() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let server = start_on_fixture_with("0.5.0", with_relay(Setup::default(), &relay.url())).await?;
+    server.commands().expect_exit(0, &["workspace", "create", "outlet"]).await?;
+    let client = server.client()?.with_workspace("outlet");
+    let shop = Shop { server, relay, client };
+    let journey =
+        OFFER_JOURNEY.replace("text: x", "text: x, required: true, bcc: books@example.org");
+    let has_copy = || shop.relay.attempted_recipients().iter().any(|to| to == "books@example.org");
+    publish(&shop.client, &journey).await?;
+
+    until("the upgrade is finished", Duration::from_secs(60), async || {
+        let output = shop.server.commands().run(["cluster", "upgrade", "--finish"]).await?;
+        Ok(output.status.success().then_some(()))
+    })
+    .await?;
+    for (who, edit, expected) in [("ann", "", false), ("bo", "# Checked\n", true)] {
+        publish(&shop.client, &format!("{journey}{edit}")).await?;
+        shop.send_with_address("shop.offer", who).await?;
+        until_execution(&shop.client, &customer(who), "offer", "is sent", |e| e.stage == "sent")
+            .await?;
+        ensure!(has_copy() == expected, "{who}");
+    }
+    Ok(())
 }

@@ -30,7 +30,7 @@ import { splitTemplateValues } from "../signal-data/sync";
 import { useForm, useValue } from "./context";
 import { SetAttributeFields, UnsubscribeFields } from "./customer-changes";
 import { EditEmailButton, MissingFieldsButton, usePassFields } from "./edit-email";
-import { PlainMessageFields, RecipientFields, useFoldedEmailFields } from "./email-fields";
+import { PlainMessageFields, RecipientFields, TransactionalField, useFoldedEmailFields } from "./email-fields";
 import { AttachmentAndInvitationFields, CopyAndTrackingFields } from "./email-options";
 import {
   ChipsField,
@@ -88,11 +88,7 @@ function DeliveryFields({ path }: ActionBodyProps) {
         </p>
       )}
       {path.at(-1) !== "email" && <TopicField path={path} />}
-      <CheckboxField
-        path={[...path, "required"]}
-        label="Transactional"
-        hint="Sent despite unsubscribes, frequency caps and quiet hours."
-      />
+      <TransactionalField path={path} />
       <CancelOnLeavingField path={path} />
     </>
   );

@@ -5,7 +5,7 @@ import { Checkbox } from "../../../components";
 import { useCan } from "../../../routing/access";
 import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Field, PersonalisedText, TextValueField } from "./fields";
+import { CheckboxField, Field, PersonalisedText, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 
@@ -102,6 +102,26 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
         />
       )}
     </>
+  );
+}
+
+/** Unsubscribing does not stop a transactional message, so an email's plain text loses its footer. */
+export function TransactionalField({ path }: { path: Path }) {
+  const { act } = useForm();
+  const { recipient, text } = useEmailAction(path);
+  const toggle = (isRequired: boolean) => {
+    const message = isRequired ? withoutFooter(text) : withFooter(text);
+    const changesText = path.at(-1) === "email" && recipient === "customer" && message !== text;
+    const textEdits = changesText ? [setOrRemove([...path, "text"], message)] : [];
+    act(combineEdits(setOrRemove([...path, "required"], isRequired || undefined), ...textEdits));
+  };
+  return (
+    <CheckboxField
+      path={[...path, "required"]}
+      label="Transactional"
+      hint="Sent despite unsubscribes, frequency caps and quiet hours."
+      toggle={toggle}
+    />
   );
 }
 

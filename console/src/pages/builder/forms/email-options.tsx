@@ -31,7 +31,7 @@ export function CopyAndTrackingFields({ path }: { path: Path }) {
         path={[...path, "bcc"]}
         label="Bcc"
         validate={validateAddress}
-        hint="Only transactional and staff emails can have copies, and those are never tracked."
+        hint="Only transactional and staff emails can have copies. An email with copies is never tracked."
       />
       <CheckboxField
         fallback

@@ -107,14 +107,15 @@ export function DropdownField({ options, fallback = "", choose, ...field }: Drop
   );
 }
 
-/** A checkbox. The key is only written while it differs from its default. `on` is its value when ticked. */
+/** A checkbox. The key is only written while it differs from its default. `on` is its value when ticked, and `toggle` replaces that edit. */
 export function CheckboxField({
   path,
   label,
   hint,
   fallback = false,
   on = true,
-}: FieldProps & { fallback?: boolean; on?: string | true }) {
+  toggle,
+}: FieldProps & { fallback?: boolean; on?: string | true; toggle?: (isChecked: boolean) => void }) {
   const [value, setValue] = useValue(path);
   return (
     <div className={style.flag} data-path={path.join(".")}>
@@ -122,7 +123,9 @@ export function CheckboxField({
         label={label}
         hint={hint}
         checked={value === undefined ? fallback : value !== false}
-        onChange={({ target }) => setValue(target.checked === fallback ? undefined : target.checked && on)}
+        onChange={({ target: { checked } }) =>
+          toggle ? toggle(checked) : setValue(checked === fallback ? undefined : checked && on)
+        }
       />
       <ProblemMessages problems={useProblemsAt(path, true)} />
     </div>
