@@ -18,7 +18,7 @@ const OUTCOME_WORDS_BY_SCORE: [(i8, &str); 4] = [
 ];
 
 /// Words which say that the customer or the business has said no.
-const REFUSAL_WORDS: &str = "cancel* declin* refus* reject* withdr*";
+const REFUSAL_WORDS: &str = "cancel* declin* emptied refus* reject* withdr*";
 
 /// How much a step's name sounds like success, from -2 to 2.
 pub(super) fn outcome_score(step: &str) -> i8 {
