@@ -28,7 +28,12 @@ async function setDailyLimit(user: User) {
   await user.open(`/w/${workspace}/settings/sending`);
   await button(page, "Set a limit…").click();
   await fillField(page, "Emails a day", String(DAILY_LIMIT));
+  const warmUp = page.getByLabel("Raise it gradually");
+  await warmUp.check();
+  expect(await button(page, "Save limit").isDisabled()).toBe(true);
+  await fillField(page, "Highest limit", "1000");
   await checkPage(user, "newsletter-limit-dialog");
+  await warmUp.uncheck();
   await button(page, "Save limit").click();
   await user.sees("45 a day");
   await saveScreenshot(user, "newsletter-limit");
@@ -97,6 +102,10 @@ test("a shop tests two subjects, and the rest get the winner within the daily li
   await send(server.api, [{ who: leaver, type: "crm.synced", attributes: { unsubscribed: true } }], workspace);
   await user.sees("Subject 2 has the highest click rate, but the difference could be chance.");
   await checkPage(user, "newsletter-testing");
+  await button(user.page, "Pick subject 1…").click();
+  await user.sees(`the remaining recipients get “${plain}”`);
+  await checkPage(user, "newsletter-pick");
+  await user.page.keyboard.press("Escape");
   expect(inbox()).toHaveLength(tested.length);
 
   calendar.jumpBy(4.1 * HOUR);
