@@ -9,6 +9,7 @@ use super::BackupError::{self, Damaged};
 use super::archive::Archive;
 use super::consent::{GroupKey, GroupLogIndexes};
 use super::manifest::Manifest;
+use super::shipped::credible_time;
 use super::shipped::format::ShippedObject;
 use super::timestamp;
 use futures::StreamExt;
@@ -54,6 +55,8 @@ struct GroupEnd {
 /// A group's progress along its chain.
 struct Cursor<'a> {
     chain: &'a Chain,
+    /// The backup alone is complete up to this time.
+    backup_at: i64,
     /// The number of the chain's current range.
     range: usize,
     /// The entries of that range that have been read, but not applied.
@@ -221,6 +224,7 @@ impl<'a> Cursor<'a> {
         let index = chain.anchor.index;
         Cursor {
             chain,
+            backup_at,
             range: 0,
             entries: VecDeque::new(),
             end: GroupEnd { index, through: index, complete_at: backup_at },
@@ -269,15 +273,19 @@ impl<'a> Cursor<'a> {
 
         let range = &self.chain.ranges[self.range];
         self.end.through = self.end.through.max(range.through);
-        self.end.complete_at = self.end.complete_at.max(range.complete_at);
+        // Later entries with an earlier time show that the clock has been set back.
+        let has_advanced = self.end.index > start;
+        if range.complete_at > self.end.complete_at || (has_advanced && range.complete_at > 0) {
+            self.end.complete_at = range.complete_at.max(self.backup_at);
+        }
         self.waits_since = None;
         self.range += 1;
-        Ok(self.end.index > start)
+        Ok(has_advanced)
     }
 
     /// An entry that still waits was acknowledged after it was decided, and so were all later ones.
     fn final_end(&self) -> GroupEnd {
-        let complete_at = self.end.complete_at.max(self.waits_since.unwrap_or(0));
+        let complete_at = self.end.complete_at.max(self.waits_since.map_or(0, credible_time));
         GroupEnd { complete_at, ..self.end }
     }
 }
@@ -303,7 +311,7 @@ impl LogEnd {
             let Some(end) = self.groups.get_mut(&span.shard) else {
                 continue;
             };
-            if span.current_at <= end.complete_at {
+            if credible_time(span.current_at) <= end.complete_at {
                 continue;
             }
 

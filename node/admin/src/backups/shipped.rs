@@ -27,6 +27,11 @@ pub(super) fn is_misdated(backup_at: i64) -> bool {
     sojourn_engine::clock::is_future(backup_at.saturating_sub(MAX_ID_LEAD_MICROS))
 }
 
+/// A time up to which a group is said to be complete, or 0 if a wrong clock dated it in the future.
+pub(super) fn credible_time(complete_at: i64) -> i64 {
+    if sojourn_engine::clock::is_future(complete_at) { 0 } else { complete_at }
+}
+
 fn describe_group(key: GroupKey) -> String {
     key.map_or_else(|| "the catalog".to_owned(), |shard| format!("shard {shard}"))
 }

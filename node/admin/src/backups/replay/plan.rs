@@ -8,6 +8,7 @@ use super::separate_damage;
 use crate::backups::archive::Archive;
 use crate::backups::consent::GroupKey;
 use crate::backups::manifest::Manifest;
+use crate::backups::shipped::credible_time;
 use crate::backups::shipped::files::{self, ShippedFile};
 use crate::backups::shipped::format::{self, ShippedObject};
 use crate::backups::{BackupError, MAX_CONCURRENT_FILE_REQUESTS};
@@ -142,7 +143,7 @@ impl Headers {
                 continue;
             };
             let through = shipped.through;
-            let complete_at = shipped.complete_at;
+            let complete_at = credible_time(shipped.complete_at);
             let confirmed_by = file;
             let ranges = self.ranges.entry(shipped.shard).or_default();
 

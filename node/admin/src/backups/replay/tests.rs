@@ -114,6 +114,31 @@ async fn overlapping_and_misdated_objects_give_each_entry_once() {
 }
 
 #[tokio::test]
+async fn a_clock_that_was_ahead_for_a_while_does_not_move_the_restore_point() {
+    const YEAR_2200: i64 = 7_258_118_400;
+
+    // By the time of the restore, the wrong time may or may not have passed.
+    for wrong_time in [5_000, YEAR_2200] {
+        let location = Location::new();
+        location.ship(BACKUP, 1, 10, ["a1 a2", "a1"]).await;
+        location.ship(BACKUP, 1, wrong_time, ["a2 a3", "a1"]).await;
+        location.ship(BACKUP, 1, 30, ["a3 a4", "a1"]).await;
+
+        let (applied, end) = location.replay().await;
+        assert_eq!(applied, ["a2 a3 a4", ""]);
+        assert_eq!((end.complete_at(), end.gaps.len()), (30 * SECOND, 0));
+    }
+
+    // Nothing was shipped after the clock had been corrected.
+    let location = Location::new();
+    location.ship(BACKUP, 1, 10, ["a1 a2", "a1"]).await;
+    location.ship(BACKUP, 1, YEAR_2200, ["a2 a3", "a1"]).await;
+    let (applied, end) = location.replay().await;
+    assert_eq!(applied, ["a2 a3", ""]);
+    assert_eq!(end.complete_at(), 10 * SECOND);
+}
+
+#[tokio::test]
 async fn a_lost_object_ends_only_the_shards_that_need_it() {
     for why in ["missing", "header", "checksum"] {
         let location = Location::new();

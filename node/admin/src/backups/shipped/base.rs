@@ -5,6 +5,7 @@ use super::{GroupKey, files, format, is_misdated};
 use crate::backups::BackupError;
 use crate::backups::archive::Archive;
 use crate::backups::manifest::{Manifest, time_from_backup_id};
+use sojourn_engine::clock;
 use sojourn_node_runtime::config;
 use sojourn_proto::stored::LogLink;
 use std::collections::BTreeMap;
@@ -64,10 +65,12 @@ impl Base {
 
     /// Each group's last entry, according to the newest object of each node.
     pub(super) async fn tails(&self) -> Result<BTreeMap<GroupKey, Vec<LogLink>>, BackupError> {
-        let mut by_node = BTreeMap::<u64, Vec<String>>::new();
+        // Objects that a wrong clock dated in the future must not hide those written since.
+        let now = clock::wall().0;
+        let mut by_node = BTreeMap::<(u64, bool), Vec<String>>::new();
         let Manifest { cluster, id, .. } = &self.manifest;
         for file in files::list_after(&self.archive, cluster, id).await? {
-            by_node.entry(file.node).or_default().push(file.name);
+            by_node.entry((file.node, file.is_dated_after(now))).or_default().push(file.name);
         }
 
         let mut tails = BTreeMap::<GroupKey, Vec<LogLink>>::new();

@@ -21,6 +21,15 @@ pub struct ShippedFile {
     pub node: u64,
 }
 
+impl ShippedFile {
+    /// Whether its folder or its name is dated after `now`. It then sorts after objects that were
+    /// written later.
+    pub(super) fn is_dated_after(&self, now: i64) -> bool {
+        let latest = backup_id_for_time(timestamp(now));
+        self.name.rsplit('/').take(2).any(|dated| dated > latest.as_str())
+    }
+}
+
 /// A name for a new object of entries that follow the mark of the backup of time `backup_at`.
 pub fn new_name(cluster: &str, backup_at: i64, node: u64, now: i64) -> String {
     let backup = backup_id_for_time(timestamp(backup_at));
@@ -117,6 +126,19 @@ mod tests {
 
     fn ids(text: &str) -> Vec<String> {
         text.split_whitespace().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn an_object_is_dated_by_its_folder_and_by_its_name() {
+        const NOW: i64 = 1_800_000_000_000_000;
+        const LATER: i64 = NOW + 1_000_000;
+        let is_ahead = |backup_at, written_at| {
+            ShippedFile { name: new_name("c", backup_at, 1, written_at), node: 1 }
+                .is_dated_after(NOW)
+        };
+        assert!(!is_ahead(NOW, NOW));
+        assert!(is_ahead(LATER, NOW));
+        assert!(is_ahead(NOW, LATER));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use super::protection::{self, Observed};
 use super::replica::Replica;
-use super::{GroupKey, describe_group};
+use super::{GroupKey, credible_time, describe_group};
 use parking_lot::Mutex;
 use sojourn_engine::clock;
 use sojourn_node_runtime::config;
@@ -196,7 +196,7 @@ impl Progress {
         let keys = (0..u32::from(self.node.shards.count())).map(Some).chain([None]);
         let complete_at = |key| known.groups.get(&key).map_or(0, |report| report.complete_at);
         let (shipped_up_to, slowest) =
-            keys.map(|key| (complete_at(key), key)).min().unwrap_or_default();
+            keys.map(|key| (credible_time(complete_at(key)), key)).min().unwrap_or_default();
         let protected_up_to = match &known.base {
             BaseState::Found { at, .. } => shipped_up_to.max(*at),
             BaseState::Unknown => shipped_up_to,
