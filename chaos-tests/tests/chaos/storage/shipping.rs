@@ -2,17 +2,18 @@
 
 use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::load::{check_acknowledged_applied_once, start_load, wait_for_more_receipts};
-use crate::support::{customer, ensure_contains, now, publish, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::records;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::mishaps::copy_folder;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::restore::restore_server;
+use sojourn_chaos_tests::restore::{restore_server, restore_server_with};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use tempfile::TempDir;
 
 /// A backup location that outlives its nodes.
@@ -50,7 +51,15 @@ impl Location {
 
     /// Restores the location, and returns those of these customers who have a signal.
     async fn restored_customers<'a>(&self, names: &[&'a str]) -> Result<Vec<&'a str>> {
-        let (server, _) = restore_server(&self.name(), Setup::default()).await?;
+        self.restored_customers_with(&[], names).await
+    }
+
+    async fn restored_customers_with<'a>(
+        &self,
+        flags: &[&str],
+        names: &[&'a str],
+    ) -> Result<Vec<&'a str>> {
+        let (server, _) = restore_server_with(&self.name(), flags, Setup::default()).await?;
         let client = server.client()?;
         let mut found = Vec::new();
         for name in names {
@@ -82,7 +91,7 @@ async fn sign_up(client: &Client, name: &str) -> Result<()> {
 
 /// Waits until everything that has been acknowledged so far is protected.
 async fn wait_until_protected(client: &Client) -> Result<()> {
-    let since = now();
+    let since = client.cluster_status().await?.at;
     until("protected up to now", HEALTHY_TIMEOUT, async || {
         let backup = client.cluster_status().await?.continuous_backup;
         Ok(backup.filter(|backup| backup.protected_up_to > since).map(drop))
@@ -195,6 +204,89 @@ async fn an_outage_is_reported_and_a_backup_closes_the_gap_that_it_leaves() -> R
     ensure!(location.backup_count()? == 2);
     let restored = location.restored_customers(&["ann", "bob", "cy", "dee"]).await?;
     ensure!(restored == ["ann", "bob", "dee"], "{restored:?}");
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn shipping_catches_up_without_a_backup_after_an_outage_of_an_hour() -> Result<()> {
+    let location = Location::new()?;
+    let mut server = start_protected(location.setup("1").many_checkpoints().with_faults()).await?;
+    let client = server.client()?;
+    sign_up(&client, "ann").await?;
+    wait_until_protected(&client).await?;
+
+    let away = location.folder.path().join("away");
+    std::fs::rename(location.path(), &away)?;
+    std::fs::write(location.path(), "a file is in the way")?;
+    let outage_began = server.faults()?.now()?;
+    let later = ["bob", "cy", "dee", "eve"];
+    for name in later {
+        sign_up(&client, name).await?;
+        server.faults()?.skip(Duration::from_mins(15))?;
+    }
+
+    let behind = until("the notice", HEALTHY_TIMEOUT, async || {
+        let status = client.cluster_status().await?;
+        let is_reported = status.problems.iter().any(|one| one.kind == "continuous_backup_behind");
+        Ok(status.continuous_backup.filter(|_| is_reported))
+    })
+    .await?;
+    ensure!(behind.protected_up_to <= outage_began, "{behind:?}");
+
+    std::fs::remove_file(location.path())?;
+    std::fs::rename(&away, location.path())?;
+    wait_until_protected(&client).await?;
+    server.kill()?;
+
+    ensure!(location.backup_count()? == 1, "{}", server.stderr());
+    ensure!(location.restored_customers(&later).await? == later);
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_log_expires_with_its_backup_before_the_date_in_an_erasure_receipt() -> Result<()> {
+    const OVER_A_DAY: Duration = Duration::from_hours(25);
+    let location = Location::new()?;
+    let setup = location.setup("1").env("SOJOURN_BACKUP__KEEP_DAYS", "2").with_faults();
+    let mut server = start_protected(setup).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    sign_up(&client, "ann").await?;
+    sign_up(&client, "bob").await?;
+    let receipt = until_receipt(&cli, &erase(&cli, "id=bob").await?, is_complete).await?;
+    let promised = receipt["backups_until"].as_str().context("the receipt's date")?;
+    let promised: jiff::Timestamp = promised.parse()?;
+    wait_until_protected(&client).await?;
+    let first_day = location.log_objects()?;
+    ensure!(!first_day.is_empty());
+
+    let first_backup = client.cluster_status().await?.last_backup;
+    server.faults()?.skip(OVER_A_DAY)?;
+    let second_backup = until("the second backup", HEALTHY_TIMEOUT, async || {
+        let last = client.cluster_status().await?.last_backup;
+        Ok(last.filter(|last| Some(last) != first_backup.as_ref()))
+    })
+    .await?;
+    sign_up(&client, "cy").await?;
+    wait_until_protected(&client).await?;
+    ensure!(first_day.iter().all(|object| object.exists()), "a kept backup has lost its log");
+
+    server.faults()?.skip(OVER_A_DAY)?;
+    until("the first day's log is deleted", HEALTHY_TIMEOUT, async || {
+        Ok(first_day.iter().all(|object| !object.exists()).then_some(()))
+    })
+    .await?;
+    ensure!(server.faults()?.now()? < promised.as_microsecond(), "{receipt}");
+    sign_up(&client, "dee").await?;
+    wait_until_protected(&client).await?;
+    server.kill()?;
+
+    let from_second = ["--at", second_backup.id.as_str(), "--replay-log"];
+    let names = ["ann", "bob", "cy", "dee"];
+    let restored = location.restored_customers_with(&from_second, &names).await?;
+    ensure!(restored == ["ann", "cy", "dee"], "{restored:?}");
     Ok(())
 }
 
