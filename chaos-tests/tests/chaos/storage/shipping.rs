@@ -2,7 +2,7 @@
 
 use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::load::{check_acknowledged_applied_once, start_load, wait_for_more_receipts};
-use crate::support::{customer, ensure_contains, publish, send, signal};
+use crate::support::{customer, ensure_contains, now, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
 use sojourn_chaos_tests::invariants::records;
@@ -287,6 +287,40 @@ async fn a_log_expires_with_its_backup_before_the_date_in_an_erasure_receipt() -
     let names = ["ann", "bob", "cy", "dee"];
     let restored = location.restored_customers_with(&from_second, &names).await?;
     ensure!(restored == ["ann", "cy", "dee"], "{restored:?}");
+    Ok(())
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_backup_from_a_wrong_clock_is_replaced_once_the_clock_is_right() -> Result<()> {
+    const DAY: i64 = 86_400_000_000;
+    let location = Location::new()?;
+    let mut server = start_protected(location.setup("1").with_faults()).await?;
+    let client = server.client()?;
+
+    server.faults()?.offset_wall_clock(2 * DAY)?;
+    until("a backup in the future", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.last_backup.filter(|last| last.at > now() + DAY))
+    })
+    .await?;
+    sign_up(&client, "ann").await?;
+    wait_until_protected(&client).await?;
+
+    server.faults()?.offset_wall_clock(0)?;
+    until("a backup at the right time", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.last_backup.filter(|last| last.at <= now()))
+    })
+    .await?;
+    sign_up(&client, "bob").await?;
+    wait_until_protected(&client).await?;
+    let backup = client.cluster_status().await?.continuous_backup.context("the status")?;
+    ensure!(backup.protected_up_to <= now(), "{backup:?}");
+    server.kill()?;
+
+    let (_, summary) = restore_server(&location.name(), Setup::default()).await?;
+    let restore_point: jiff::Timestamp = summary["at"].as_str().context("a time")?.parse()?;
+    ensure!(restore_point.as_microsecond() <= now() && summary["lacks"][0].is_null(), "{summary}");
+    ensure!(location.restored_customers(&["ann", "bob"]).await? == ["ann", "bob"]);
     Ok(())
 }
 

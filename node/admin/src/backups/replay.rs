@@ -55,7 +55,7 @@ struct GroupEnd {
 /// A group's progress along its chain.
 struct Cursor<'a> {
     chain: &'a Chain,
-    /// The backup alone is complete up to this time.
+    /// The time of the backup, which a wrong clock may have put in the future.
     backup_at: i64,
     /// The number of the chain's current range.
     range: usize,
@@ -227,7 +227,7 @@ impl<'a> Cursor<'a> {
             backup_at,
             range: 0,
             entries: VecDeque::new(),
-            end: GroupEnd { index, through: index, complete_at: backup_at },
+            end: GroupEnd { index, through: index, complete_at: credible_time(backup_at) },
             waits_since: None,
             is_cut_off: false,
         }
@@ -276,7 +276,7 @@ impl<'a> Cursor<'a> {
         // Later entries with an earlier time show that the clock has been set back.
         let has_advanced = self.end.index > start;
         if range.complete_at > self.end.complete_at || (has_advanced && range.complete_at > 0) {
-            self.end.complete_at = range.complete_at.max(self.backup_at);
+            self.end.complete_at = range.complete_at.max(credible_time(self.backup_at));
         }
         self.waits_since = None;
         self.range += 1;
@@ -286,6 +286,7 @@ impl<'a> Cursor<'a> {
     /// An entry that still waits was acknowledged after it was decided, and so were all later ones.
     fn final_end(&self) -> GroupEnd {
         let complete_at = self.end.complete_at.max(self.waits_since.map_or(0, credible_time));
+        let complete_at = if complete_at > 0 { complete_at } else { self.backup_at };
         GroupEnd { complete_at, ..self.end }
     }
 }

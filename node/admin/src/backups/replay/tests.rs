@@ -139,6 +139,16 @@ async fn a_clock_that_was_ahead_for_a_while_does_not_move_the_restore_point() {
 }
 
 #[tokio::test]
+async fn the_log_corrects_the_time_of_a_backup_that_is_dated_in_the_future() {
+    let location = Location::new();
+    location.ship(BACKUP, 1, 10, ["a1 a2", "a1"]).await;
+
+    let misdated = Manifest { at: "2200-01-01T00:00:00Z".parse().unwrap(), ..backup() };
+    let log = ShippedLog::find(&location.archive, &misdated).await.unwrap().unwrap();
+    assert_eq!(log.verify().await.unwrap().complete_at(), 10 * SECOND);
+}
+
+#[tokio::test]
 async fn a_lost_object_ends_only_the_shards_that_need_it() {
     for why in ["missing", "header", "checksum"] {
         let location = Location::new();

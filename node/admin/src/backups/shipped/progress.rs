@@ -3,7 +3,7 @@
 
 use super::protection::{self, Observed};
 use super::replica::Replica;
-use super::{GroupKey, credible_time, describe_group};
+use super::{GroupKey, credible_time, describe_group, is_misdated};
 use parking_lot::Mutex;
 use sojourn_engine::clock;
 use sojourn_node_runtime::config;
@@ -65,6 +65,9 @@ impl Known {
     fn gap(&self) -> Option<String> {
         if self.base == BaseState::Absent {
             return Some("the location has no backup of this cluster".to_owned());
+        }
+        if matches!(self.base, BaseState::Found { at, .. } if is_misdated(at)) {
+            return Some("a wrong clock has dated the newest backup in the future".to_owned());
         }
         let report = self.current_reports().find(|report| !report.gap.is_empty())?;
         Some(format!("{} has a gap, because {}", describe_group(report.shard), report.gap))
@@ -198,7 +201,7 @@ impl Progress {
         let (shipped_up_to, slowest) =
             keys.map(|key| (credible_time(complete_at(key)), key)).min().unwrap_or_default();
         let protected_up_to = match &known.base {
-            BaseState::Found { at, .. } => shipped_up_to.max(*at),
+            BaseState::Found { at, .. } => shipped_up_to.max(credible_time(*at)),
             BaseState::Unknown => shipped_up_to,
             BaseState::Absent => 0,
         };
