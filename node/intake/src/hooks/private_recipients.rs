@@ -150,8 +150,27 @@ fn private_recipient(execution: &v1::Execution) -> Option<String> {
 /// The email addresses anywhere in a text, which may be JSON inside a string of more JSON.
 fn addresses_in(text: &str) -> BTreeSet<String> {
     let is_separator = |c: char| c.is_whitespace() || "\"\\<>()[],;:".contains(c);
-    let words = text.split(is_separator).filter(|word| word.contains('@'));
+    let decoded = decode_unicode_escapes(text);
+    let words = decoded.split(is_separator).filter(|word| word.contains('@'));
     words.filter_map(|word| normalize(word).ok()).collect()
+}
+
+/// Replaces JSON's `\uXXXX`, at any depth of quoting. Some encoders write `<`, `+` and accented
+/// letters this way.
+fn decode_unicode_escapes(text: &str) -> String {
+    let mut pieces = text.split("\\u");
+    let mut decoded = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let escape = piece.split_at_checked(4).and_then(|(digits, rest)| {
+            let code = u32::from_str_radix(digits, 16).ok()?;
+            Some((char::from_u32(code)?, rest))
+        });
+        let (character, rest) = escape.unwrap_or((' ', piece));
+        decoded.truncate(decoded.trim_end_matches('\\').len());
+        decoded.push(character);
+        decoded.push_str(rest);
+    }
+    decoded
 }
 
 /// Removes whatever could quote an email from the events about these `recipients`.
@@ -205,5 +224,23 @@ fn withhold_free_text(value: &mut Json) {
             others.for_each(|(_, value)| withhold_free_text(value));
         }
         Json::Null | Json::Bool(_) | Json::Number(_) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_found_however_its_json_is_escaped() {
+        for (body, address) in [
+            (r#"{"to":"Ann <Ann@example.org>"}"#, "ann@example.org"),
+            (r#"{"to":"Ann \u003cann@example.org\u003e"}"#, "ann@example.org"),
+            (r#"{"to":"ann\u002Bshop@example.org"}"#, "ann+shop@example.org"),
+            (r#"{"Message":"{\"to\":\"o\\u0027neil@example.org\"}"}"#, "o'neil@example.org"),
+            (r#"{"to":"ann@b\u00fccher.example"}"#, "ann@xn--bcher-kva.example"),
+        ] {
+            assert_eq!(Vec::from_iter(addresses_in(body)), [address], "{body}");
+        }
     }
 }
