@@ -19,6 +19,9 @@ const PRIVATE_KEY: &str = "sealed";
 const EXPIRY_KEY: &str = "expires_in";
 /// The execution's variable with the address that gets private data. It is empty without any.
 pub const PRIVATE_RECIPIENT_VARIABLE: &str = "private_data_recipient";
+/// The execution's variable with the recipient's normalised address, which the customer need not
+/// have.
+pub const ADDRESS_VARIABLE: &str = "message_address";
 
 /// The name of the journey that sends a template.
 pub fn journey_name(template: &str) -> String {
@@ -42,6 +45,7 @@ pub fn journey_text(template: &str) -> String {
 title: {title}
 entry: [{{ on: message.requested, where: {is_own} }}]
 variables:
+  {ADDRESS_VARIABLE}: {{ type: text, from: signal.data.address }}
   {PRIVATE_RECIPIENT_VARIABLE}: {{ type: text, from: 'signal.data.sealed == "" ? "" : signal.data.to' }}
 stages:
   - stage: accepted
@@ -73,6 +77,8 @@ pub fn replace_placeholders(compiled: &mut CompiledJourney, name: &str) {
 pub struct MessageRequest {
     pub template: String,
     pub to: String,
+    /// The address in `to`, normalised.
+    pub address: String,
     /// What the template reads under `vars`.
     pub values: BTreeMap<String, Value>,
     /// Maps with `name` and `url`.
@@ -89,6 +95,7 @@ impl MessageRequest {
         let fields = [
             ("template", Value::String(self.template)),
             ("to", Value::String(self.to)),
+            ("address", Value::String(self.address)),
             ("values", Value::Map(self.values)),
             ("attachments", Value::List(self.attachments)),
             ("sealed", Value::String(self.sealed)),

@@ -5,9 +5,12 @@ use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::mock_api::Files;
 use crate::support::{customer, ensure_contains, signal};
 use anyhow::{Context, Result, ensure};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
+use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
@@ -161,6 +164,36 @@ async fn a_waiting_message_survives_a_merge_and_its_record_is_erased() -> Result
     until_receipt(&cli, &erase(&cli, "crm=7").await?, is_complete).await?;
     ensure!(shop.client.message(&first.message_id).await.is_err_and(|error| error.is_not_found()));
     ensure!(shop.client.transactional_messages(Default::default()).await?.messages.is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_providers_bounce_reaches_a_message_whose_customer_lacks_the_address() -> Result<()> {
+    let files = Files::new()?;
+    let shop = open_shop(&files).await?;
+    files.write("default/postmark", "user:password")?;
+    let connect = "integration put postmark --credential webhook_secret=postmark --json";
+    let saved: Value = shop.run(&Vec::from_iter(connect.split(' '))).await?.parse()?;
+    let url = saved["hook_url"].as_str().context("the hook's URL")?;
+    let (_, token) = url.split_once("/hooks/").context("the hook's token")?;
+    let url = format!("http://{}/hooks/{token}", shop.server.http_address());
+
+    let to_ann = deliver(&shop.client, reset("ann", "1")?.to("Ann <Ann+1@example.org>")).await?;
+    let to_bob = deliver(&shop.client, reset("bob", "1")?).await?;
+    let bounce = r#"{"RecordType": "Bounce", "Type": "HardBounce", "ID": 1,
+        "Email": "ann\u002B1@example.org", "Details": "550 5.1.1 no user for 481516"}"#;
+    let login = format!("Basic {}", STANDARD.encode("user:password"));
+    let headers = [("Content-Type", "application/json"), ("Authorization", login.as_str())];
+    http::post(&url, &headers, bounce).await?;
+
+    let bounced = until("the bounce is recorded", HEALTHY_TIMEOUT, async || {
+        let record = shop.client.message(&to_ann.execution).await?;
+        Ok(Some(record).filter(|record| record.status() == MessageStatus::Bounced))
+    })
+    .await?;
+    ensure!(bounced.reason == "550 5.1.1", "{bounced:?}");
+    ensure!(shop.client.message(&to_bob.execution).await?.status() == MessageStatus::Sent);
     Ok(())
 }
 

@@ -5,6 +5,7 @@
 //! trying by itself.
 
 mod repeated_bounces;
+mod transactional;
 
 use super::HooksService;
 use super::opt_outs::IndexedOptOut;
@@ -333,9 +334,12 @@ impl FeedbackReport {
         keys.extend(self.customer_keys());
         let mut found = self.latest_emails_of(api, workspace, keys.clone(), is_patient).await?;
         if !found.iter().any(|((sent, _), _)| self.quotes_message_id(&sent.id, &sent.provider_id)) {
-            let others = BTreeSet::from_iter(
+            let mut others = BTreeSet::from_iter(
                 find_customers_by_address(api, workspace, &self.address).await?,
             );
+            let since = self.time.saturating_sub(BOUNCE_WINDOW.0);
+            others
+                .extend(transactional::find_customers(api, workspace, &self.address, since).await?);
             found.extend(self.latest_emails_of(api, workspace, &others - &keys, is_patient).await?);
         }
 

@@ -3,6 +3,7 @@
 use crate::limits;
 use sojourn_email::address::parse_mailbox;
 use sojourn_email::template::normalise_template_name;
+use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::secrets::PrivateData;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::transactional::MessageRequest;
@@ -38,9 +39,11 @@ pub(super) fn validate(
         return Err(invalid_field("data", why));
     }
 
+    let to = recipient(&request.to, customer).map_err(|why| invalid_field("to", why))?;
     let message = MessageRequest {
         template: normalise_template_name(&request.template),
-        to: recipient(&request.to, customer).map_err(|why| invalid_field("to", why))?,
+        address: normalize(&to).unwrap_or_default(),
+        to,
         values,
         attachments: attachments(&request.attachments)
             .map_err(|why| invalid_field("attachments", why))?,
