@@ -118,6 +118,7 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
   await loadForms();
   // Rendering them once loads the fields that are imported on demand.
   renderedPaths("journey: a\nstages: [{ stage: b, transitions: [{ to: b, at: x }, { to: b, after: { days: 1 } }] }]");
+  renderedPaths("journey: a\nstages: [{ stage: b, enter: [{ email: {} }] }]");
   await vi.dynamicImportSettled();
   const offered = new Map<Schema, Set<string>>();
   for (const path of [sample, signalGoalSample].flatMap((text) => renderedPaths(text))) {
