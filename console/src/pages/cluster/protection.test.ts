@@ -35,3 +35,11 @@ test("neither a log that is behind nor a backup on the data's disk counts as saf
   expect(sameDisk.isCurrent).toBe(false);
   expect(sameDisk.headline).toContain("unless the disk fails");
 });
+
+test("a backup that has disappeared from its location protects nothing", () => {
+  const emptied = { state: ContinuousBackupState.BEHIND, protectedUpTo: 0n };
+  expect(protectionOf({ lastBackup, continuousBackup: emptied })).toMatchObject({
+    headline: "The nodes have not found a backup at the backup location",
+    isCurrent: false,
+  });
+});

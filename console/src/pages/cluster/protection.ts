@@ -23,12 +23,14 @@ export function describeProtection({ lastBackup, continuousBackup, problems }: C
   }
 
   const state = continuousBackup?.state ?? ContinuousBackupState.UNSPECIFIED;
-  const shippedUpTo = continuousBackup?.protectedUpTo ?? 0n;
-  const protectedUpTo = shippedUpTo > lastBackup.at ? shippedUpTo : lastBackup.at;
+  // Nodes that ship their log check the location, which may have lost the last backup.
+  const protectedUpTo = state in explanations ? continuousBackup?.protectedUpTo : lastBackup.at;
   const sharesDisk = problems.some(({ kind }) => kind === "backup_on_data_disk");
 
   return {
-    headline: `Protected up to ${formatMoment(protectedUpTo)}${sharesDisk ? ", unless the disk fails" : ""}`,
+    headline: protectedUpTo
+      ? `Protected up to ${formatMoment(protectedUpTo)}${sharesDisk ? ", unless the disk fails" : ""}`
+      : "The nodes have not found a backup at the backup location",
     details: [
       explanations[state] ?? "Continuous backup is off, so a restore would lose later changes.",
       `The last backup was made on ${formatMoment(lastBackup.at)}, in ${lastBackup.place}.`,
