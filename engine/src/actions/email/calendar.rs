@@ -1,5 +1,10 @@
 //! Writes a calendar invitation in the iCalendar format (RFC 5545), as a request or a cancellation
 //! (RFC 5546).
+//!
+//! The `icalendar` crate would replace only `escape_text` and `fold`. It takes `chrono`'s types
+//! rather than `jiff`'s, and writes double quotes and line breaks in a parameter as they are, so a
+//! customer's name would still need escaping here. The end-to-end tests read the result with an
+//! independent parser.
 
 use jiff::civil::Date;
 use lettre::message::Mailbox;
