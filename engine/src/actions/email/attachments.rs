@@ -2,6 +2,7 @@
 //! attempt fails, so the email is never sent without it.
 
 mod budget;
+mod content_encoding;
 mod content_type;
 mod download;
 
@@ -54,7 +55,8 @@ pub(super) async fn fetch_all(
     attachments: &[Attachment],
 ) -> Result<(Vec<FetchedFile>, Reservation), AttemptResult> {
     let workspace = &*attempt.customer.workspace;
-    let mut reservation = context.attachment_budget.reserve_maximum(workspace).await;
+    let mut reservation =
+        context.attachment_budget.reserve_maximum(workspace, attempt.priority).await;
     // A message that would be skipped must neither call anyone nor fail because of its file.
     gate::confirm_admission(context, attempt).await?;
 
@@ -83,9 +85,10 @@ async fn fetch(
     max_bytes: usize,
 ) -> Result<Download, FetchError> {
     let fetching = download::fetch(context, attempt, index, &attachment.source, max_bytes);
-    let download = tokio::time::timeout(FETCH_TIMEOUT, fetching).await.map_err(|_| {
+    let mut download = tokio::time::timeout(FETCH_TIMEOUT, fetching).await.map_err(|_| {
         FetchError::temporary(format!("it did not arrive within {} s", FETCH_TIMEOUT.as_secs()))
     })??;
+    content_encoding::decode(&attachment.name, &mut download, max_bytes)?;
     content_type::check_content(&attachment.name, &download).map_err(FetchError::needs_fixing)?;
     Ok(download)
 }

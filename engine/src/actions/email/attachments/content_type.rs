@@ -80,7 +80,11 @@ mod tests {
             ("a.xlsx", "text/html; charset=utf-8", "\n<!DOCTYPE html>", false),
             ("a.csv", "text/csv", "", false),
         ] {
-            let download = Download { content_type: content_type.into(), bytes: body.into() };
+            let download = Download {
+                content_type: content_type.into(),
+                bytes: body.into(),
+                ..Download::default()
+            };
             assert_eq!(check_content(name, &download).is_ok(), is_accepted, "{name}: {body}");
         }
     }

@@ -14,6 +14,8 @@ const MAX_REDIRECTS: usize = 5;
 pub(super) struct Download {
     /// The response's `Content-Type`; may be empty.
     pub content_type: String,
+    /// The response's `Content-Encoding`; may be empty.
+    pub content_encoding: String,
     pub bytes: Vec<u8>,
 }
 
@@ -40,6 +42,13 @@ pub(super) fn parse_url(url: &str) -> Result<Url, FetchError> {
 pub(super) fn missing_endpoint(name: &str) -> FetchError {
     FetchError::needs_fixing(format!(
         "endpoint `{name}` does not exist: create it with `sojourn endpoint put {name}`"
+    ))
+}
+
+pub(super) fn too_large() -> FetchError {
+    FetchError::needs_fixing(format!(
+        "the email's files exceed {} MiB in total; send a link instead",
+        MAX_BYTES_PER_EMAIL >> 20
     ))
 }
 
@@ -93,7 +102,8 @@ async fn get(context: &ActionContext, workspace: &str, url: Url) -> Result<Respo
     check_listed(context, workspace, &url)?;
     let client = context.endpoints.client(workspace, &url).map_err(FetchError::needs_fixing)?;
     let origin = origin(&url);
-    let sent = client.get(url).header(header::USER_AGENT, USER_AGENT_VALUE).send().await;
+    let request = client.get(url).header(header::USER_AGENT, USER_AGENT_VALUE);
+    let sent = request.header(header::ACCEPT_ENCODING, "identity").send().await;
     sent.map_err(|error| {
         FetchError::temporary(format!("{origin} cannot be reached: {}", root_cause(error)))
     })
@@ -115,12 +125,6 @@ fn check_status(response: &Response) -> Result<(), FetchError> {
 }
 
 async fn read_body(mut response: Response, max_bytes: usize) -> Result<Download, FetchError> {
-    let too_large = || {
-        FetchError::needs_fixing(format!(
-            "the email's files exceed {} MiB in total; send a link instead",
-            MAX_BYTES_PER_EMAIL >> 20
-        ))
-    };
     let announced = usize::try_from(response.content_length().unwrap_or(0)).unwrap_or(usize::MAX);
     if announced > max_bytes {
         return Err(too_large());
@@ -131,6 +135,7 @@ async fn read_body(mut response: Response, max_bytes: usize) -> Result<Download,
         FetchError::temporary(format!("{origin} did not send all of it: {}", root_cause(error)))
     };
     let content_type = header_text(&response, &header::CONTENT_TYPE);
+    let content_encoding = header_text(&response, &header::CONTENT_ENCODING);
     let mut bytes = Vec::with_capacity(announced);
     while let Some(chunk) = response.chunk().await.map_err(interrupted)? {
         if bytes.len() + chunk.len() > max_bytes {
@@ -138,7 +143,7 @@ async fn read_body(mut response: Response, max_bytes: usize) -> Result<Download,
         }
         bytes.extend_from_slice(&chunk);
     }
-    Ok(Download { content_type, bytes })
+    Ok(Download { content_type, content_encoding, bytes })
 }
 
 fn header_text(response: &Response, name: &HeaderName) -> String {
