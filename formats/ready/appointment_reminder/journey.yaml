@@ -9,6 +9,9 @@ variables:
 #if invitation
   # These come first, so that they still see the values from before a change.
   previous_start: { on: ${booking.on}, from: vars.start }
+#if booking.end
+  previous_end: { on: ${booking.on}, from: vars.end }
+#end
 #if booking.location
   previous_location: { on: ${booking.on}, from: 'has(vars.location) ? vars.location : null' }
 #end
@@ -16,7 +19,11 @@ variables:
   title: ${booking.title?}
   start: ${booking.start}
 #if invitation
-  end: ${booking.end?}
+#if booking.end
+  # A booking without an end keeps its earlier length, or else lasts 30 minutes.
+  length: { on: ${booking.on}, from: ${length} }
+  end: { from: 'vars.start + (has(vars.length) && vars.length > duration("0s") ? vars.length : duration("30m"))' }
+#end
 #end
   time_zone: ${booking.time_zone?}
   location: ${booking.location?}

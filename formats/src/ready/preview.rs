@@ -40,6 +40,7 @@ impl Plan<'_> {
             "currency": currency,
             "number": "#1001",
             "link": "https://example.org/",
+            "has_pdf": true,
             "trial_end": in_hours(72).to_string(),
             "has_payment_method": true,
             "title": "Introductory call",

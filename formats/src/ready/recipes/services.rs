@@ -2,6 +2,7 @@
 
 use crate::ready::answers::{choice, question};
 use crate::ready::events::{NO_RECORD, Relation, key_of};
+use crate::ready::expressions::only_for_event;
 use crate::ready::text::{as_clause, count_of_days, is_plain_address, literal, yaml};
 use crate::ready::{Error, Plan};
 use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
@@ -67,13 +68,16 @@ fn offer_invitation(plan: &mut Plan<'_>, booking: &BusinessEvent) -> Result<(), 
     };
     let mut keys =
         vec![format!("title: {}", yaml(title)), r#"starts: "{{ vars.start }}""#.to_owned()];
-    if plan.has("booking.end") {
+    let mut has_changed = "vars.start != vars.previous_start".to_owned();
+    if let Some(end) = booking.fields.get("end") {
+        let length = format!("({end}) == null ? {{}}.unchanged : ({end}) - vars.start");
+        plan.set_expression("length", Some(only_for_event(booking, &length)));
+        has_changed.push_str(" || vars.end != vars.previous_end");
         keys.push(r#"ends: "{{ vars.end }}""#.to_owned());
     } else {
         keys.push(format!("lasts: {}", ask_length(plan)?));
     }
 
-    let mut has_changed = "vars.start != vars.previous_start".to_owned();
     if plan.has("booking.location") {
         keys.push(format!("location: {}", yaml(r#"{{ vars.location | default: "" }}"#)));
         has_changed.push_str(" || (has(vars.location) && vars.location != vars.previous_location)");

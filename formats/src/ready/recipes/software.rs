@@ -105,6 +105,7 @@ pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
 
     let has = |field: &str| payment.fields.contains_key(field);
     plan.set_if("payment.has_variables", ["total", "currency", "link", "pdf"].into_iter().any(has));
+    plan.set_if("payment.has_choices", has("total") || has("pdf"));
     if !has("total") || !has("currency") {
         plan.omit("The email shows no amount, because the payment has no total or no currency.");
     }
@@ -114,7 +115,7 @@ pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
         as_clause(&payment.sentence)
     ));
     if has("pdf") {
-        plan.describe("Sends a receipt at once, with the invoice as a PDF.");
+        plan.describe("Sends a receipt at once, with the invoice as a PDF if there is one.");
         plan.propose_attachment_hosts(&payment);
     } else {
         plan.describe("Sends a receipt at once.");

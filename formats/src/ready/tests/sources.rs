@@ -116,6 +116,61 @@ fn an_invitation_is_sent_unless_the_application_sends_its_own() {
 }
 
 #[test]
+fn an_invitation_follows_the_end_of_its_booking_and_survives_without_one() {
+    let start = "start: timestamp(signal.data.at)";
+    let end = "end: 'signal.data.until == null ? null : timestamp(signal.data.until)'";
+    let company = workspace(&[], &BARE.replace(start, &format!("{start}, {end}")));
+    let tests = r#"
+tests:
+  - test: the booking is lengthened, and then moved without an end
+    customer: { email: ada@example.com }
+    steps:
+      - signal: a.booked
+        data: { id: "1", at: "2026-01-18T09:00:00Z", until: null }
+        expect: { sent: [{ calendar: { ends: "2026-01-18T09:30:00Z" } }] }
+      - after: 1h
+        signal: a.booked
+        data: { id: "1", at: "2026-01-18T09:00:00Z", until: "2026-01-18T11:00:00Z" }
+        expect: { sent: [{ calendar: { ends: "2026-01-18T11:00:00Z" } }] }
+      - after: 1h
+        signal: a.booked
+        data: { id: "1", at: "2026-01-08T09:00:00Z" }
+        expect: { sent: [{ calendar: { ends: "2026-01-08T11:00:00Z" } }] }
+  - test: a booking without an end is cancelled
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: a.booked, data: { id: "1", at: "2026-01-18T09:00:00Z" } }
+      - after: 1h
+        signal: a.unbooked
+        data: { id: "1" }
+        expect: { sent: [{ calendar: { cancelled: true } }] }
+"#;
+    let draft = draft(&company, "appointment_reminder", &[]);
+    assert_tests_pass(&Draft { tests: tests.to_owned(), ..draft });
+}
+
+#[test]
+fn a_receipt_needs_a_payment_but_no_pdf() {
+    let invoice = "payment.received: { invoice: signal.data.id";
+    let details = "total: double(signal.data.sum), pdf: signal.data.pdf";
+    let company = workspace(&[], &BARE.replace(invoice, &format!("{invoice}, {details}")));
+    let tests = r#"
+tests:
+  - test: a payment without a PDF gets a receipt
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: a.paid, data: { id: "1" }, expect: { sent: [{ attach: [] }] } }
+      - { signal: a.paid, data: { id: "2", sum: 5, pdf: null }, expect: { sent: [{ attach: [] }] } }
+      - { signal: a.paid, data: { id: "3", sum: 5, pdf: "" }, expect: { sent: [{ attach: [] }] } }
+  - test: an invoice for nothing gets none
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: a.paid, data: { id: "1", sum: 0, pdf: "https://x.test/1" }, expect: { sent: [] } }
+"#;
+    assert_tests_pass(&Draft { tests: tests.to_owned(), ..draft(&company, "receipt", &[]) });
+}
+
+#[test]
 fn the_receipt_proposes_the_hosts_that_are_not_listed_yet() {
     let attachment_hosts = vec!["pay.stripe.com".to_owned()];
     let company = Workspace { attachment_hosts, ..workspace(&["stripe"], "") };
