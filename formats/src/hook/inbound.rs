@@ -186,7 +186,8 @@ fn postmark_headers(fields: &RequestFields) -> Option<Headers> {
 }
 
 fn sendgrid_headers(fields: &RequestFields) -> Option<Headers> {
-    if !fields.has("headers") && !fields.has("email") {
+    // In a delivery event, `email` is the recipient's address.
+    if fields.has("event") || !(fields.has("headers") || fields.has("email")) {
         return None;
     }
 

@@ -6,6 +6,14 @@ const REPLY_PREFIXES: &[&str] = &[
     "atb", "ats", "bls", "отв", "відп", "απ", "השב", "رد", "回复", "答复", "回覆",
 ];
 
+/// What mail gateways write before a colon, to mark email from outside the organisation.
+const GATEWAY_LABELS: &[&str] =
+    &["ext", "extern", "external", "external email", "externe", "externo"];
+
+/// What a program can add anywhere in a subject, in lower case.
+const AUTOMATIC_MARKS: &[&str] =
+    &["(auto-reply)", "[auto-reply]", "(autoreply)", "[autoreply]", "(out of office)"];
+
 /// The starts of subjects that a program has written, in lower case. Most such emails also have a
 /// header that says so.
 const AUTOMATIC_PREFIXES: &[&str] = &[
@@ -13,9 +21,13 @@ const AUTOMATIC_PREFIXES: &[&str] = &[
     "auto reply",
     "auto-reply",
     "autoreply",
-    "[auto-reply]",
     "auto response",
+    "auto-response",
+    "autoresponse",
+    "automated reply",
+    "automated response",
     "automatic reply",
+    "automatic response",
     "out of office",
     "out of the office",
     "abwesenheitsnotiz",
@@ -28,6 +40,14 @@ const AUTOMATIC_PREFIXES: &[&str] = &[
     "resposta automática",
     "risposta automatica",
     "odpowiedź automatyczna",
+    "automatisk svar",
+    "automaattinen vastaus",
+    "automatická odpověď",
+    "автоматический ответ",
+    "自动回复",
+    "自动答复",
+    "自動回覆",
+    "自動応答",
     "undeliverable:",
     "undelivered mail",
     "delivery status notification",
@@ -39,6 +59,26 @@ const AUTOMATIC_PREFIXES: &[&str] = &[
     "declined:",
     "tentative:",
     "tentatively accepted:",
+    // Outlook translates its answers to invitations, and gives them no header.
+    "zugesagt:",
+    "angenommen:",
+    "abgelehnt:",
+    "mit vorbehalt:",
+    "accepté :",
+    "acceptée :",
+    "refusé :",
+    "refusée :",
+    "provisoire :",
+    "aceptado:",
+    "aceptada:",
+    "rechazado:",
+    "rechazada:",
+    "accettato:",
+    "accettata:",
+    "rifiutato:",
+    "rifiutata:",
+    "geaccepteerd:",
+    "geweigerd:",
 ];
 
 /// A subject in lower case, with single spaces.
@@ -46,9 +86,19 @@ fn normalize(subject: &str) -> String {
     Vec::from_iter(subject.split_whitespace()).join(" ").to_lowercase()
 }
 
-/// The text after a tag such as `[EXTERNAL]`.
+/// The text after a tag such as `[EXTERNAL]` or `EXTERNAL:`.
 fn strip_tag(subject: &str) -> Option<&str> {
-    Some(subject.strip_prefix('[')?.split_once(']')?.1.trim_start())
+    let (_, rest) = match subject.strip_prefix('[') {
+        Some(tagged) => tagged.split_once(']')?,
+        None => subject.split_once(':').filter(|(label, _)| GATEWAY_LABELS.contains(label))?,
+    };
+    Some(rest.trim_start())
+}
+
+/// The text before a final tag such as `[EXTERNAL]`.
+fn strip_final_tag(subject: &str) -> Option<&str> {
+    let (rest, tag) = subject.strip_suffix(']')?.rsplit_once('[')?;
+    GATEWAY_LABELS.contains(&tag).then(|| rest.trim_end())
 }
 
 /// The text after a prefix such as `re:`, `re :` or `re[2]:`.
@@ -61,7 +111,7 @@ fn strip_reply_prefix(subject: &str) -> Option<&str> {
 /// A subject, and what remains of it as each tag and reply prefix is removed.
 fn remainders(subject: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(subject), |&rest| {
-        strip_tag(rest).or_else(|| strip_reply_prefix(rest))
+        strip_reply_prefix(rest).or_else(|| strip_final_tag(rest)).or_else(|| strip_tag(rest))
     })
 }
 
@@ -74,13 +124,15 @@ pub(super) fn is_automatic(subject: &str) -> bool {
     let subject = normalize(subject);
     let mut untagged = std::iter::successors(Some(subject.as_str()), |&rest| strip_tag(rest));
     untagged.any(|rest| AUTOMATIC_PREFIXES.iter().any(|prefix| rest.starts_with(prefix)))
+        || AUTOMATIC_MARKS.iter().any(|mark| subject.contains(mark))
 }
 
 /// Whether a reply's subject repeats the one that was `sent`. If `is_cut`, only their starts are
 /// known.
 pub(super) fn repeats(reply: &str, sent: &str, is_cut: bool) -> bool {
     let sent = normalize(sent);
-    // A mail program does not add "Re:" to a subject that has it.
+    // A mail program keeps a prefix that the subject already has, or replaces it with its own.
+    let sent = strip_reply_prefix(&sent).unwrap_or(sent.as_str());
     remainders(&normalize(reply))
         .filter(|rest| !rest.is_empty())
         .any(|rest| rest == sent || (is_cut && sent.starts_with(rest)))
