@@ -10,6 +10,7 @@ use super::deliveries::{DeliveryOutcome, ParsedDocuments};
 use super::results::{DeliveryResults, EventResult};
 use super::verify::{self, VerifiedContent};
 use crate::limits;
+use answered::NoSignal;
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -178,7 +179,11 @@ fn ignored(why: &str) -> EventResult {
 async fn record(intake: &HookIntake, email: &InboundEmail) -> EventResult {
     let signal = match answered::reply_signal(&intake.api, &intake.hook.workspace, email).await {
         Ok(Ok(signal)) => signal,
-        Ok(Err(why)) => return ignored(why),
+        Ok(Err(NoSignal::Ignored(why))) => return ignored(why),
+        Ok(Err(NoSignal::AlreadyRecorded)) => {
+            let result = ignored("the reply has already been recorded");
+            return EventResult { outcome: DeliveryOutcome::Duplicate, ..result };
+        }
         Err(status) => {
             let mut result = EventResult::unsent(None, String::new());
             result.defer(&status);

@@ -11,7 +11,8 @@ use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::messages::{
-    OWN_SIGNAL_SOURCE, build_email_signal, events_of, is_customer_email,
+    OWN_SIGNAL_SOURCE, all_events_request, build_email_signal, is_customer_email,
+    read_customer_history,
 };
 use sojourn_formats::hook::inbound::InboundEmail;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
@@ -21,6 +22,7 @@ use sojourn_node_journeys::executions::read_error_status;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::stored::PastRequest;
 use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -34,8 +36,14 @@ const MAX_AUTHOR_CLOCK_LAG: Span = Span::from_seconds(60);
 /// The wait for the record of an email that the relay may just have accepted.
 const SEND_RECORDING_DELAY: Duration = Duration::from_secs(1);
 
-/// The signal that a reply raises, or why it raises none.
-type SignalOrReason = Result<v1::Signal, &'static str>;
+/// Why an incoming email raises no signal.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum NoSignal {
+    Ignored(&'static str),
+    AlreadyRecorded,
+}
+
+type SignalOrReason = Result<v1::Signal, NoSignal>;
 
 /// The emails of the customers who have the sender's address.
 #[derive(Default)]
@@ -44,6 +52,8 @@ struct Candidates {
     sent: Vec<(MessageEvent, Identifier)>,
     /// The keys of the customers who have been read.
     customers: Vec<Identifier>,
+    /// The IDs of the signals that their earlier replies have raised.
+    reply_signal_ids: Vec<String>,
     has_waiting_email: bool,
     /// Whether the address was recently sent private data, which a changed subject could quote.
     has_private_data: bool,
@@ -55,7 +65,7 @@ pub(super) async fn reply_signal(
     reply: &InboundEmail,
 ) -> Result<SignalOrReason, Status> {
     let Ok(from) = normalize(&reply.from) else {
-        return Ok(Err("the email's sender is not a valid address"));
+        return Ok(Err(NoSignal::Ignored("the email's sender is not a valid address")));
     };
 
     let api = &service.api;
@@ -65,7 +75,10 @@ pub(super) async fn reply_signal(
         candidates = Candidates::find(api, workspace, reply, &from).await?;
     }
 
-    let private = service.private_recipients.named_in(api, workspace, from.as_bytes()).await;
+    // A customer can answer from another of their addresses than the one that got the email.
+    let recipient = candidates.named_by(reply).map_or("", |(sent, _)| sent.to.as_str());
+    let addresses = format!("{from} {recipient}");
+    let private = service.private_recipients.named_in(api, workspace, addresses.as_bytes()).await;
     candidates.has_private_data = !private.is_empty();
     Ok(candidates.to_signal(reply, &from, clock::wall().0))
 }
@@ -102,10 +115,17 @@ impl Candidates {
         let Some(customer) = found.filter(|one| !self.customers.contains(&one.key)) else {
             return Ok(());
         };
-        let mut events = events_of(&*api.router, workspace, &customer, call.until)
-            .await
-            .map_err(|error| read_error_status(&error))?;
+        let types = [(REPLIED.to_owned(), i64::MIN)].into();
+        let request = PastRequest { types, ..all_events_request() };
+        let history =
+            read_customer_history(&*api.router, workspace, &customer, request, call.until)
+                .await
+                .map_err(|error| read_error_status(&error))?;
 
+        let replies = history.signals.into_iter().filter_map(|past| past.signal);
+        self.reply_signal_ids.extend(replies.map(|signal| signal.id));
+
+        let mut events = history.messages;
         events.retain(is_customer_email);
         events.sort_by_key(|event| event.time);
         self.has_waiting_email |= events.last().is_some_and(|last| last.kind() == Kind::Waiting);
@@ -115,7 +135,7 @@ impl Candidates {
         Ok(())
     }
 
-    /// The latest email in the reply's thread. Amazon SES and Postmark replace our ID with theirs.
+    /// The latest email in the reply's thread. Amazon SES replaces our ID with its own.
     fn named_by(&self, reply: &InboundEmail) -> Option<&(MessageEvent, Identifier)> {
         let named = self.sent.iter().filter_map(|candidate| {
             let (sent, _) = candidate;
@@ -127,7 +147,12 @@ impl Candidates {
 
     fn to_signal(&self, reply: &InboundEmail, from: &str, now: i64) -> SignalOrReason {
         if self.customers.is_empty() {
-            return Err("the sender is not a customer");
+            return Err(NoSignal::Ignored("the sender is not a customer"));
+        }
+
+        // A repeated delivery could match a newer email, such as the journey's answer to this reply.
+        if self.reply_signal_ids.iter().any(|id| id.ends_with(&reply.fingerprint)) {
+            return Err(NoSignal::AlreadyRecorded);
         }
 
         let mut recent = Vec::from_iter(self.sent.iter().filter(|(sent, _)| {
@@ -140,8 +165,12 @@ impl Candidates {
         let by_subject =
             recent.iter().copied().find(|(sent, _)| reply.repeats_subject(&sent.subject));
 
-        let may_quote_secret = self.has_private_data && by_subject.is_none();
-        let subject = if may_quote_secret { WITHHELD } else { reply.subject.as_str() };
+        // Even a subject that matches can quote a secret, in a tag or a prefix.
+        let subject = match by_subject {
+            _ if !self.has_private_data => reply.subject.clone(),
+            Some((sent, _)) => format!("Re: {}", sent.subject),
+            None => WITHHELD.to_owned(),
+        };
         let mut data = json!({ "from": from, "subject": subject });
         if let Some((sent, key)) = self.named_by(reply).or(by_subject) {
             data["version"] = json!(sent.version);
@@ -163,7 +192,9 @@ impl Candidates {
                 unless_erased_since: Some(sent.time),
                 ..v1::Signal::default()
             }),
-            None => Err("the email does not answer one that Sojourn sent to this customer"),
+            None => Err(NoSignal::Ignored(
+                "the email does not answer one that Sojourn sent to this customer",
+            )),
         }
     }
 }
@@ -179,8 +210,7 @@ mod tests {
     /// 2026-03-10, at midnight in UTC.
     const NOW: i64 = 20_522 * DAY;
 
-    /// The data of the signal that a reply with these headers raises, if it raises one.
-    fn signal_data(headers: &str, has_private_data: bool) -> Option<serde_json::Value> {
+    fn ann() -> Candidates {
         let key = Identifier::new("id", "ann").unwrap();
         let emails = [
             ("old", 100, "Your trial", ""),
@@ -200,16 +230,18 @@ mod tests {
             };
             (event, key.clone())
         });
-        let candidates = Candidates {
-            sent: sent.into(),
-            customers: vec![key],
-            has_waiting_email: false,
-            has_private_data,
-        };
+        Candidates { sent: sent.into(), customers: vec![key], ..Candidates::default() }
+    }
 
+    fn signal_of(candidates: &Candidates, headers: &str) -> SignalOrReason {
         let body = format!("From: {ANN}\n{headers}\n\nHello").into_bytes();
         let read = InboundFormat::Mime.read(Request { body, ..Request::default() }).unwrap();
-        let signal = candidates.to_signal(&read.email.unwrap(), ANN, NOW).ok()?;
+        candidates.to_signal(&read.email.unwrap(), ANN, NOW)
+    }
+
+    /// The data of the signal that a reply with these headers raises, if it raises one.
+    fn signal_data(headers: &str, has_private_data: bool) -> Option<serde_json::Value> {
+        let signal = signal_of(&Candidates { has_private_data, ..ann() }, headers).ok()?;
         Some(serde_json::from_slice(&signal.data).unwrap())
     }
 
@@ -221,9 +253,22 @@ mod tests {
     }
 
     #[test]
+    fn a_repeated_delivery_does_not_answer_a_newer_email_with_the_same_subject() {
+        let headers = |id: &str| format!("Subject: Re: A tip\nMessage-ID: <{id}@example.org>");
+        let mut earlier = ann();
+        earlier.sent.pop();
+        let first = signal_of(&earlier, &headers("one")).unwrap();
+
+        let later = Candidates { reply_signal_ids: vec![first.id], ..ann() };
+        assert_eq!(signal_of(&later, &headers("one")).err(), Some(NoSignal::AlreadyRecorded));
+        assert!(signal_of(&later, &headers("two")).unwrap().id.starts_with("second_tip."));
+    }
+
+    #[test]
     fn a_changed_subject_is_withheld_after_private_data() {
         for (subject, has_private_data, expected) in [
             ("Re: Welcome", true, "Re: Welcome"),
+            ("Re: [481516] Welcome", true, "Re: Welcome"),
             ("Re: Welcome, but 481516 fails", true, WITHHELD),
             ("Re: Welcome, but 481516 fails", false, "Re: Welcome, but 481516 fails"),
         ] {
