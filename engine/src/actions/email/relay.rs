@@ -228,12 +228,13 @@ impl Relay {
             ..v1::Endpoint::default()
         };
 
+        let extra_headers = extra_headers::with_provider_headers(String::new(), &config.relay);
         Relay {
             name: String::new(),
             config,
             destination,
             return_path: from.email.clone(),
-            extra_headers: String::new(),
+            extra_headers,
             from,
             tls: OnceLock::new(),
             pool: ConnectionPool::new(limits.concurrency),

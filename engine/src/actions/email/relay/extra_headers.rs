@@ -1,6 +1,7 @@
-//! The fixed headers that a named relay adds to every email.
+//! The fixed headers that a relay adds to every email.
 
 use sojourn_proto::v1::RelayHeader;
+use url::Url;
 
 const MAX_HEADERS_PER_RELAY: usize = 20;
 /// The longest line of an email (RFC 5322, 2.1.1).
@@ -34,6 +35,17 @@ pub fn encode_extra_headers(headers: &[RelayHeader]) -> Result<String, String> {
         return Err(format!("expected at most {MAX_HEADERS_PER_RELAY} headers"));
     }
     headers.iter().map(encode_header).collect()
+}
+
+/// Adds the lines that the provider at `url` needs. Postmark replaces an email's `Message-ID`
+/// unless it is told not to, and a reply then cannot name the email that it answers.
+pub(super) fn with_provider_headers(mut lines: String, url: &str) -> String {
+    let host = Url::parse(url).ok().and_then(|url| url.host_str().map(str::to_ascii_lowercase));
+    let is_postmark = host.is_some_and(|host| host.ends_with(".postmarkapp.com"));
+    if is_postmark && !lines.to_ascii_lowercase().contains("x-pm-keepid:") {
+        lines.push_str("X-PM-KeepID: true\r\n");
+    }
+    lines
 }
 
 fn encode_header(RelayHeader { name, value }: &RelayHeader) -> Result<String, String> {
@@ -80,6 +92,20 @@ mod tests {
             encode_extra_headers(&headers).unwrap(),
             "List-Id: News <news.x.test>\r\nX-Tag: {\"a\":{\"b\":1}}\r\n"
         );
+    }
+
+    #[test]
+    fn postmark_is_told_to_keep_message_ids_unless_the_relay_has_that_header() {
+        for (host, own, expected) in [
+            ("smtp-broadcasts.postmarkapp.com", "", "X-PM-KeepID: true\r\n"),
+            ("smtp.postmarkapp.com", "X-PM-KeepID: false\r\n", "X-PM-KeepID: false\r\n"),
+            ("mail.example.org", "", ""),
+        ] {
+            assert_eq!(
+                with_provider_headers(own.to_owned(), &format!("smtp://{host}:587")),
+                expected
+            );
+        }
     }
 
     #[test]

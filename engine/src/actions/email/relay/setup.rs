@@ -1,6 +1,7 @@
 //! Decides which relays a node uses: only the one in its configuration, or else those that are
 //! saved in the catalog.
 
+use super::extra_headers::with_provider_headers;
 use super::{Destination, Relay, RelayConfig, encode_extra_headers, nonzero_or, parse_mailbox};
 use crate::access::ALL_WORKSPACES;
 use crate::catalog::named_relays::NamedRelays;
@@ -281,7 +282,8 @@ impl Relay {
         relay.name.clone_from(&settings.name);
         relay.limits.name = format!("email relay {}", settings.name);
         relay.password = Some(password);
-        relay.extra_headers = encode_extra_headers(&settings.headers)?;
+        let own_headers = encode_extra_headers(&settings.headers)?;
+        relay.extra_headers = with_provider_headers(own_headers, &settings.url);
         if !settings.return_path.is_empty() {
             relay.return_path = parse_mailbox("return_path", &settings.return_path)?.email;
         }
