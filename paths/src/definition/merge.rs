@@ -6,8 +6,8 @@ use std::fmt::Write as _;
 
 impl Definition {
     /// Combines the stages and touchpoints of all definitions, in order. The title, and the goal
-    /// with its order, come from the first that has one, `repeats` comes from the first definition, and the longest
-    /// inactivity timeout applies.
+    /// with its order, come from the first that has one, `repeats` comes from the first
+    /// definition, and the longest inactivity timeout applies.
     ///
     /// # Errors
     /// `all` is empty, or a stage or variable has conflicting definitions.

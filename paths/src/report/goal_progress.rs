@@ -2,10 +2,11 @@
 
 use super::counts::{FirstOccurrences, key_by_activity_name};
 use super::merge::merge_fields;
-use super::order::{StepOrder, first_visits, shown_name};
+use super::order::{NUDGE_SIGNALS, StepOrder, first_visits, shown_name};
 use super::step_words::outcome_score;
 use super::types::{GoalProgress, StepProgress};
 use super::{QueryScope, ReportError};
+use crate::definition::matches_pattern;
 use crate::log::Log;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -116,6 +117,7 @@ fn goal_evidence(log: &Log) -> BTreeMap<String, GoalEvidence> {
 /// the total length of the paths that end with them.
 fn suggest_goals(steps: BTreeMap<String, GoalEvidence>) -> Vec<String> {
     let mut ranked = Vec::from_iter(steps.into_iter().filter(|(_, step)| step.follows_another));
+    ranked.retain(|(name, _)| !matches_pattern(NUDGE_SIGNALS, name));
     ranked
         .sort_by_cached_key(|(name, step)| Reverse((outcome_score(name), step.events_leading_to)));
     ranked.into_iter().take(MAX_GOAL_SUGGESTIONS).map(|(name, _)| name).collect()

@@ -16,9 +16,9 @@ use crate::query::Query;
 use derive::{DerivedOrder, OrderEvidence};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// The signals with which nudges enrol customers and record their emails. No customer takes them as
+/// The signals with which nudges enrol and claim customers. No customer takes them as
 /// a step.
-const NUDGE_SIGNALS: &str = "path_finder.nudge.*";
+pub(super) const NUDGE_SIGNALS: &str = "path_finder.nudge.*";
 
 /// The steps that lead to the goal, from the earliest to the furthest. The goal is not among them.
 #[derive(Clone, Debug)]

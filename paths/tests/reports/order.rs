@@ -103,3 +103,9 @@ fn a_path_without_any_step_of_the_order_counts_at_its_first() {
     let paths = [("cart paid", 1), ("blog jobs", 2)];
     assert_eq!(stops(&progress(&paths, None, json!({ "goals": "paid" }))), [("blog", 2)]);
 }
+
+#[test]
+fn a_nudges_signal_is_never_suggested_as_the_goal() {
+    let paths = [("home form thanks", 1), ("home form path_finder.nudge.claimed", 5)];
+    assert_eq!(progress(&paths, None, json!({})).suggestions, ["thanks", "form"]);
+}
