@@ -3,7 +3,7 @@ import { actionKinds, actionKindOf, isTagAction } from "./actions";
 import { type CustomerChange, attributeToSet, customerChangeOf, customerChanges } from "./customer-changes";
 import { humaniseId } from "./ids";
 import type { Value } from "./nodes";
-import { NUDGE_SENT_SIGNAL } from "./nudge";
+import { NUDGE_CLAIMED_SIGNAL } from "./nudge";
 import { fillWithSamples } from "./samples";
 import { SEND_SMS_OPERATION } from "./sms";
 import { isMap, textOf, toStringList, valueAt } from "./values";
@@ -41,7 +41,7 @@ export function actionLabel(action: Value | undefined): string {
   const text = (key: string) => textOf(valueAt(body, [key]));
   const change = kind === "signal" && customerChangeOf(body);
   if (change) return customerChangeLabel(change, body);
-  if (kind === "signal" && text("type") === NUDGE_SENT_SIGNAL) return "Keep other nudges from emailing them";
+  if (kind === "signal" && text("type") === NUDGE_CLAIMED_SIGNAL) return "Keep other nudges from emailing them";
   let detail = text("to");
   if (isTagAction(kind)) detail = toStringList(isMap(body) ? body["tags"] : body).join(", ");
   else if (!isMap(body)) detail = textOf(body);

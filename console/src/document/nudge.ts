@@ -4,8 +4,8 @@ import { isMap, listOf, valueAt } from "./values";
 
 /** The name of a nudge's experiment. */
 export const NUDGE_SPLIT = "nudge";
-/** The signal with which a nudge records its email or holdout, so that no nudge sends another for a while. */
-export const NUDGE_SENT_SIGNAL = "path_finder.nudge.sent";
+/** The signal with which a nudge claims a customer for its email or holdout, so that no other does for a while. */
+export const NUDGE_CLAIMED_SIGNAL = "path_finder.nudge.claimed";
 export const NUDGE_EMAIL_INTERVAL_DAYS = 30;
 
 const stagesOf = (definition: Value) => listOf(valueAt(definition, ["stages"]));
@@ -22,7 +22,7 @@ export const isNudge = (definition: Value) =>
 /** Whether a nudge was generated before steps had an order, so that going back ends it. */
 export const isOutdatedNudge = (definition: Value) =>
   isNudge(definition) &&
-  !actionsOf(definition).some((action) => valueAt(action, ["signal", "type"]) === NUDGE_SENT_SIGNAL) &&
+  !actionsOf(definition).some((action) => valueAt(action, ["signal", "type"]) === NUDGE_CLAIMED_SIGNAL) &&
   !listOf(valueAt(definition, ["entry"])).some((rule) => valueAt(rule, ["history"]) === false);
 
 /** The keys of a nudge's first email. */

@@ -14,7 +14,7 @@ export function describeNoticeSignal(
 ): string | undefined {
   if (type === ENROLLED_SIGNAL) return "Enrolled from an audience";
   if (type === "customer.email_feedback") return "The email provider reported a bounce or complaint";
-  if (type === `${NUDGE_SIGNAL_PREFIX}sent`) return "Nudged or held out";
+  if (type === `${NUDGE_SIGNAL_PREFIX}claimed`) return "Due for a nudge or its holdout";
   if (type.startsWith(NUDGE_SIGNAL_PREFIX)) return "Added from Path Finder";
   if (type === "customer.message_requested") return "The application requested an email";
   if (type === "customer.imported") return "Imported from a contact list";

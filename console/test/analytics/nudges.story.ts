@@ -128,6 +128,7 @@ test("an outdated nudge's page offers its new form, which keeps the email", { ta
 
   const { text } = await api.journeys.get({ workspace, journey: "old_nudge" });
   for (const part of ["Come back", "Our own words", "history: false"]) expect(text).toContain(part);
+  for (const claim of ['{ nudge: "old_nudge" }', 'nudge == "old_nudge"']) expect(text).toContain(claim);
   expect(text).not.toContain("catalogue");
   expect(user.errors).toEqual([]);
 });

@@ -77,8 +77,9 @@ pub const IMPORT_SOURCE: &str = "customer-import";
 pub const TAGGED: &str = "customer.tagged";
 /// The only source that may use [`TAGGED`].
 pub const TAGGED_SOURCE: &str = "sojourn";
-/// The signal with which a nudge from Path Finder records its email, so that other nudges send none.
-pub const NUDGE_SENT: &str = "path_finder.nudge.sent";
+/// The signal with which a nudge from Path Finder claims a customer for its email or its holdout,
+/// so that other nudges leave them alone.
+pub const NUDGE_CLAIMED: &str = "path_finder.nudge.claimed";
 /// The type of the signal that adds a provider's bounce or complaint to a message's record. No
 /// journey receives it.
 pub const FEEDBACK: &str = "customer.email_feedback";

@@ -1,6 +1,7 @@
 //! The signal types and fields that a workspace has received. Lint uses them to find misspelt names
 //! in a journey.
 
+use crate::data::signal::NUDGE_CLAIMED;
 use crate::language::compiled::FactPath;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
 pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 16] = [
+const BUILT_IN_TYPES: [&str; 17] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -29,6 +30,7 @@ const BUILT_IN_TYPES: [&str; 16] = [
     "email.tracking.declined",
     "email.unsubscribed",
     "import.opted_out",
+    NUDGE_CLAIMED,
 ];
 
 /// The contents of a workspace's signal catalogue.
@@ -71,6 +73,7 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
             "email.replied" => &[EMAIL, &["version", "to", "from", "subject"]],
             "email.subscription.confirmed" => &[&["form", "topics"]],
             "email.preferences.changed" => &[&["actor", "subscribed", "unsubscribed"]],
+            NUDGE_CLAIMED => &[&["nudge"]],
             _ => &[],
         };
         (kind, groups.concat())

@@ -1,9 +1,10 @@
 //! Generates a journey that emails the customers who stop at a step, apart from a holdout.
 //!
-//! `further` finds the steps that end it, `write` produces its text, and `replay` counts whom it
-//! would have emailed.
+//! `further` finds the steps that end it, `repeats` decides whether its goal can be reached again,
+//! `write` produces its text, and `replay` counts whom it would have emailed.
 
 mod further;
+mod repeats;
 mod replay;
 mod write;
 
@@ -94,6 +95,8 @@ struct NudgePlan<'a> {
     step: &'a str,
     /// The steps other than goals that end the nudge.
     further: Vec<&'a str>,
+    /// Whether customers reach the goal only once, so that they never need the nudge afterwards.
+    is_goal_final: bool,
     wait_micros: i64,
     /// How long an attempt to reach the goal can take, including the wait.
     deadline_micros: i64,
@@ -148,6 +151,7 @@ impl Nudge {
         let waits_to_convert =
             || wait_times_after_step(scope.log, step, |next| paths.is_goal(next));
         let customers = scope.fold("customers", || replay::count_customers(scope.log, step));
+        let is_goal_final = repeats::is_goal_final(&paths, step);
         let [mut waits, mut to_goal] = scope
             .fold("waits", || [waits_to_continue(), waits_to_convert()].map(Durations::from))?;
 
@@ -158,7 +162,8 @@ impl Nudge {
         let measurement =
             percentile(&mut to_goal, CONVERSION_WINDOW_PERCENTILE).map_or(0, round_up_duration);
         let deadline_micros = wait_micros + measurement.max(MIN_CONVERSION_WINDOW_MICROS);
-        let plan = NudgePlan { name, step, further, wait_micros, deadline_micros };
+        let is_goal_final = is_goal_final?;
+        let plan = NudgePlan { name, step, further, is_goal_final, wait_micros, deadline_micros };
 
         let count_in_time =
             || waits_to_continue().iter().filter(|taken| **taken < wait_micros).count();

@@ -20,6 +20,10 @@ const OUTCOME_WORDS_BY_SCORE: [(i8, &str); 4] = [
 /// Words which say that the customer or the business has said no.
 const REFUSAL_WORDS: &str = "cancel* declin* emptied refus* reject* withdr*";
 
+/// Words for a purchase, which a customer can make again even if nobody has yet.
+const PURCHASE_WORDS: &str =
+    "bought buy checkout* order orders ordered paid pay payment* purchase* sale sold";
+
 /// How much a step's name sounds like success, from -2 to 2.
 pub(super) fn outcome_score(step: &str) -> i8 {
     let found = OUTCOME_WORDS_BY_SCORE.iter().find(|(_, words)| has_any_word(step, words));
@@ -28,6 +32,10 @@ pub(super) fn outcome_score(step: &str) -> i8 {
 
 pub(crate) fn sounds_like_refusal(step: &str) -> bool {
     has_any_word(step, REFUSAL_WORDS)
+}
+
+pub(crate) fn sounds_like_purchase(step: &str) -> bool {
+    has_any_word(step, PURCHASE_WORDS)
 }
 
 fn has_any_word(step: &str, patterns: &str) -> bool {

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value as Field;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::testing::simulate::Simulation;
@@ -155,6 +156,45 @@ fn a_nudge_does_not_email_the_holdout_of_another() {
 }
 
 #[test]
+fn only_the_nudge_whose_claim_arrives_first_sends_its_email() {
+    let log = shop_log();
+    let query = query(json!({ "goals": "paid" }));
+    let named = |name: &str| Nudge::new(DraftSource::new(&log, None, &query), name, "cart", None);
+    let both = ["first", "second"].map(|name| compile(&named(name).unwrap()));
+    assert_eq!(most_emails(&both, &[("cart", 0)]), 1);
+
+    // A simulation delivers a claim at once, so this one is withheld until another has arrived.
+    let mut delayed = named("first").unwrap();
+    delayed.text = delayed.text.replace("type: path_finder.nudge.claimed", "type: withheld");
+    let delayed = [compile(&delayed)];
+    let stage_after_claim_by = |nudge: &str| {
+        let mut simulation = Simulation::new(delayed.to_vec(), "test");
+        simulation.advance(time_at(0));
+        simulation.signal(&signal(0, 0, "cart", None));
+        simulation.advance(time_at(3));
+        let data = [("nudge".to_owned(), Field::String(nudge.to_owned()))].into();
+        simulation.signal(&Signal { data, ..signal(0, 1, "path_finder.nudge.claimed", None) });
+        simulation.executions().next().unwrap().stage.clone()
+    };
+    assert_eq!(stage_after_claim_by("second"), "skipped");
+    assert!(["nudged", "watching"].contains(&stage_after_claim_by("first").as_str()));
+}
+
+#[test]
+fn someone_who_has_reached_the_goal_is_nudged_only_if_customers_reach_it_again() {
+    let emails_on_return = |paths: &[&str]| {
+        let config = json!({ "goals": "subscribed" });
+        let nudge = generate(&hourly_log(paths), &config, "pricing", NudgeOptions::default());
+        let nudge = [compile(&nudge)];
+        assert_eq!(most_emails(&nudge, &[("pricing", 0)]), 1);
+        most_emails(&nudge, &[("pricing", 0), ("subscribed", 1), ("pricing", 40 * DAY)])
+    };
+    assert_eq!(emails_on_return(&["pricing subscribed pricing", "pricing"]), 0);
+    assert_eq!(emails_on_return(&["pricing subscribed subscribed", "pricing"]), 0);
+    assert_eq!(emails_on_return(&["pricing subscribed pricing subscribed", "pricing"]), 1);
+}
+
+#[test]
 fn going_back_starts_a_new_attempt_only_after_the_deadline() {
     let cart = nudges(&["cart"]);
     assert_eq!(most_emails(&cart, &[("cart", 0), ("address", 1), ("cart", 6 * DAY)]), 0);
@@ -209,6 +249,9 @@ fn a_nudge_has_a_link_and_revenue_and_uses_no_key_above_the_clusters_level() {
     assert!(nudge.text.contains("https://shop.example/?a=%7B%7Bb%7D%7D"), "{}", nudge.text);
     let goal = compile(&nudge).signal_goal.clone().unwrap();
     assert_eq!(goal.amount.as_deref(), Some("signal.data.total"));
+
+    assert!(compile(&nudge).features.contains(&Feature::LiveEntries));
+    assert!(!Feature::LiveEntries.is_available_at(11));
 
     let older = generate(&shop_log(), &config, "cart", NudgeOptions { level: 11, ..options });
     assert!(compile(&older).features.iter().all(|feature| feature.is_available_at(11)));

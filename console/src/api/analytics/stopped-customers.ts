@@ -2,7 +2,7 @@
 import type { Identifier } from "../../routing";
 import { parseDuration, durationUnits } from "../../document/duration";
 import type { Value } from "../../document/nodes";
-import { NUDGE_EMAIL_INTERVAL_DAYS, NUDGE_SENT_SIGNAL } from "../../document/nudge";
+import { NUDGE_EMAIL_INTERVAL_DAYS, NUDGE_CLAIMED_SIGNAL } from "../../document/nudge";
 import { textOf, valueAt } from "../../document/values";
 import { call, callWrite } from "../core/client";
 import { collectPages } from "../core/pages";
@@ -44,7 +44,7 @@ async function fetchStoppedCustomers(lost: PathSource): Promise<Identifier[]> {
 
 async function fetchRecentlyNudged(workspace: string): Promise<string[]> {
   const from = new Date(Date.now() - NUDGE_EMAIL_INTERVAL_DAYS * DAY_MS).toISOString();
-  const only = [JSON.stringify({ event: { is: NUDGE_SENT_SIGNAL, at: { from } } })];
+  const only = [JSON.stringify({ event: { is: NUDGE_CLAIMED_SIGNAL, at: { from } } })];
   return (await fetchCases({ workspace, only })).map(customerKey);
 }
 

@@ -17,7 +17,7 @@ import { GenerationWarnings, openGeneratedJourney } from "./generated-journey";
 import { formatShare } from "./names";
 import type { NudgeDialogProps } from "./nudge-button";
 import { useRevenueChoice } from "./nudge-revenue";
-import { asNextVersion, EMAIL_STAGE, withManualEntry } from "./nudge-text";
+import { asNextVersion, EMAIL_STAGE, withClaimOf, withManualEntry } from "./nudge-text";
 import style from "./paths.module.css";
 import { useCustomersToAdd } from "./use-stopped";
 
@@ -102,7 +102,7 @@ export default function NudgeDialog(props: NudgeDialogProps) {
 
   // The template is named after the journey. Like a starter's, it is saved only when it is edited or published.
   const textForId = (journey: string) =>
-    withManualEntry(read.data?.text ?? "", entrySignal).replace(
+    withManualEntry(withClaimOf(read.data?.text ?? "", journey), entrySignal).replace(
       TEMPLATE_PLACEHOLDER,
       firstUnusedId(journey, takenNames),
     );

@@ -23,6 +23,13 @@ const KEPT_KEYS = [
 export const withManualEntry = (text: string, signal: string) =>
   text.replace(/^stages:/m, () => `  - { on: [${signal}] } # for those who had already stopped\nstages:`);
 
+/** Puts the journey's ID into its claim, by which it tells its own signal from another nudge's. */
+export const withClaimOf = (text: string, journey: string) =>
+  text.replaceAll(
+    /(data: \{ nudge: |signal\.data\.nudge == )"[^"]*"/g,
+    (_, before: string) => before + JSON.stringify(journey),
+  );
+
 /** The generated text, with the name, settings and email of the published nudge. */
 export function asNextVersion(generated: string, published: Value): string {
   const stages = listOf(valueAt(parse(generated) as Value, ["stages"]));

@@ -1,16 +1,16 @@
 //! Delivers the signals with which a journey sets its own customer's attributes, unsubscribes them
-//! or records a nudge, because later conditions and messages depend on those changes.
+//! or claims them for a nudge, because later conditions and messages depend on those changes.
 
 use super::{RecordedAction, Simulation};
 use crate::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use crate::customers::turn::{SignalDelivery, TurnInput};
-use crate::data::signal::{NUDGE_SENT, Signal};
+use crate::data::signal::{NUDGE_CLAIMED, Signal};
 use crate::data::value::Value;
 use crate::executions::decide::Moment;
 use std::collections::BTreeMap;
 
 const CUSTOMER_CHANGE_TYPES: [&str; 3] =
-    ["console.attribute.edited", UNSUBSCRIBED_SIGNAL, NUDGE_SENT];
+    ["console.attribute.edited", UNSUBSCRIBED_SIGNAL, NUDGE_CLAIMED];
 const ACTION_SIGNAL_SOURCE: &str = "sojourn";
 
 /// The most changes after one input. This stops a journey that reacts to each change with another.

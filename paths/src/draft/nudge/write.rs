@@ -10,13 +10,14 @@
 use super::{Nudge, NudgeOptions, NudgePlan, RevenueRule};
 use crate::draft::triggers::{StepTriggers, Trigger, any_happened_condition, merge_triggers};
 use crate::draft::yaml::{DAY_MICROS, TIMEOUT_STAGE, quote, quote_if_needed};
-use sojourn_journey::data::signal::NUDGE_SENT;
+use sojourn_journey::data::signal::NUDGE_CLAIMED;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::feature::Feature;
 use std::collections::BTreeSet;
 
 /// The stage that those who have stalled pass, on their way to the email or the holdout.
 pub(super) const SPLIT_STAGE: &str = "choosing";
+const CLAIM_STAGE: &str = "claiming";
 
 /// A step that is reported later than this starts no nudge. For as long after the goal, a step still
 /// belongs to the attempt that reached it.
@@ -96,6 +97,7 @@ impl<'a> NudgeWriter<'a> {
         lines.push("stages:".to_owned());
         lines.extend(self.waiting_stage());
         lines.extend(self.checking_stage(address));
+        lines.extend(self.claiming_stage());
         lines.extend(self.experiment_stages());
         lines.extend(self.continued_stage());
         lines.extend([
@@ -210,7 +212,7 @@ impl<'a> NudgeWriter<'a> {
     }
 
     /// A further step counts for as long as an attempt can take. After the goal it counts only
-    /// briefly, so that a customer's next attempt is nudged too.
+    /// briefly, so that a customer's next attempt is nudged too, if there can be one.
     fn checking_stage(&self, address: AddressCheck) -> Vec<String> {
         let briefly = self.plan.wait_micros + MAX_ENTRY_SIGNAL_AGE_MICROS;
         let attempt = self.plan.deadline_micros;
@@ -220,25 +222,60 @@ impl<'a> NudgeWriter<'a> {
 
         let mut lines = vec![stage_header_lines("checking", "Check before sending")];
         lines.push("    transitions:".to_owned());
+        if self.plan.is_goal_final {
+            lines.extend(self.final_goal_transitions());
+        }
         lines.extend(happened_transitions("continued", &both, briefly));
-        lines.extend(happened_transitions("skipped", &[NUDGE_SENT], MIN_EMAIL_INTERVAL_MICROS));
+        lines.extend(happened_transitions("skipped", &[NUDGE_CLAIMED], MIN_EMAIL_INTERVAL_MICROS));
         if address == AddressCheck::Required {
             lines.push(r#"      - { to: skipped, when: "!has(customer.email)" }"#.to_owned());
         }
         if !further.is_empty() {
             lines.push("      # An older step counts too, unless it led to the goal.".to_owned());
-            lines.extend(happened_transitions(SPLIT_STAGE, &goals, attempt));
+            lines.extend(happened_transitions(CLAIM_STAGE, &goals, attempt));
             lines.extend(happened_transitions("continued", &further, attempt));
         }
-        lines.push(format!("      - {{ to: {SPLIT_STAGE}, otherwise: true }}"));
+        lines.push(format!("      - {{ to: {CLAIM_STAGE}, otherwise: true }}"));
+        lines
+    }
+
+    /// Ends the nudge for anyone who has ever reached a goal that a signal's type alone identifies.
+    fn final_goal_transitions(&self) -> Vec<String> {
+        let is_plain = |goal: &&Trigger| goal.where_.is_empty() && goal.when.is_empty();
+        let types = Vec::from_iter(signal_types(self.goals.iter().filter(is_plain)));
+        let to_transition = |types: &[&str]| {
+            let condition = quote_if_needed(&any_happened_condition(types, None));
+            format!(
+                "      - {{ to: continued, when: {condition} }} # customers reach the goal once"
+            )
+        };
+        types.chunks(MAX_TYPES_PER_CONDITION).map(to_transition).collect()
+    }
+
+    /// Nudges that are due at the same time all pass the check, because a claim takes a moment to
+    /// arrive. A customer's signals are processed one at a time, so the first claim decides.
+    ///
+    /// The holdout is claimed too. Otherwise the next step's nudge would email only them, and the
+    /// experiment would compare one email with another.
+    fn claiming_stage(&self) -> Vec<String> {
+        let name = quote(self.plan.name);
+        let claim = format!("{{ type: {NUDGE_CLAIMED}, data: {{ nudge: {name} }} }}");
+        let is_own = quote_if_needed(&format!("signal.data.nudge == {name}"));
+
+        let mut lines = vec![
+            stage_header_lines(CLAIM_STAGE, "Keep other nudges away"),
+            format!("    enter: [{{ signal: {claim} }}]"),
+        ];
+        lines.extend(self.goal_and_continuation_transitions(Some("continued")));
+        lines.extend([
+            format!("      - {{ to: {SPLIT_STAGE}, on: [{NUDGE_CLAIMED}], where: {is_own} }}"),
+            format!("      - {{ to: skipped, on: [{NUDGE_CLAIMED}] }}"),
+        ]);
         lines
     }
 
     /// Both groups have until the journey's deadline to convert. Leaving `nudged` withdraws an email
     /// that is still waiting to be sent.
-    ///
-    /// The holdout counts as nudged too. Otherwise the next step's nudge would email only them, and
-    /// the experiment would compare one email with another.
     fn experiment_stages(&self) -> Vec<String> {
         let holdout = Nudge::HOLDOUT_PERCENT;
         let recipient = r#"to: "{{ customer.email }}""#;
@@ -246,9 +283,6 @@ impl<'a> NudgeWriter<'a> {
 
         let mut lines = vec![
             stage_header_lines(SPLIT_STAGE, "Email or holdout"),
-            format!(
-                "    enter: [{{ signal: {{ type: {NUDGE_SENT} }} }}] # every nudge checks for this"
-            ),
             "    split:\n      name: nudge\n      groups:".to_owned(),
             format!("        - {{ group: email, share: {}, to: nudged }}", 100 - holdout),
             format!(
