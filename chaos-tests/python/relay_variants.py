@@ -56,7 +56,8 @@ def smtp(starttls: ssl.SSLContext | None = None) -> SMTP:
     def accept(*_: object) -> AuthResult:
         return AuthResult(success=True)
 
-    return SMTP(object(), hostname="relay.test", tls_context=starttls, require_starttls=starttls is not None, authenticator=accept)
+    has_starttls = starttls is not None
+    return SMTP(object(), hostname="relay.test", tls_context=starttls, require_starttls=has_starttls, authenticator=accept)
 
 
 async def greet_as_imap(_reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

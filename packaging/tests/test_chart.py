@@ -378,6 +378,7 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual(backends.split(), ["sojourn.example.org=http", "hooks.example.org=public"])
 
     def test_the_schema_refuses_unsafe_and_misspelt_values(self) -> None:
-        for value in ["replicas=0", "replicas=2", "replicas=null", "replica=5", "config.cluster.bootstrap=true", "storage.size=20"]:
+        replicas = ["replicas=0", "replicas=2", "replicas=null", "replica=5"]
+        for value in [*replicas, "config.cluster.bootstrap=true", "storage.size=20"]:
             with self.subTest(value), self.assertRaisesRegex(CommandFailed, "schema"):
                 run("helm", "template", CHART, "--set", value, env=self.api.env)

@@ -40,7 +40,13 @@ ITEM_QUESTIONS: dict[str, tuple[Json, str]] = {
         f"select strftime(day, '%Y-%m'), count(distinct name) from lines where {PERIOD_CONDITION} group by all",
     ),
     "How many customers bought two or more chairs on one line each month?": (
-        {"type": "bar", "metric": "customers", "by": "month", "where": {"item.name": "Chair", "item.quantity": {"min": 2}}, **PAID},
+        {
+            "type": "bar",
+            "metric": "customers",
+            "by": "month",
+            "where": {"item.name": "Chair", "item.quantity": {"min": 2}},
+            **PAID,
+        },
         f"""select strftime(day, '%Y-%m'), count(distinct person) from lines
             where {PERIOD_CONDITION} and name = 'Chair' and quantity >= 2 group by all""",
     ),
