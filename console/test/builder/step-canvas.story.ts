@@ -146,7 +146,7 @@ test("an email's panel changes its subject, previews the latest signal and sends
 
 test("a wait for a reply is about the email before it", { tags: ["slow"] }, async () => {
   const { user, page, panel } = await openCheckout("reply", "/edit");
-  await button(page, "Add a step after “Email Your basket”").click();
+  await page.getByRole("button", { name: /^Add a step after .*Your basket/ }).click();
   await page.getByRole("menuitem", { name: "Wait for a signal" }).click();
   await field(panel, "Signal").fill("repl");
   await page.getByRole("option", { name: /^Replied to an email/ }).click();

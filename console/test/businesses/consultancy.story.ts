@@ -179,7 +179,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   expect(moved?.text).not.toContain("Unsubscribe");
 
   expect(await revenueOnPage(business, "onboarding")).toMatch(expectedRevenue);
-  await user.open(`/w/${workspace}/customers?email=${jon.email}`);
+  await user.open(`/w/${workspace}/customers#email=${jon.email}`);
   await user.page.getByText(/^Replied: “Re: Welcome aboard/).waitFor();
   await saveScreenshot(user, "customer-with-reply");
   expect(user.errors).toEqual([]);
