@@ -17,4 +17,5 @@ mod paths;
 mod shop;
 mod signal_goals;
 mod slices;
+mod step_order;
 mod weeks;
