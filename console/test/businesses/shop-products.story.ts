@@ -121,10 +121,17 @@ test("the products of Segment's orders earn their price times their quantity", {
         { name: "Pot", price: 3, quantity: 2 },
       ],
     },
-    { order_id: "2", total: 41, products: [{ name: "Fern", price: 19, quantity: 2 }] },
+    {
+      order_id: "2",
+      total: 41,
+      products: [
+        { name: "Fern", price: 19, quantity: 2 },
+        { sku: "7", price: 3 },
+      ],
+    },
   ];
   for (const order of orders)
     await send({ type: "track", userId: "ann", event: "Order Completed", properties: { ...order, currency: "EUR" } });
 
-  await expectRevenueByProduct(shop, ["Fern €57.00", "Pot €6.00"]);
+  await expectRevenueByProduct(shop, ["Fern €57.00", "Pot €6.00", "Not set €3.00"]);
 });

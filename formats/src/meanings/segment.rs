@@ -9,11 +9,13 @@ use sojourn_proto::v1;
 /// The name of the source that Segment's standard events belong to.
 pub const SEGMENT_SOURCE: &str = "@segment";
 
+/// Every field of a product is optional, and one that could not be read would fail the whole list.
 const ITEMS: &str = concat!(
-    r#"signal.data.products.map(i, {"name": i.name, "#,
+    r#"signal.data.products.map(i, {"name": has(i.name) ? i.name : null, "#,
     r#""variant": has(i.variant) ? string(i.variant) : "", "#,
-    r#""quantity": has(i.quantity) ? int(i.quantity) : 1, "#,
-    r#""total": double(i.price) * (has(i.quantity) ? double(i.quantity) : 1.0)})"#,
+    r#""quantity": has(i.quantity) && string(i.quantity) != "" ? int(i.quantity) : 1, "#,
+    r#""total": has(i.price) && string(i.price) != "" ? double(i.price) * "#,
+    r#"(has(i.quantity) && string(i.quantity) != "" ? double(i.quantity) : 1.0) : null})"#,
 );
 /// The first version of the specification called it `orderId`.
 const ORDER_ID: &str = "has(signal.data.order_id) ? signal.data.order_id : signal.data.orderId";

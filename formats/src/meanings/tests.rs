@@ -211,7 +211,10 @@ fn a_segment_order_has_its_total_and_line_totals() {
 
     let order = r#"{"order_id": 7, "total": 27.5, "revenue": 25.5, "products": [
         {"name": "Cards", "price": 3.25, "quantity": 2, "variant": "Red"},
-        {"name": "Dice", "price": "1.5"}]}"#;
+        {"name": "Dice", "price": "1.5"},
+        {"sku": "7", "price": 4.5, "quantity": null},
+        {"name": "Gift", "quantity": ""},
+        {"name": "Bag", "price": ""}]}"#;
     assert_eq!(value("order", order).unwrap(), r#""7""#);
     assert_eq!(value("order", r#"{"orderId": "A7"}"#).unwrap(), r#""A7""#);
     assert_eq!(value("total", order).unwrap(), "27.5");
@@ -221,6 +224,9 @@ fn a_segment_order_has_its_total_and_line_totals() {
         serde_json::json!([
             { "name": "Cards", "variant": "Red", "quantity": 2, "total": 6.5 },
             { "name": "Dice", "variant": "", "quantity": 1, "total": 1.5 },
+            { "name": null, "variant": "", "quantity": 1, "total": 4.5 },
+            { "name": "Gift", "variant": "", "quantity": 1, "total": null },
+            { "name": "Bag", "variant": "", "quantity": 1, "total": null },
         ])
     );
 }

@@ -32,7 +32,7 @@ const purchaseItemFields = [
 /** Shopify's exports have only "Fern - Large", so that is the one name which past and new orders share. */
 const withFullNames = (items: string) =>
   `(${items}).map(i, {"full_name": i.variant == "" ? i.name : i.name + " - " + i.variant, ` +
-  `"name": i.name, "variant": i.variant, "quantity": i.quantity, "total": i.total})`;
+  `"name": i.name, "variant": i.variant, "quantity": i.quantity, "total": has(i.total) ? i.total : null})`;
 
 /** The items of a purchase, if its meaning has them. `preset` is that of its application. */
 export function purchaseItemList({ fields }: Pick<BusinessEvent, "fields">, preset?: string): ItemList | undefined {
