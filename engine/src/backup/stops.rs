@@ -16,6 +16,7 @@ use crate::catalog::broadcasts::email::{copy_sent_email_from_earlier_record, wit
 use crate::catalog::broadcasts::subject_test;
 use crate::catalog::sending::describe_scope;
 use crate::catalog::view::journey_state_from_proto;
+use crate::catalog::workspaces::is_closed;
 use crate::catalog::{CatalogParts, CatalogState};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::feature::Feature;
@@ -26,6 +27,8 @@ use sojourn_proto::v1::{self, RestoreInfo, SendingPause, WorkspaceState};
 
 /// Added to a hook's generation to give it a URL that no renewal has used.
 const UNUSED_GENERATION: u32 = 1 << 20;
+/// The reason of the pause that stands for a deleted workspace.
+const DELETED_WORKSPACE_REASON: &str = "The workspace was deleted before the cluster was restored";
 
 /// Extracts the state that a restore must not undo, such as pauses and revoked access. The caller
 /// fills in `index`.
@@ -41,7 +44,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
             SendingPause {
                 workspace: workspace.name.clone(),
                 since: workspace.deleted_at.unwrap_or_default(),
-                reason: "The workspace was deleted before the cluster was restored".to_owned(),
+                reason: DELETED_WORKSPACE_REASON.to_owned(),
                 ..Default::default()
             }
         });
@@ -104,6 +107,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
         info.carried.extend(keep_web_version_down(&mut catalog.broadcasts, &later));
         info.carried.extend(upsert_broadcast(&mut catalog.broadcasts, later));
     }
+    take_down_web_versions_of_deleted_workspaces(catalog, &stops.pauses, &mut info.carried);
     for hook in &mut catalog.hooks {
         let subject = format!("hook {} in workspace {}", hook.name, hook.workspace);
         let is_same =
@@ -145,12 +149,11 @@ fn to_catalog_state(catalog: &Catalog) -> CatalogState {
 
 fn reapply_pauses(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
     for later in &stops.pauses {
-        let is_closed =
-            |w: &v1::Workspace| w.name == later.workspace && w.state() != WorkspaceState::Active;
+        let is_deleted = |w: &v1::Workspace| w.name == later.workspace && is_closed(w);
         let pauses = &mut catalog.sending_pauses;
         pauses.retain(|own| own.workspace != later.workspace || !own.only_for_hold);
         if pauses.iter().all(|own| own.workspace != later.workspace)
-            && !catalog.workspaces.iter().any(is_closed)
+            && !catalog.workspaces.iter().any(is_deleted)
         {
             pauses.push(SendingPause { revision: catalog.position, ..later.clone() });
             carried.push(format!("sending was paused in {}", describe_scope(&later.workspace)));
@@ -213,6 +216,32 @@ fn keep_web_version_down(all: &mut [CatalogBroadcast], later: &CatalogBroadcast)
         "the web version of broadcast {} in workspace {} was taken down",
         later.name, later.workspace
     ))
+}
+
+/// A workspace that was deleted after the backup comes back, but its public pages must not.
+fn take_down_web_versions_of_deleted_workspaces(
+    catalog: &mut Catalog,
+    pauses: &[SendingPause],
+    carried: &mut Vec<String>,
+) {
+    for pause in pauses.iter().filter(|pause| pause.reason == DELETED_WORKSPACE_REASON) {
+        let workspace = &pause.workspace;
+        let is_still_deleted =
+            catalog.workspaces.iter().any(|w| w.name == *workspace && is_closed(w));
+        if is_still_deleted {
+            continue;
+        }
+
+        for broadcast in catalog.broadcasts.iter_mut().filter(|b| b.workspace == *workspace) {
+            if !broadcast.web_pages.is_empty() && !broadcast.web_version_taken_down {
+                broadcast.web_version_taken_down = true;
+                carried.push(format!(
+                    "the web version of broadcast {} is down, because workspace {workspace} was deleted",
+                    broadcast.name
+                ));
+            }
+        }
+    }
 }
 
 /// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and

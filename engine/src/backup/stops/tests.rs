@@ -122,6 +122,32 @@ fn a_web_version_that_was_down_in_the_backup_or_later_stays_down() {
 }
 
 #[test]
+fn a_workspace_that_was_deleted_after_the_backup_comes_back_without_its_web_versions() {
+    let names = ["deleted", "paused"];
+    let broadcasts = names.map(|workspace| CatalogBroadcast {
+        workspace: workspace.to_owned(),
+        ended_at: Some(1),
+        web_pages: vec![Default::default()],
+        ..Default::default()
+    });
+    let mut catalog = Catalog { broadcasts: broadcasts.to_vec(), ..Default::default() };
+
+    let mut later = catalog.clone();
+    later.workspaces.push(v1::Workspace {
+        name: "deleted".to_owned(),
+        state: WorkspaceState::Deleted.into(),
+        ..Default::default()
+    });
+    later.sending_pauses.extend(
+        names.map(|name| SendingPause { workspace: name.to_owned(), ..Default::default() }),
+    );
+
+    apply(&mut catalog, snapshot(&to_catalog_state(&later)), &mut RestoreInfo::default());
+    let is_down = Vec::from_iter(catalog.broadcasts.iter().map(|b| b.web_version_taken_down));
+    assert_eq!(is_down, [true, false]);
+}
+
+#[test]
 fn a_restore_keeps_the_new_time_of_a_broadcast_rescheduled_after_the_backup() {
     let on = |day: i64| CatalogBroadcast {
         starts_at: day,
