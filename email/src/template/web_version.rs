@@ -17,8 +17,9 @@ use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::BroadcastWebPage;
 use std::sync::Arc;
 
-/// Stands for a reader's own value until the page is finished. No escaping changes it.
-pub(super) const PERSONAL_VALUE_MARK: &str = "sojournpersonalvalue";
+/// Stands for a reader's own value until the page is finished. It has only digits, so that neither
+/// escaping nor a filter such as `upcase` changes it.
+pub(super) const PERSONAL_VALUE_MARK: &str = "73916402858461937025";
 const VIEWPORT_TAG: &str = r#"<meta name="viewport" content="width=device-width">"#;
 const LINE_STYLE: &str =
     "padding:12px 8px 0;text-align:center;font:12px/1.5 Arial,Helvetica,sans-serif;color:#6b7280";
@@ -230,6 +231,7 @@ mod tests {
 Hi {{ customer.name }}, dear {{ customer.title | default: 'reader' }}. {% raw %}{{ literal }}{% endraw %}
 
 [Shop](https://shop.test/sale) [Account](https://shop.test/u/{{ customer.id }}) [Own]({{ customer.link }})
+[Refer](https://shop.test/r/{{ customer.id | upcase }}) Your code is ({{ customer.id | capitalize }}).
 ![Pixel](https://shop.test/p.gif?u={{ customer.email }}) ![Mug](https://shop.test/mug.png)
 
 [Leave](unsubscribe:) [Choose](preferences:) [Join](subscribe:news)",
@@ -237,6 +239,7 @@ Hi {{ customer.name }}, dear {{ customer.title | default: 'reader' }}. {% raw %}
         );
 
         assert!(html.contains("Hi, dear reader. {{ literal }}"), "{html}");
+        assert!(html.contains("Your code is ()."), "{html}");
         assert!(html.contains("<title>&lt;News&gt; for you</title>"), "{html}");
         let urls = Vec::from_iter(html::tokens(&html).filter_map(|token| match token {
             Token::Tag(tag) => tag.attribute("href").or(tag.attribute("src")),
