@@ -31,7 +31,7 @@ mod tests;
 pub mod web_version;
 
 pub use error::SyntaxError;
-pub use language::{normalise_template_name, parse_language_tag, split_name};
+pub use language::{native_language_name, normalise_template_name, parse_language_tag, split_name};
 pub use layout::Layout;
 pub use library::{Library, PageBrand, TemplateCache, own_email_as_template};
 pub use mjml::is_mjml;

@@ -7,6 +7,7 @@ use super::{accepted_languages, notice_page};
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
+use sojourn_email::template::native_language_name;
 use sojourn_email::template::web_version::add_line_of_links;
 use sojourn_engine::actions::email::links::web_version::find_broadcast;
 use sojourn_node_runtime::context::ApiContext;
@@ -60,8 +61,8 @@ pub(super) async fn show(
     (PAGE_HEADERS, Html(html)).into_response()
 }
 
-/// The name of a page's language in links. Only the default page's language can be unknown.
-fn language_name(page: &BroadcastWebPage) -> &str {
+/// A page's language in URLs. Only the default page's language can be unknown.
+fn language_key(page: &BroadcastWebPage) -> &str {
     if page.language.is_empty() { "original" } else { &page.language }
 }
 
@@ -75,17 +76,30 @@ fn choose_page<'a>(
     let is_default_known = !pages.first()?.language.is_empty();
     let choices = if is_default_known { wanted.len() } else { 1 };
     let best = wanted.iter().take(choices).find_map(|tag| {
-        let exact = pages.iter().find(|page| language_name(page).eq_ignore_ascii_case(tag));
-        exact.or_else(|| pages.iter().find(|page| primary(language_name(page)) == primary(tag)))
+        let exact = pages.iter().find(|page| language_key(page).eq_ignore_ascii_case(tag));
+        exact.or_else(|| pages.iter().find(|page| primary(language_key(page)) == primary(tag)))
     });
     best.or(pages.first())
 }
 
 fn add_language_links(html: &mut String, pages: &[BroadcastWebPage]) {
-    let names = Vec::from_iter(pages.iter().map(language_name));
-    let urls = Vec::from_iter(names.iter().map(|name| format!("?{LANGUAGE_QUERY}{name}")));
-    let links = Vec::from_iter(names.into_iter().zip(urls.iter().map(String::as_str)));
-    add_line_of_links(html, &links);
+    let labels = Vec::from_iter(pages.iter().map(|page| language_label(page, pages)));
+    let urls =
+        Vec::from_iter(pages.iter().map(|page| format!("?{LANGUAGE_QUERY}{}", language_key(page))));
+    let links = labels.iter().zip(&urls).map(|(label, url)| (label.as_str(), url.as_str()));
+    add_line_of_links(html, &Vec::from_iter(links));
+}
+
+/// A language's own name for itself. Its tag is added if another page has the same language.
+fn language_label(page: &BroadcastWebPage, pages: &[BroadcastWebPage]) -> String {
+    let tag = &page.language;
+    if tag.is_empty() {
+        return "Original".to_owned();
+    }
+    let Some(name) = native_language_name(tag) else { return tag.clone() };
+
+    let namesakes = pages.iter().filter(|one| native_language_name(&one.language) == Some(name));
+    if namesakes.count() > 1 { format!("{name} ({tag})") } else { name.to_owned() }
 }
 
 /// The link in a broadcast's review.
@@ -106,12 +120,26 @@ mod tests {
                 ..Default::default()
             });
             let wanted = Vec::from_iter(wanted.iter().copied().map(str::to_owned));
-            choose_page(&pages, &wanted).map(|page| language_name(page).to_owned())
+            choose_page(&pages, &wanted).map(|page| language_key(page).to_owned())
         };
 
         assert_eq!(choose("", &["de-AT", "en"]).as_deref(), Some("de"));
         assert_eq!(choose("", &["en", "de"]).as_deref(), Some("original"));
         assert_eq!(choose("", &["original", "de"]).as_deref(), Some("original"));
         assert_eq!(choose("en", &["fr", "de"]).as_deref(), Some("de"));
+    }
+
+    #[test]
+    fn languages_have_their_own_names_unless_those_are_unknown_or_ambiguous() {
+        let pages = ["", "de-AT", "pt-BR", "pt-PT", "tlh"].map(|language| BroadcastWebPage {
+            language: language.to_owned(),
+            ..Default::default()
+        });
+
+        let labels = Vec::from_iter(pages.iter().map(|page| language_label(page, &pages)));
+        assert_eq!(
+            labels,
+            ["Original", "Deutsch", "Português (pt-BR)", "Português (pt-PT)", "tlh"]
+        );
     }
 }
