@@ -9,7 +9,7 @@ use crate::limits;
 use sojourn_engine::batch::coordinator::ask_each_shard;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::email::without_sent_email;
-use sojourn_engine::catalog::broadcasts::subject_test::is_undecided;
+use sojourn_engine::catalog::broadcasts::subject_test::{is_undecided, winner};
 use sojourn_engine::catalog::broadcasts::{
     BroadcastStep, is_due, is_late, is_past_end_time, is_stalled, schedule,
 };
@@ -200,6 +200,13 @@ async fn update_record(api: &BatchesService, read: &CatalogBroadcast, update: Op
             super::web_version::with_current_pages(&api.api, copied).await
         }
         (copied, _) => copied,
+    };
+    // The winning subject becomes the title of the web version.
+    let replacement = match replacement {
+        Some(new) if winner(&new) != winner(read) => {
+            super::web_version::with_current_pages(&api.api, new).await
+        }
+        other => other,
     };
     let edited = replacement.or(copied);
     if step.is_none() && edited.is_none() {

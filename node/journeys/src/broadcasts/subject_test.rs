@@ -3,7 +3,7 @@
 
 use super::change::check_name;
 use super::progress::journey_tally;
-use super::{find, read};
+use super::{find, read, web_version};
 use crate::batches::BatchesService;
 use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
@@ -285,9 +285,22 @@ pub(super) async fn pick(
         position.ok_or_else(|| invalid_field("subject", "expected one of the test's subjects"))?;
     let (tally, _) = figures::exact_counters(api, call, space, &journey_name(name)).await?;
 
-    let prepare = |state: &CatalogState| match state.broadcasts.get(space, name) {
-        Some(old) => Ok(prepare_pick(state, old, &tally, (position, by))?.map(Change::Broadcast)),
-        None => Ok(None),
+    // The subject becomes the title of the web version, whose pages are rendered beforehand.
+    let picked = SubjectTestResult { winner: Some(position), ..Default::default() };
+    let expected = with_winner(find(&state, space, name)?, picked);
+    let retitled = Box::pin(web_version::with_current_pages(&api.api, expected)).await;
+
+    let prepare = |state: &CatalogState| {
+        let Some(old) = state.broadcasts.get(space, name) else { return Ok(None) };
+        let mut current = CatalogBroadcast::clone(old);
+        // If the email has been edited meanwhile, the stored pages are the newer ones.
+        if let Some(retitled) = &retitled
+            && retitled.copied_texts_hash == old.copied_texts_hash
+        {
+            current.web_pages.clone_from(&retitled.web_pages);
+        }
+        let change = prepare_pick(state, &current, &tally, (position, by));
+        change.map(|change| change.map(Change::Broadcast))
     };
     api.catalog
         .change(by, call.time_left(), prepare)
