@@ -86,12 +86,14 @@ export interface EmailEditorProps {
   error?: FieldsProps["error"];
   /** The message class whose relay carries a test email. */
   messageClass?: string;
+  /** Whether the preview and test emails have a broadcast's "View in browser" link. */
+  webVersionLink?: boolean;
   /** Shown beside the choice of views. */
   tabs?: ReactNode;
 }
 
 export default function EmailEditor(props: EmailEditorProps) {
-  const { workspace, name = "", value, onChange, error, messageClass, tabs } = props;
+  const { workspace, name = "", value, onChange, error, messageClass, webVersionLink, tabs } = props;
   const email = useEditedEmail(value, onChange);
   const { parts, design, unsupported } = email;
   const [chosenView, chooseView] = useState<View>("design");
@@ -149,6 +151,7 @@ export default function EmailEditor(props: EmailEditorProps) {
               name={name}
               text={previewText}
               messageClass={messageClass}
+              webVersionLink={webVersionLink}
               sampleVariables={design && messageClass !== "broadcast" ? sampleLists(design.body) : undefined}
               explained={error !== undefined}
             />

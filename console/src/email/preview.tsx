@@ -179,6 +179,7 @@ interface TemplatePreviewProps {
   sampleVariables?: object;
   /** The message class whose relay carries a test email. */
   messageClass?: string;
+  webVersionLink?: boolean;
 }
 
 export function TemplatePreview({
@@ -188,6 +189,7 @@ export function TemplatePreview({
   explained,
   sampleVariables,
   messageClass,
+  webVersionLink,
 }: TemplatePreviewProps) {
   const [template, language] = splitVariantName(variant);
   const [customer, setCustomer] = useState("");
@@ -207,10 +209,10 @@ export function TemplatePreview({
   const current = JSON.stringify([text, customer.trim(), vars, journey, sampleVariables ?? {}]);
   const settled = useDebounced(current, 300);
   const read = useApiQuery(
-    ["preview", workspace, variant, settled],
+    ["preview", workspace, variant, settled, webVersionLink],
     async (signal) => {
       const [text, who, vars, journey, lists] = JSON.parse(settled) as [string, string, string, string, object];
-      const request: PreviewRequest = { workspace, name: template, language, text, vars, useExamples };
+      const request: PreviewRequest = { workspace, name: template, language, text, vars, useExamples, webVersionLink };
       request.journeyText = draftFor?.(text);
       try {
         // The preview needs the primary identifier, and any of them may have been typed.

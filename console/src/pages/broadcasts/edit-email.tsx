@@ -49,7 +49,13 @@ export function EditEmailPage({ workspace, name, content, close }: EditEmailPage
       </MutedText>
       {save.error && <ErrorBox error={save.error} />}
       {who.fields}
-      <EmailEditor messageClass="broadcast" workspace={workspace} value={email} onChange={setEmail} />
+      <EmailEditor
+        messageClass="broadcast"
+        webVersionLink={content.webVersion}
+        workspace={workspace}
+        value={email}
+        onChange={setEmail}
+      />
       {isClosing && (
         <UnsavedChangesDialog title="Close without saving?" stay={() => setClosing(false)} discard={close} />
       )}

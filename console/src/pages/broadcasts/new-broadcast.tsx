@@ -118,6 +118,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
         {isLeftOver && <MutedText>You started this email earlier in this tab. To start again, discard it.</MutedText>}
         <EmailEditor
           messageClass="broadcast"
+          webVersionLink={content.webVersion}
           workspace={workspace}
           value={content.email}
           onChange={(email) => choose({ email })}
