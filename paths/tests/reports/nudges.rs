@@ -174,7 +174,7 @@ fn only_the_nudge_whose_claim_arrives_first_sends_its_email() {
         simulation.advance(time_at(3));
         let data = [("nudge".to_owned(), Field::String(nudge.to_owned()))].into();
         simulation.signal(&Signal { data, ..signal(0, 1, "path_finder.nudge.claimed", None) });
-        simulation.executions().next().unwrap().stage.clone()
+        simulation.executions().next().unwrap().visit.stage.clone()
     };
     assert_eq!(stage_after_claim_by("second"), "skipped");
     assert!(["nudged", "watching"].contains(&stage_after_claim_by("first").as_str()));
