@@ -96,7 +96,7 @@ impl Source<'_> {
                     held.push((machine, mark));
                 }
             }
-            carried.finish(cluster, held).await
+            Box::pin(carried.finish(cluster, held)).await
         }))
         .await
     }
@@ -123,7 +123,7 @@ impl Source<'_> {
             catalog.rest.level = catalog.rest.level.max(end.level);
 
             let carried = self.carry_forward(catalog, Some(&mut end)).await?;
-            let mut outcome = carried.finish(cluster, shards).await?;
+            let mut outcome = Box::pin(carried.finish(cluster, shards)).await?;
             outcome.log = Some(ReplayedLog { backup_at: self.manifest.at, objects: end.objects });
             Ok(outcome)
         }))
