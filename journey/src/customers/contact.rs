@@ -10,6 +10,7 @@ pub mod kept_settings;
 pub mod list_answers;
 mod membership;
 pub mod message;
+pub mod message_only;
 pub mod new_subscriber;
 pub mod permission;
 pub mod profile;

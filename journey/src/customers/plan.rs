@@ -5,6 +5,7 @@
 use crate::customers::activity::OccurrenceRange;
 use crate::customers::audience::{ChangeCause, is_recent};
 use crate::customers::contact::list_answers::remember_list_answers;
+use crate::customers::contact::message_only::message_only_change;
 use crate::customers::contact::new_subscriber::{self, NEW_SUBSCRIBER_TRIGGER};
 use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
 use crate::customers::contact::{consent, tracking, unconfirmed};
@@ -188,6 +189,7 @@ pub fn plan_with_entry_caps(
         let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time, level);
         change.attributes.extend(mark);
     }
+    change.attributes.extend(message_only_change(catalog, &customer, exists, signal, time));
     if Feature::ConsentRules.is_available_at(level) {
         crate::customers::contact::basis::record_basis(&customer, stated, time, &mut change);
     }

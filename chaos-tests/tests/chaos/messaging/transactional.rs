@@ -95,6 +95,42 @@ async fn a_message_is_sent_once_and_untracked_even_after_an_opt_out() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_message_neither_adds_a_stranger_to_broadcasts_nor_removes_a_customer() -> Result<()> {
+    let files = Files::new()?;
+    let shop = open_shop(&files).await?;
+    let orders =
+        "journey: orders\nentry: [{ on: shop.paid }]\nstages: [{ stage: done, end: neutral }]";
+    crate::support::publish(&shop.client, orders).await?;
+    shop.client.put_template("news", "Subject: News\n\nHello\n", None, "test").await?;
+
+    let pay = async |address: &str| {
+        let customer = format!("email={address}");
+        shop.run(&["signal", "send", "shop.paid", "--customer", &customer, "--time", "1h"]).await
+    };
+    pay("customer@example.org").await?;
+    for address in ["customer@example.org", "invited@example.org", "buyer@example.org"] {
+        let customer = format!("email={address}");
+        let data = r#"{"name": "you", "link": "https://example.org"}"#;
+        shop.run(&["message", "send", "reset", "--customer", &customer, "--data", data]).await?;
+    }
+    pay("buyer@example.org").await?;
+
+    for (address, explanation) in [
+        ("customer@example.org", "Gets broadcasts"),
+        ("buyer@example.org", "Gets broadcasts"),
+        ("invited@example.org", "Does not get broadcasts, because this person has only been sent"),
+    ] {
+        let shown = shop.run(&["customer", "show", &format!("email={address}")]).await?;
+        ensure_contains(&shown, explanation)?;
+    }
+    let review = shop
+        .run(&["broadcast", "send", "news", "--everyone", "--template", "news", "--json"])
+        .await?;
+    ensure!(serde_json::from_str::<Value>(&review)?["reached"] == 2, "{review}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_that_cannot_be_met_is_refused_and_keeps_its_id_free() -> Result<()> {
     let files = Files::new()?;
     let shop = open_shop(&files).await?;

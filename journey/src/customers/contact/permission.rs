@@ -3,6 +3,7 @@
 
 use super::ContactPolicy;
 use super::basis::{ConsentBasis, FormTopicLookup};
+use super::message_only::is_message_only;
 use super::state::{ConsentSource, ConsentState};
 use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::Customer;
@@ -180,7 +181,7 @@ impl ConsentRules {
     ) -> Option<MissingConsent> {
         let lacks_consent = || !has_consented(customer, topic, choices);
         let is_unticked = topic.is_some_and(|topic| was_left_unticked(customer, topic));
-        if self.is_broadcast && is_unticked && lacks_consent() {
+        if self.is_broadcast && (is_unticked || is_message_only(customer)) && lacks_consent() {
             return Some(MissingConsent::NeverAsked);
         }
 

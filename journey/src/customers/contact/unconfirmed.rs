@@ -72,7 +72,7 @@ pub(crate) fn is_submission(signal: &Signal) -> bool {
 
 /// Whether a signal confirms a sign-up, by giving consent or carrying profile data. Other signals
 /// don't, because they may just be delivery or open events for the confirmation email.
-fn confirms_sign_up(signal: &Signal) -> bool {
+pub(super) fn confirms_sign_up(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,
         PREFERENCES_CHANGED_SIGNAL => {
@@ -87,7 +87,11 @@ fn confirms_sign_up(signal: &Signal) -> bool {
 
 /// Whether a signal, such as an order, would have made a stranger a customer. Having filled in a
 /// form must not leave someone with fewer messages than that stranger.
-fn is_customer_activity(catalog: &dyn Catalog, customer: &Customer, signal: &Signal) -> bool {
+pub(super) fn is_customer_activity(
+    catalog: &dyn Catalog,
+    customer: &Customer,
+    signal: &Signal,
+) -> bool {
     let repeats_submission = customer.open_sign_ups().any(|own| own.signal_type == signal.kind);
     let is_used = !catalog.journeys_starting_on(&signal.kind).is_empty()
         || catalog.audiences().uses_signal_type(&signal.kind);

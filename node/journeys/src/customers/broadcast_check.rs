@@ -2,6 +2,7 @@
 
 use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::message_only::is_message_only;
 use sojourn_journey::customers::contact::topic::Topic;
 use sojourn_proto::v1::{self, ConsentSource, ConsentState, SuppressionReason};
 
@@ -80,6 +81,9 @@ fn reason_to_skip(
 ) -> String {
     match refusal.code {
         "no_address" => "this person has no valid email address".into(),
+        "no_consent" if is_message_only(forecast.customer) => {
+            "this person has only been sent transactional email, and was never asked".into()
+        }
         "no_consent" => {
             "this person was never asked and the contact policy requires consent".into()
         }
