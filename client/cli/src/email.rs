@@ -52,32 +52,24 @@ pub(super) fn print_warnings(warnings: &[String], output: &mut Output) {
 
 pub(super) fn to_json(email: Option<&Email>) -> Value {
     email.map_or(Value::Null, |email| {
+        let files = email.attachments.iter().map(|file| {
+            json!({ "name": file.name, "content_type": file.content_type, "size": file.size })
+        });
         json!({
             "from": email.from,
             "to": email.to,
+            "cc": email.cc,
+            "bcc": email.bcc,
             "reply_to": email.reply_to,
             "subject": email.subject,
             "preheader": email.preheader,
             "text": email.text,
             "html": email.html,
             "unsubscribe_url": email.unsubscribe_url,
+            "attachments": Vec::from_iter(files),
+            "calendar": email.calendar,
         })
     })
-}
-
-/// Like [`to_json`], with the fields that only a delivered email has.
-pub(super) fn delivered_to_json(email: Option<&Email>) -> Value {
-    let mut value = to_json(email);
-    if let Some(email) = email {
-        let files = email.attachments.iter().map(|file| {
-            json!({ "name": file.name, "content_type": file.content_type, "size": file.size })
-        });
-        value["cc"] = json!(email.cc);
-        value["bcc"] = json!(email.bcc);
-        value["attachments"] = files.collect();
-        value["calendar"] = json!(email.calendar);
-    }
-    value
 }
 
 /// Replaces control characters, so that customer data cannot inject terminal escape sequences.

@@ -143,7 +143,7 @@ fn to_json(message: &InboxMessage) -> Value {
         "customer": customer.map(|customer| show::identifier(Some(customer))),
         "journey": (!message.test).then_some(&message.journey),
         "execution": (!message.test).then_some(&message.execution),
-        "email": email::delivered_to_json(message.email.as_ref()),
+        "email": email::to_json(message.email.as_ref()),
         "request": request,
     })
 }
