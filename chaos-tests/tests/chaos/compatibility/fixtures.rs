@@ -122,6 +122,14 @@ fn correct_known_errors(mut answers: serde_json::Value) -> serde_json::Value {
     answers
 }
 
+/// Adds the notice that a cluster without a backup has, and that earlier releases lacked.
+fn expect_backup_notice(answers: &mut serde_json::Value) {
+    let problems = answers["cluster status"][0].get_mut("problems");
+    if let Some(problems) = problems.filter(|problems| **problems == serde_json::json!([])) {
+        *problems = serde_json::json!([{ "kind": "no_backup", "level": "notice" }]);
+    }
+}
+
 /// What is missing or different in `now`: there may be more in it than there was, but not less.
 fn missing_values(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
     use serde_json::Value as V;
@@ -244,7 +252,8 @@ async fn check_fixture(place: &Path) -> Result<()> {
 
     // programs read the same answers and metrics; the oldest folder has none
     if let Ok(then) = File::open(place.join("answers.json")) {
-        let then = correct_known_errors(serde_json::from_reader(then)?);
+        let mut then = correct_known_errors(serde_json::from_reader(then)?);
+        expect_backup_notice(&mut then);
         let gone = missing_values("", &then, &command_outputs(&server).await?);
         ensure!(gone.is_empty(), "{gone:#?}");
     }

@@ -50,7 +50,7 @@ async fn a_limit_is_reported_from_80_percent_until_there_is_room_again() -> Resu
         let expected = warning.map(|words| {
             format!("notice: workspace default {words} its limit of 4096 signal type titles")
         });
-        let shown = status.lines().find(|line| line.starts_with("notice"));
+        let shown = status.lines().find(|line| line.starts_with("notice: workspace"));
         ensure!(shown == expected.as_deref(), "{status}");
         ensure!(metric(&server, &format!("sojourn_capacity_used{labels}")).await? == count);
         let problems = metric(&server, r#"sojourn_problems{kind="near_limit"}"#).await?;

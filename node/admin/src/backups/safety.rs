@@ -78,12 +78,17 @@ fn scheduled_place(plan: &config::Backup) -> Option<&str> {
     plan.to.as_deref().filter(|_| plan.every_seconds > 0)
 }
 
-/// A backup is old after two days, or after two intervals of a slower schedule.
+/// A backup is old after two days, or after two intervals of a slower schedule. An operator who has
+/// turned the schedule off and named no location backs up in some other way, and gets no notice.
 fn age_notice(
     plan: &config::Backup,
     last_backup: Option<&BackupInfo>,
     now: i64,
 ) -> Option<HealthProblem> {
+    if plan.every_seconds == 0 && plan.to.is_none() {
+        return None;
+    }
+
     let advice = match scheduled_place(plan) {
         Some(place) => format!("if this persists, check that the nodes can write to {place}"),
         None => "set `backup.to` to a bucket or a directory on another disk; see `sojourn docs production/backups`"
@@ -155,6 +160,13 @@ mod tests {
             assert_eq!(kind_after_days(every_days, last_quiet_day), None);
             assert_eq!(kind_after_days(every_days, last_quiet_day + 1).unwrap(), "backup_old");
         }
+    }
+
+    #[test]
+    fn turning_the_schedule_off_dismisses_the_notice_that_there_is_no_backup() {
+        let default = Config::default().backup;
+        assert_eq!(age_notice(&default, None, 0).unwrap().kind, "no_backup");
+        assert_eq!(age_notice(&config::Backup { every_seconds: 0, ..default }, None, 0), None);
     }
 
     #[test]
