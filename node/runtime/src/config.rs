@@ -10,7 +10,7 @@ mod secrets;
 pub use listen::{ClientTls, Listen, PeerTls};
 pub use location::{BucketCredentials, Location};
 pub(crate) use memory::MemoryBudget;
-pub use secrets::Secrets;
+pub use secrets::{OWN_KEY_FILE, Secrets};
 
 use crate::limits::MAX_CONFIG_BYTES;
 use figment::Figment;

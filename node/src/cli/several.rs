@@ -4,7 +4,7 @@
 //! It manages them from outside, by reading their output, calling their API and sending them
 //! signals.
 
-use sojourn_node_runtime::config::Config;
+use sojourn_node_runtime::config::{Config, OWN_KEY_FILE};
 use sojourn_proto::v1;
 use sojourn_proto::v1::cluster_client::ClusterClient;
 use std::net::SocketAddr;
@@ -114,6 +114,13 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     if config.access.open {
         for key in ["LISTEN__PLAIN", "LISTEN__PEER_PLAIN", "ACCESS__OPEN"] {
             command.env(format!("SOJOURN_{key}"), "true");
+        }
+    }
+    // A node that already has a key of its own may have stored secrets with it.
+    if !node_data_dir(config, number).join(OWN_KEY_FILE).exists() {
+        let created = config.secrets.create_shared_trial_key(&config.data.dir);
+        if let Some(file) = created.map_err(|e| format!("cannot create the secrets key: {e}"))? {
+            command.env("SOJOURN_SECRETS__KEY_FILE", file);
         }
     }
     match join {

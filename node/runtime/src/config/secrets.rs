@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The key file in the data directory, which `dev`, `demo` and `secret create-key` create.
-const OWN_KEY_FILE: &str = "secrets.key";
+pub const OWN_KEY_FILE: &str = "secrets.key";
 
 /// Where workspaces keep their secrets. Configure all nodes alike.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -35,6 +35,18 @@ impl Secrets {
             );
         }
         Ok(())
+    }
+
+    /// Creates the key that the nodes of a local trial share, unless the configuration names keys.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn create_shared_trial_key(&self, data: &Path) -> io::Result<Option<PathBuf>> {
+        let source @ KeySource::Own(_) = self.key_source(data, false)? else {
+            return Ok(None);
+        };
+        std::fs::create_dir_all(data)?;
+        source.create().map(Some)
     }
 
     /// Where the keys are. Without a setting, a trial creates a key in its data directory, which
