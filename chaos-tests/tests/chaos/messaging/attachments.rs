@@ -1,5 +1,6 @@
 //! Attachments, copies, invitations and untracked email, as the relay receives them.
 
+use super::transactional::until_finished;
 use crate::compatibility::upgrade::start_on_fixture_with;
 use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
@@ -18,6 +19,7 @@ use sojourn_chaos_tests::mail::{Mail, MailRelay};
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::skip::skipped;
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::Message;
 use sojourn_client::wire::Endpoint;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -47,6 +49,10 @@ stages:
 
 fn pdf(size: usize) -> Vec<u8> {
     b"%PDF-1.7\n".iter().copied().chain((0..=u8::MAX).cycle()).take(size).collect()
+}
+
+fn hash(bytes: &[u8]) -> String {
+    Vec::from_iter(Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}"))).concat()
 }
 
 /// Serves files on the loopback interface until it is dropped.
@@ -145,9 +151,6 @@ async fn files_arrive_unchanged_from_a_url_and_from_an_endpoint() -> Result<()> 
     eventually("the receipt arrives", || shop.relay.count() == 1).await?;
 
     let Some(read) = read_independently(&shop.relay.received()[0]).await? else { return Ok(()) };
-    let hash = |bytes: &[u8]| {
-        Vec::from_iter(Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}"))).concat()
-    };
     let expected = json!([
         [name, "application/pdf", hash(&pdf(70_000))],
         ["2027-7.csv", "text/csv", hash(CSV.as_bytes())],
@@ -164,6 +167,22 @@ async fn ensure_attempt_fails(shop: &Shop, who: &str, reason: &str) -> Result<()
     .await?;
     ensure_contains(&shop.timeline(who, "receipt").await?, reason)?;
     ensure!(shop.relay.count() == 0, "{who}'s email was sent without its file");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_message_that_is_sent_with_one_call_has_its_file() -> Result<()> {
+    let files = FileHost::start().await?;
+    let shop = open_shop(&files).await?;
+    shop.client.put_template("invoice", "Subject: Invoice\n\nThank you\n", None, "test").await?;
+
+    let message = Message::new("invoice", &customer("ann")).to("ann@example.org");
+    let sent = shop.client.send_message(message.attach("7.pdf", files.url("/small"))).await?;
+    until_finished(&shop.client, &sent.message_id).await?;
+
+    let mail = shop.relay.received().pop().context("no email has arrived")?;
+    let Some(read) = read_independently(&mail).await? else { return Ok(()) };
+    ensure!(read["files"] == json!([["7.pdf", "application/pdf", hash(&pdf(70_000))]]), "{read}");
     Ok(())
 }
 
