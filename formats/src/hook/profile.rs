@@ -11,12 +11,13 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
 /// The attributes that have rules of their own, which a profile must not bypass.
-const RESERVED_ATTRIBUTES: [&str; 6] = [
+const RESERVED_ATTRIBUTES: [&str; 7] = [
     "email",
     "tags",
     "unsubscribed",
     "resubscribed_at",
     "only_from_form",
+    "only_from_message",
     "email_tracking_consent",
 ];
 /// The maximum length of a value. A longer one is skipped, so that it cannot fail the event.

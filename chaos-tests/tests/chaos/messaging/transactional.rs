@@ -123,10 +123,9 @@ async fn a_message_neither_adds_a_stranger_to_broadcasts_nor_removes_a_customer(
         let shown = shop.run(&["customer", "show", &format!("email={address}")]).await?;
         ensure_contains(&shown, explanation)?;
     }
-    let review = shop
-        .run(&["broadcast", "send", "news", "--everyone", "--template", "news", "--json"])
-        .await?;
-    ensure!(serde_json::from_str::<Value>(&review)?["reached"] == 2, "{review}");
+    let review = ["broadcast", "send", "news", "--everyone", "--template", "news"];
+    let review = shop.server.commands().json(&review).await?;
+    ensure!(review["reached"] == 2, "{review}");
     Ok(())
 }
 

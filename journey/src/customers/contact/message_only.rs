@@ -2,10 +2,12 @@
 //! invitation. That must not put anybody on a mailing list.
 
 use super::EMAIL_CHANNEL;
-use super::unconfirmed::{confirms_sign_up, is_customer_activity, is_submission};
+use super::consent::opts_out;
+use super::delivery_report::may_be_delivery_report;
+use super::unconfirmed::{is_customer_activity, is_submission};
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::plan::Catalog;
-use crate::data::signal::{MESSAGE_REQUESTED, Signal};
+use crate::data::signal::{IMPORTED, MESSAGE_REQUESTED, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 
@@ -42,9 +44,20 @@ pub(crate) fn message_only_change(
     }
 
     let marked = customer.attributes.get(MESSAGE_ONLY_ATTRIBUTE).filter(|_| is_marked(customer))?;
-    let shows_relationship = !is_submission(signal)
-        && (confirms_sign_up(signal) || is_customer_activity(catalog, customer, signal));
     // An order that was placed before its receipt may arrive after it, and must still win.
     let after_mark = Time(marked.occurred.0.saturating_add(1));
-    shows_relationship.then(|| mark(false, occurred.max(after_mark)))
+    shows_relationship(catalog, customer, signal).then(|| mark(false, occurred.max(after_mark)))
+}
+
+/// Whether a signal shows that the business knows this person. Reactions to the email do not, and
+/// neither does a form. Consent lets broadcasts through by itself, and only those that it covers.
+fn shows_relationship(catalog: &dyn Catalog, customer: &Customer, signal: &Signal) -> bool {
+    if is_submission(signal) || opts_out(signal) {
+        return false;
+    }
+
+    let has_profile = signal.source != "sojourn"
+        && !signal.attributes.is_empty()
+        && !may_be_delivery_report(&signal.kind);
+    signal.kind == IMPORTED || has_profile || is_customer_activity(catalog, customer, signal)
 }

@@ -72,7 +72,7 @@ pub(crate) fn is_submission(signal: &Signal) -> bool {
 
 /// Whether a signal confirms a sign-up, by giving consent or carrying profile data. Other signals
 /// don't, because they may just be delivery or open events for the confirmation email.
-pub(super) fn confirms_sign_up(signal: &Signal) -> bool {
+fn confirms_sign_up(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,
         PREFERENCES_CHANGED_SIGNAL => {

@@ -31,6 +31,13 @@ fn history_after(journeys: &[&str], policy: &str, steps: &str) -> History {
         match step.split_once(':').unwrap_or((step, "")) {
             ("upgrade", _) => history.world.simulation.set_level(NEWEST_LEVEL),
             ("sync", _) => history.send(SYNC, None),
+            ("message", _) => {
+                history.world.simulation.record_all_customers();
+                history.send("customer.message_requested", None);
+            }
+            ("delivered_with_attributes", _) => {
+                history.send(r#"relay.delivered attributes={"mailbox":"Gmail"}"#, None);
+            }
             ("vouch", _) => history.send(VOUCH, None),
             ("confirm", topics) if !topics.is_empty() => confirm_topics(&mut history, topics),
             ("join", topic) => choose_topic(&mut history, topic, ConsentState::Subscribed),
@@ -82,6 +89,27 @@ fn missing_for_broadcast(
 
 fn customer_after(steps: &str) -> Customer {
     history_after(&[CONFIRMATION_JOURNEY, THANK_YOU_JOURNEY], "{}", steps).customer()
+}
+
+#[test]
+fn someone_known_only_from_a_transactional_email_gets_only_the_broadcasts_that_they_ask_for() {
+    for (steps, gets_news, gets_others) in [
+        ("message", false, false),
+        ("message message", false, false),
+        ("message relay.delivered", false, false),
+        ("message delivered_with_attributes", false, false),
+        ("message submit", false, false),
+        ("message join:news", true, false),
+        ("message email.subscribed", true, true),
+        ("message shop.ordered", true, true),
+        ("message sync", true, true),
+        ("message customer.imported", true, true),
+        ("shop.ordered message", true, true),
+    ] {
+        let customer = customer_after(steps);
+        let gets = |topic| missing_for_broadcast(&customer, "{}", topic).is_none();
+        assert_eq!([gets(Some("news")), gets(None)], [gets_news, gets_others], "{steps}");
+    }
 }
 
 #[test]

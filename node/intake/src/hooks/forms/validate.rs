@@ -10,6 +10,7 @@ use sojourn_formats::hook::public_form::{
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::customers::contact::message::has_subscribe_link;
+use sojourn_journey::customers::contact::message_only::MESSAGE_ONLY_ATTRIBUTE;
 use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use sojourn_journey::data::identifier::is_name;
@@ -194,8 +195,14 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
 
 /// Whether an attribute holds consent, tags or an application's ID, which a visitor must not choose.
 fn is_protected_attribute(api: &ApiContext, workspace: &str, name: &str) -> bool {
-    let reserved =
-        [UNSUBSCRIBED, RESUBSCRIBED_AT, FORM_ONLY_ATTRIBUTE, TAGS_ATTRIBUTE, "email_bounced"];
+    let reserved = [
+        UNSUBSCRIBED,
+        RESUBSCRIBED_AT,
+        FORM_ONLY_ATTRIBUTE,
+        MESSAGE_ONLY_ATTRIBUTE,
+        TAGS_ATTRIBUTE,
+        "email_bounced",
+    ];
     let view = api.catalog.newest_view();
     let is_linked = view.identity(workspace).is_some_and(|identity| identity.rank(name).is_some());
     reserved.iter().any(|one| one.eq_ignore_ascii_case(name))
