@@ -11,6 +11,7 @@ mod search;
 
 pub use erase::erasure_cutoff;
 pub use events::{EventList, event_count_in};
+pub use records::MAX_LINKS_PER_RECORD;
 pub use search::SearchableEvent;
 
 use super::erasures::Erasures;
@@ -62,6 +63,11 @@ pub struct HookState {
 impl HookState {
     pub fn record_count(&self) -> usize {
         self.records.len()
+    }
+
+    /// The number of shared records that have as many customers as a record can have.
+    pub fn full_record_count(&self) -> usize {
+        self.records.full_count()
     }
 
     /// The links to the customers who should receive an event's signal; empty while the event must

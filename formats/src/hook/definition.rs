@@ -141,6 +141,11 @@ impl Definition {
         self.delivery.is_some()
     }
 
+    /// Whether a rule of `link` lets several customers share a record.
+    pub fn has_shared_links(&self) -> bool {
+        self.records.has_shared_links()
+    }
+
     /// Parses and checks a document.
     ///
     /// # Errors

@@ -186,6 +186,10 @@ impl RecordRules {
         self.links.is_empty()
     }
 
+    pub fn has_shared_links(&self) -> bool {
+        self.links.iter().any(|rule| rule.is_shared)
+    }
+
     pub fn has_routed_links(&self) -> bool {
         self.links.iter().any(|rule| rule.is_routed)
     }

@@ -269,3 +269,38 @@ async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<(
     ensure!(discarded["discarded"] == 1, "{discarded}");
     ensure_contains(&cli.expect_exit(0, &replay).await?, "0 delivered")
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_full_shared_record_raises_an_alert_until_the_hook_stops_sharing_it() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    cli.expect_exit(0, &["alert", "delay", "--fire", "0s", "--resolve", "0s"]).await?;
+    let shop = put_document(&server, "shop", SHOP, "").await?;
+
+    let contacts = (0..40).map(|id| {
+        json!({ "type": "contact", "id": id, "email": format!("c{id}@example.org"), "joined": 5 })
+    });
+    post(&shop, &[], &Value::from_iter(contacts)).await?.with_status(200)?;
+    let alert = until("the alert", WAIT_TIMEOUT, async || Ok(client.alerts(false).await?.pop()));
+    let alert = alert.await?;
+    ensure!(alert.subject == "hook/shop" && alert.count == 1, "{alert:?}");
+    ensure_contains(&alert.title, "A shared record of hook shop is full")?;
+
+    // An event waits for further links at first, and only a direct delivery has the note.
+    let mut id = 100;
+    until("the note", WAIT_TIMEOUT, async || {
+        id += 1;
+        post(&shop, &[], &json!({ "type": "won", "id": id, "crm": "5", "deal": 5 })).await?;
+        let shown = cli.json(&["hook", "show", "shop"]).await?.to_string();
+        Ok(shown.contains("the record is full").then_some(()))
+    })
+    .await?;
+
+    put_document(&server, "shop", &SHOP.replace("shared: true, ", ""), "").await?;
+    until("the alert resolves", WAIT_TIMEOUT, async || {
+        Ok(client.alerts(false).await?.is_empty().then_some(()))
+    })
+    .await
+}

@@ -37,6 +37,7 @@ export function alertRoute({ kind, subject }: Alert): Route {
     case AlertKind.LATE:
       return { page: "audiences" };
     case AlertKind.CEILING:
+      return group === "hook" && name !== "" ? { page: "hooks", at: name } : journeyRoute(group);
     case AlertKind.OVERRIDES:
     case AlertKind.UNSPECIFIED:
       return journeyRoute(group);

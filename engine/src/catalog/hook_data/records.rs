@@ -11,7 +11,7 @@ use prost::Message;
 use sojourn_proto::stored::{HookRecord, RecordLink};
 
 /// The maximum number of links per record, which also limits how many customers can share it.
-const MAX_LINKS_PER_RECORD: usize = 32;
+pub const MAX_LINKS_PER_RECORD: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct ExternalRecords {
@@ -23,6 +23,8 @@ pub(super) struct ExternalRecords {
     /// them.
     by_customer: PackedMap,
     bytes: usize,
+    /// The number of records for which [`is_full`] holds.
+    full: usize,
 }
 
 fn age_key(record: &HookRecord) -> Vec<u8> {
@@ -75,6 +77,31 @@ fn add_link(links: &mut Vec<RecordLink>, link: RecordLink) {
     }
 }
 
+fn holders_at(links: Vec<RecordLink>, time: i64) -> Vec<RecordLink> {
+    let mut holders = Vec::<RecordLink>::new();
+    let mut until = time;
+    for link in links {
+        if link.time > until {
+            if !holders.is_empty() {
+                break;
+            }
+            until = link.time;
+        }
+        let keeps_others = link.shared || link.removed;
+        holders.retain(|holder| keeps_others && holder.customer != link.customer);
+        if !link.removed {
+            holders.push(link);
+        }
+    }
+    holders
+}
+
+/// Whether a record has so many customers that a further one displaces the oldest.
+fn is_full(record: &HookRecord) -> bool {
+    record.links.len() >= MAX_LINKS_PER_RECORD
+        && holders_at(record.links.clone(), i64::MAX).len() >= MAX_LINKS_PER_RECORD
+}
+
 impl ExternalRecords {
     pub fn len(&self) -> usize {
         self.all.len()
@@ -84,26 +111,15 @@ impl ExternalRecords {
         self.bytes
     }
 
+    pub fn full_count(&self) -> usize {
+        self.full
+    }
+
     /// The links to the customers who had the record at `time` or, if nobody did, to its next
     /// holders.
     pub fn holders_at(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
-        let mut holders = Vec::<RecordLink>::new();
-        let mut until = time;
-        for link in record.links {
-            if link.time > until {
-                if !holders.is_empty() {
-                    break;
-                }
-                until = link.time;
-            }
-            let keeps_others = link.shared || link.removed;
-            holders.retain(|holder| keeps_others && holder.customer != link.customer);
-            if !link.removed {
-                holders.push(link);
-            }
-        }
-        holders
+        holders_at(record.links, time)
     }
 
     /// When a record that several customers can share was last linked.
@@ -133,6 +149,7 @@ impl ExternalRecords {
     /// Adds a record that is not there yet.
     pub fn insert(&mut self, workspace: &str, record: &HookRecord) {
         self.bytes += record.encoded_len();
+        self.full += usize::from(is_full(record));
         self.all.insert(&record.key, &record.encode_to_vec());
         self.by_age.insert(&age_key(record), &[]);
         for key in customer_keys(workspace, record) {
@@ -143,6 +160,7 @@ impl ExternalRecords {
     fn remove(&mut self, workspace: &str, key: &[u8]) -> Option<HookRecord> {
         let record: HookRecord = unpack(&self.all.remove(key)?);
         self.bytes -= record.encoded_len();
+        self.full -= usize::from(is_full(&record));
         self.by_age.remove(&age_key(&record));
         for key in customer_keys(workspace, &record) {
             self.by_customer.remove(&key);

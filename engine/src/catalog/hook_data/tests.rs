@@ -202,3 +202,17 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
     store.apply(HookDataChange::default(), 4 * DAY_MICROS);
     assert_eq!(store.waiting_and_dropped_counts(), (0, 0));
 }
+
+#[test]
+fn a_record_is_full_while_it_has_32_present_customers() {
+    let mut store = Store::default();
+    for number in 1..=40 {
+        store.apply(link(1, &format!("+member{number}"), number), 100);
+        store.apply(link(2, &format!("=owner{number}"), number), 100);
+        let expected = usize::from(number >= 32);
+        assert_eq!(store.shop_hook_state().full_record_count(), expected, "after {number}");
+    }
+
+    store.apply(link(1, "-member40", 50), 100);
+    assert_eq!(store.shop_hook_state().full_record_count(), 0);
+}

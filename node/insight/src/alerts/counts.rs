@@ -34,6 +34,7 @@ pub(super) async fn count_in_cluster(
         return Err(Status::unavailable("some shards have not been counted"));
     }
     all.counts.extend(super::hooks::count_problems_on_all_nodes(api).await);
+    all.counts.extend(super::hooks::count_full_records(api));
 
     let mut workspaces: BTreeMap<String, BTreeMap<AlertSubject, SubjectCount>> = BTreeMap::new();
     for part in all.counts {

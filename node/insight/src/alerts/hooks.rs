@@ -1,12 +1,16 @@
-//! Collects the problems of public forms and other hooks, which each node observes separately.
+//! Collects the problems of public forms and other hooks. Each node observes its own, except for
+//! full records, which are in the catalog.
 
+use prost::Message;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_formats::hook::Definition;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP;
 use sojourn_proto::rpc;
-use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest};
+use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest, Hook};
 use std::time::Duration;
 
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -73,4 +77,35 @@ pub(super) async fn count_problems_on_all_nodes(api: &ApiContext) -> Vec<AlertCo
         .flat_map(|response| response.counts)
         .chain(count_problems_on_node(api))
         .collect()
+}
+
+/// The number of shared records that have reached their limit, for each hook that has any.
+pub(super) fn count_full_records(api: &ApiContext) -> Vec<AlertCount> {
+    // Earlier releases would describe the alert as one about a journey.
+    if api.require_feature(Feature::HookProfiles).is_err() {
+        return Vec::new();
+    }
+
+    let state = api.catalog.state();
+    let hooks = state.hook_data.all();
+    hooks
+        .filter(|(_, _, data)| data.full_record_count() > 0)
+        .filter(|(workspace, hook, _)| still_shares_records(&state, workspace, hook))
+        .map(|(workspace, hook, data)| AlertCount {
+            kind: AlertKind::Ceiling.into(),
+            subject: format!("{ALERT_GROUP}/{hook}"),
+            workspace: workspace.to_owned(),
+            count: data.full_record_count() as u64,
+            unverified: false,
+        })
+        .collect()
+}
+
+/// Records outlive the rule that linked them, but the alert ends when that rule is removed.
+fn still_shares_records(state: &CatalogState, workspace: &str, hook: &str) -> bool {
+    let saved = state.hooks.get(workspace, hook);
+    saved
+        .and_then(|saved| Hook::decode(saved.hook.clone()).ok())
+        .and_then(|settings| Definition::parse(&settings.document).ok())
+        .is_some_and(|definition| definition.has_shared_links())
 }

@@ -2,6 +2,7 @@
 
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::hook_data::MAX_LINKS_PER_RECORD;
 use sojourn_engine::erasure::quotes::without_quote;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::time::{Span, Time};
@@ -26,6 +27,18 @@ fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
          even if they still have no address."
     );
     (format!("Opt-outs from {hook} have no address"), description)
+}
+
+fn describe_full_records(hook: &str, count: u64) -> (String, String) {
+    let records =
+        if count == 1 { "1 record has".to_owned() } else { format!("{count} records have") };
+    let description = format!(
+        "{records} {MAX_LINKS_PER_RECORD} customers, which is the limit. Each further customer \
+         displaces the oldest, who gets no more of the record's events. The hook's recent \
+         deliveries have a note on the affected events. For a larger team, replace the shared \
+         `link` in the hook's document with `member_of`, and send its members again."
+    );
+    (format!("A shared record of hook {hook} is full"), description)
 }
 
 fn describe_late_broadcast(state: &CatalogState, workspace: &str, name: &str) -> (String, String) {
@@ -140,6 +153,9 @@ fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
                 _ => format!("{} failing or blocked.", counted("action")),
             },
         ),
+        AlertKind::Ceiling if group == HOOK_GROUP && !name.is_empty() => {
+            describe_full_records(name, count)
+        }
         AlertKind::Ceiling if !broadcast.is_empty() => (
             format!("Broadcast {broadcast} was paused before sending"),
             match state.broadcasts.get(workspace, broadcast) {

@@ -128,6 +128,7 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
         }
         (AlertKind::Stalled | AlertKind::Overrides, _) => journey(subject).map(drop),
         (AlertKind::Ceiling, _) if FormProblem::from_alert_subject(subject).is_some() => Ok(()),
+        (AlertKind::Ceiling, _) if group == HOOK_GROUP => Ok(()),
         (AlertKind::Ceiling, _) => journey(subject).map(drop),
         (AlertKind::Late, _) if subject != "audiences" => {
             Err("this kind of rule needs no subject".to_owned())

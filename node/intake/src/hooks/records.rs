@@ -15,6 +15,7 @@ use super::preview::check_signal;
 use super::results::EventResult;
 use prost::Message;
 use sha2::{Digest, Sha256};
+use sojourn_engine::catalog::hook_data::MAX_LINKS_PER_RECORD;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_formats::hook::preview::check_signal_without_customer;
 use sojourn_formats::hook::{Event, Link, Record};
@@ -301,6 +302,7 @@ impl HookIntake {
                 result.outcome = DeliveryOutcome::Duplicate;
                 result.message = "duplicate".to_owned();
             }
+            result.is_record_full = links.len() >= MAX_LINKS_PER_RECORD;
             result
         });
         each.collect()

@@ -65,6 +65,8 @@ pub(super) struct EventResult {
     pub(super) incomplete: Option<IncompleteOptOut>,
     /// Whether no signal was sent, because the customer has been erased.
     pub(super) withheld: bool,
+    /// Whether it went to a record that has reached its limit of customers.
+    pub(super) is_record_full: bool,
 }
 
 impl EventResult {
@@ -80,6 +82,7 @@ impl EventResult {
             reply: None,
             incomplete: None,
             withheld: false,
+            is_record_full: false,
         }
     }
 
@@ -121,6 +124,10 @@ impl EventResult {
 
     /// Takes over the result of sending the event, or a copy of it, to its record's customers.
     pub(super) fn adopt_routed_result(&mut self, mut routed: EventResult, is_copy: bool) {
+        if routed.is_record_full {
+            let note = "the record is full, so some of its customers may not get its events";
+            self.notes.push(note.to_owned().into());
+        }
         if is_copy && routed.outcome != DeliveryOutcome::Deferred {
             let note = match routed.outcome {
                 DeliveryOutcome::Accepted => format!("a copy went to {}", routed.customer),
