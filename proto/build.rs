@@ -37,6 +37,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".sojourn.v1.Signal.consent")
         .boxed(".sojourn.v1.Signal.backfill")
         .boxed(".sojourn.stored.v1.CustomerChange.consent")
+        .boxed(".sojourn.stored.v1.CustomerChange.accounts")
         .boxed(".sojourn.stored.v1.CustomerState.consent")
         .boxed(".sojourn.v1.CustomerConsent.evidence")
         .boxed(".sojourn.v1.CustomerConsent.earlier_consent")

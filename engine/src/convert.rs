@@ -1,6 +1,7 @@
 //! Converts between protobuf types (API and stored) and the domain types in `sojourn_journey`.
 //! These functions change only a value's representation.
 
+pub mod accounts;
 pub(crate) mod activity;
 pub mod api;
 mod archive;

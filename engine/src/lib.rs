@@ -9,6 +9,7 @@
 //! `ARCHITECTURE.md` gives their order.
 
 pub mod access;
+pub mod accounts;
 pub mod actions;
 pub mod actors;
 pub mod audience;

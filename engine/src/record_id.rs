@@ -1,6 +1,7 @@
 //! Names a customer's record without revealing its key, as erasures and the consent log must.
 
 use crate::hashing::digest;
+use sojourn_journey::customers::accounts::member_list::RecordHash;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1;
@@ -51,6 +52,18 @@ impl RecordId {
     /// empty, so it cannot clash with a real identifier.
     pub fn anonymous_key(self) -> Identifier {
         Identifier { name: String::new(), value: self.to_string() }
+    }
+}
+
+impl From<RecordId> for RecordHash {
+    fn from(id: RecordId) -> RecordHash {
+        RecordHash((u128::from(id.hash) << 64) | u128::from(id.check))
+    }
+}
+
+impl From<RecordHash> for RecordId {
+    fn from(RecordHash(both): RecordHash) -> RecordId {
+        RecordId { hash: (both >> 64) as u64, check: both as u64 }
     }
 }
 

@@ -67,7 +67,7 @@ impl std::hash::Hash for CustomerKey {
 impl CustomerKey {
     pub fn new(workspace: &str, key: Identifier) -> CustomerKey {
         CustomerKey {
-            hash: sojourn_journey::data::identifier::customer_hash(workspace, &key),
+            hash: crate::record_id::hash_of(workspace, &key),
             workspace: workspace.into(),
             key,
         }
@@ -145,6 +145,10 @@ pub enum CustomerInput {
     ReadPast(Box<stored::PastRequest>),
     /// Searches the record's history for the original of an imported row.
     FindFirstCopy(stored::FirstCopyRequest),
+    /// Tells an account about a person's membership.
+    MembershipNotice(Box<stored::MembershipNotice>),
+    /// Records accounts' answers in the record that owed them notices.
+    MembershipAnswers(stored::MembershipAnswers),
 
     // Housekeeping by the shard's owner.
     /// Evicts a customer who has long been idle, or expires the history of one who is already
@@ -222,6 +226,8 @@ impl CustomerInput {
             | CustomerInput::Erase(_)
             | CustomerInput::ForgetConflicts(_)
             | CustomerInput::ReadPast(_)
+            | CustomerInput::MembershipNotice(_)
+            | CustomerInput::MembershipAnswers(_)
             | CustomerInput::FindFirstCopy(_)
             | CustomerInput::Expire(_)
             | CustomerInput::Evict
@@ -240,6 +246,8 @@ impl CustomerInput {
             | CustomerInput::ForwardedResult(_)
             | CustomerInput::BatchItem(_)
             | CustomerInput::ReadPast(_)
+            | CustomerInput::MembershipNotice(_)
+            | CustomerInput::MembershipAnswers(_)
             | CustomerInput::FindFirstCopy(_) => true,
             // Other merge steps need no leadership check, because their answers can never become
             // stale.

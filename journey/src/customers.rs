@@ -1,6 +1,7 @@
 //! The rules for one customer: their record, entries, audiences and merges, and when they may be
 //! contacted.
 
+pub mod accounts;
 pub mod activity;
 pub mod address;
 pub mod adoption;

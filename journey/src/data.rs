@@ -5,6 +5,7 @@ pub mod draw;
 pub mod id_text;
 pub mod identifier;
 pub mod list;
+pub mod member_of;
 pub mod phone;
 pub mod placeholder;
 #[cfg(feature = "rules")]

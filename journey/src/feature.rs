@@ -350,6 +350,8 @@ pub enum Feature {
     InlineStyles,
     /// Messages that are skipped, rather than failed, because the customer has no address.
     UnaddressedMessages,
+    /// Memberships of accounts, and the actions that address them.
+    AccountMembers,
     /// The shipped log, and the marks with which it continues a backup.
     ContinuousBackup,
     /// The key `history` of entry rules.
@@ -567,6 +569,7 @@ impl Feature {
             Feature::StepOrder => (12, "`order` in a path definition"),
             Feature::WebVersions => (12, "a broadcast's web version"),
             Feature::ItemReports => (12, "`item.FIELD`, `earlier.ACTIVITY` or a distinct count"),
+            Feature::AccountMembers => (12, "members of accounts"),
             Feature::Backfill => (12, "importing a shop's past orders"),
             Feature::UnaddressedMessages => (12, "skipping messages without an address"),
         }

@@ -35,6 +35,15 @@ pub const MAX_VALUE_DEPTH: usize = 16;
 /// [`crate::data::value::Value::size`] counts them.
 pub const MAX_EXECUTION_STATE_BYTES: usize = 64 * 1024;
 
+/// The most accounts that a person can belong to, and that one signal can name.
+pub const MAX_ACCOUNTS_PER_PERSON: usize = 100;
+
+/// The most members that an account lists.
+pub const MAX_MEMBERS_PER_ACCOUNT: usize = 1_000;
+
+/// The most bytes in a member's role.
+pub const MAX_ROLE_BYTES: usize = 64;
+
 /// The most pending actions per execution.
 pub const MAX_PENDING_ACTIONS: usize = 256;
 

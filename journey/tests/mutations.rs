@@ -75,6 +75,8 @@ fn customer() -> Customer {
         audiences: Default::default(),
         early: vec![],
         list_times: Default::default(),
+        member_of: Vec::new(),
+        members: Default::default(),
         waiting: vec![],
         activity: Default::default(),
     }

@@ -5,6 +5,7 @@
 //! workers and people. A new owner rebuilds the schedule from the due time in the header of each
 //! bucket (the customers who share a hash), without decoding the customers.
 
+mod accounts;
 mod attempts;
 mod blocked;
 mod catalog;
@@ -43,7 +44,7 @@ use std::collections::VecDeque;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use turns::TimerTurns;
 
@@ -124,6 +125,7 @@ struct Scheduler {
     /// `running_link_jobs` prevents duplicate merge and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
     running_link_jobs: HashSet<(CustomerKey, LinkJob)>,
+    notice_permits: Arc<Semaphore>,
     /// The hashes of records that a router has frozen for a merge, each with the time at which to
     /// check that the merge has finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
@@ -188,6 +190,7 @@ pub async fn run(
         held: held::HeldEmails::default(),
         link_jobs: JoinSet::new(),
         running_link_jobs: HashSet::default(),
+        notice_permits: Arc::new(Semaphore::new(accounts::MAX_CONCURRENT_NOTICES)),
         claims: VecDeque::new(),
         queues: AttemptQueues::default(),
         slots: HashMap::default(),

@@ -1,9 +1,11 @@
 //! Converts and validates incoming signals, reporting every invalid field.
 
 use super::Unreadable;
+use super::accounts::{member_of_from_stored, member_of_to_proto};
 use super::consent::statement_from_proto;
 use super::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_journey::customers::contact::statement::ConsentStatement;
+use sojourn_journey::data::member_of::MemberOf;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::trace_parent::TraceParent;
@@ -51,6 +53,7 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
     clear_json_null(&mut sent.data);
     clear_json_null(&mut sent.attributes);
     let identifiers = parse_identifiers(&sent.identifiers, &mut add);
+    let member_of = parse_member_of(&sent.member_of, &mut add);
 
     let data = if sent.data.len() > limits::MAX_SIGNAL_DATA_BYTES {
         Err(format!(
@@ -114,6 +117,7 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
         trace: TraceParent::parse(&sent.traceparent),
         address_time: sent.address_time.map(Time),
         edit_lists: sent.edit_lists,
+        member_of,
     };
     if let Err(more) = signal.check() {
         for (field, why) in more {
@@ -134,6 +138,7 @@ pub fn validate_signal(mut sent: v1::Signal) -> Result<ValidatedSignal, Vec<Viol
         sent.name.clone_from(&normalised.name);
         sent.value.clone_from(&normalised.value);
     }
+    sent.member_of = signal.member_of.iter().map(member_of_to_proto).collect();
     sent.traceparent = format_traceparent(signal.trace.as_ref());
     let content = content_hash(&sent);
     let consent = sent.consent.as_deref().and_then(statement_from_proto).map(Box::new);
@@ -215,6 +220,24 @@ fn parse_identifiers(
     identifiers
 }
 
+/// Returns the valid memberships in normal form, and reports the invalid ones.
+fn parse_member_of(sent: &[v1::MemberOf], report: &mut impl FnMut(&str, String)) -> Vec<MemberOf> {
+    let limit = limits::MAX_ACCOUNTS_PER_PERSON;
+    if sent.len() > limit {
+        report("member_of", format!("{} accounts: expected at most {limit}", sent.len()));
+        return Vec::new();
+    }
+
+    let mut entries = Vec::new();
+    for (i, entry) in sent.iter().enumerate() {
+        match MemberOf::new(&entry.account_id, &entry.role, entry.left) {
+            Ok(entry) => entries.push(entry),
+            Err(why) => report(&format!("member_of[{i}]"), why),
+        }
+    }
+    entries
+}
+
 /// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order
 /// and framing must not change.
 fn content_hash(sent: &v1::Signal) -> u64 {
@@ -240,6 +263,11 @@ fn content_hash(sent: &v1::Signal) -> u64 {
     add(sent.schema_version.as_bytes());
     if sent.edit_lists {
         add(b"edit_lists");
+    }
+    for entry in &sent.member_of {
+        add(entry.account_id.as_bytes());
+        add(entry.role.as_bytes());
+        add(&[u8::from(entry.left)]);
     }
     xxhash_rust::xxh3::xxh3_64(&framed)
 }
@@ -275,6 +303,7 @@ pub fn signal_to_proto(signal: &Signal) -> v1::Signal {
         traceparent: format_traceparent(signal.trace.as_ref()),
         address_time: signal.address_time.map(|t| t.0),
         edit_lists: signal.edit_lists,
+        member_of: signal.member_of.iter().map(member_of_to_proto).collect(),
         schema_version: String::new(),
         exact_time: false,
         unless_erased_since: None,
@@ -303,6 +332,7 @@ pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
         trace: TraceParent::parse(&sent.traceparent),
         address_time: sent.address_time.map(Time),
         edit_lists: sent.edit_lists,
+        member_of: sent.member_of.into_iter().map(member_of_from_stored).collect(),
         id: sent.id,
         source: sent.source,
         kind: sent.r#type,

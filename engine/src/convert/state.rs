@@ -1,5 +1,9 @@
 //! Converts the stored form of a customer, with its record and in-memory executions.
 
+use super::accounts::{
+    account_change_from_proto, account_change_to_proto, member_from_proto, member_to_proto,
+    membership_from_proto, membership_to_proto,
+};
 use super::activity::{activity_from_proto, activity_to_proto};
 use super::archive::{
     archive_from_proto, archive_to_proto, archived_from_proto, archived_to_proto,
@@ -28,6 +32,7 @@ use super::split::{
 use super::unrendered::{context_from_proto, context_to_proto};
 use super::value::{identifier_from_proto, identifier_to_proto, value_from_proto, value_to_proto};
 use super::{Unreadable, require_field};
+use sojourn_journey::customers::accounts::member_list::MemberList;
 use sojourn_journey::customers::adoption::RunHistory;
 use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange, Run};
 use sojourn_journey::customers::early::EarlyFact;
@@ -299,6 +304,8 @@ pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) 
         .collect();
     into.attributes = attributes_to_proto(&customer.attributes);
     into.list_times = list_times_to_proto(&customer.list_times);
+    into.member_of = customer.member_of.iter().map(membership_to_proto).collect();
+    into.members = customer.members.entries().iter().map(member_to_proto).collect();
     into.runs = customer.runs.iter().map(run_to_proto).collect();
     into.links = links_to_proto(&customer.links);
     into.assignments = assignments_to_proto(&customer.assignments);
@@ -327,6 +334,8 @@ pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer,
             .map(run_from_proto)
             .collect::<Result<_, _>>()?,
         list_times: list_times_from_proto(&from.list_times),
+        member_of: from.member_of.drain(..).map(membership_from_proto).collect(),
+        members: MemberList::from_entries(from.members.drain(..).map(member_from_proto).collect()),
         forgotten: from.forgotten,
         consent: from
             .consent
@@ -415,6 +424,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
         identifiers: change.identifiers.iter().map(identifier_to_proto).collect(),
         attributes: attributes_to_proto(&change.attributes),
         list_times: list_times_to_proto(&change.list_times),
+        accounts: change.accounts.as_deref().map(account_change_to_proto),
         latest: latest_identifiers_to_proto(&change.latest),
         conflicts: change.conflicts.iter().map(conflict_to_proto).collect(),
         early: change.early.as_ref().map(|early| stored::EarlyFacts {
@@ -436,6 +446,7 @@ pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChang
         identifiers: change.identifiers.into_iter().map(identifier_from_proto).collect(),
         attributes: attributes_from_proto(change.attributes)?,
         list_times: list_times_from_proto(&change.list_times),
+        accounts: change.accounts.map(|accounts| account_change_from_proto(*accounts)),
         activity: activity_from_proto(change.activity),
         rewind_to: change.rewind_to.map(Time),
         archived: (!change.archived.is_empty())

@@ -5,11 +5,14 @@ use crate::convert::linking::{convert_all, merge_from_proto, merge_to_proto, req
 use crate::convert::value::identifier_to_proto;
 use crate::convert::{Unreadable, require_field};
 use crate::erasure::mentions::ErasedRecords;
+use crate::record_id::RecordId;
 use crate::shard::replica::customer::{CustomerState, unpack_merged};
+use sojourn_journey::customers::accounts::member_list::{MemberList, RecordHash};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::linking::Link;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::stored::{self, link_step::Step};
 use std::sync::Arc;
@@ -78,6 +81,13 @@ impl CustomerState {
         }
     }
 
+    /// Removes and returns the members who joined this account under identifiers that are unlinked.
+    pub(crate) fn split_off_members(&mut self, unlinked: &[Link]) -> MemberList {
+        let hash = |link: &Link| RecordId::from_key(&self.workspace, &link.identifier).into();
+        let accounts: Vec<RecordHash> = unlinked.iter().map(hash).collect();
+        Arc::make_mut(&mut self.customer).members.split_off(&accounts)
+    }
+
     /// The execution with an ID, if it is in memory at this record.
     pub fn execution_by_id(&self, id: ExecutionId) -> Option<&Arc<Execution>> {
         self.executions.iter().find(|e| e.id(&self.workspace) == id)
@@ -118,7 +128,8 @@ pub fn apply(
             let (identifier, _) = merge_from_proto(detach.merge.clone())?;
             // This cannot fail, because the owner made the same call on the same state before
             // proposing the step.
-            drop(Arc::make_mut(&mut record.customer).unlink(&identifier));
+            let links = Arc::make_mut(&mut record.customer).unlink(&identifier).unwrap_or_default();
+            record.split_off_members(&links);
             Arc::make_mut(&mut record.customer).activity.forget_signal_types(&step.types);
             record.linking.detaches.push(detach);
         }

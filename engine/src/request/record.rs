@@ -49,6 +49,8 @@ impl From<Step> for CustomerInput {
             Step::ForgetConflicts(request) => CustomerInput::ForgetConflicts(Box::new(request)),
             Step::Past(request) => CustomerInput::ReadPast(Box::new(request)),
             Step::FirstCopy(request) => CustomerInput::FindFirstCopy(request),
+            Step::MembershipNotice(notice) => CustomerInput::MembershipNotice(Box::new(notice)),
+            Step::MembershipAnswers(answers) => CustomerInput::MembershipAnswers(answers),
         }
     }
 }
@@ -65,6 +67,8 @@ impl CustomerInput {
                 | CustomerInput::ForgetConflicts(_)
                 | CustomerInput::ReadPast(_)
                 | CustomerInput::FindFirstCopy(_)
+                | CustomerInput::MembershipNotice(_)
+                | CustomerInput::MembershipAnswers(_)
         )
     }
 
@@ -87,6 +91,8 @@ impl CustomerInput {
             CustomerInput::ForgetConflicts(request) => Step::ForgetConflicts(*request),
             CustomerInput::ReadPast(request) => Step::Past(*request),
             CustomerInput::FindFirstCopy(request) => Step::FirstCopy(request),
+            CustomerInput::MembershipNotice(notice) => Step::MembershipNotice(*notice),
+            CustomerInput::MembershipAnswers(answers) => Step::MembershipAnswers(answers),
             _ => return None,
         })
     }

@@ -1,6 +1,9 @@
 //! The customer record: a customer's identity and their current and past runs of journeys. Recent
 //! signal IDs and the decision chain are kept by the engine.
 
+use crate::customers::accounts::AccountChange;
+use crate::customers::accounts::member_list::MemberList;
+use crate::customers::accounts::membership::AccountMembership;
 use crate::customers::activity::Activity;
 use crate::customers::adoption::RunHistory;
 use crate::customers::audience::Memberships;
@@ -56,6 +59,10 @@ pub struct Customer {
     pub waiting: Vec<QueuedSignal>,
     /// The evidence of consent, and the unconfirmed sign-ups.
     pub consent: Option<Arc<ConsentRecord>>,
+    /// The accounts that the customer belongs to or has left, sorted by ID.
+    pub member_of: Vec<AccountMembership>,
+    /// The customer's members, if it is an account.
+    pub members: MemberList,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -122,6 +129,8 @@ pub struct CustomerChange {
     pub entries: Option<Box<EntryChange>>,
     /// Replaces [`Customer::consent`].
     pub consent: Option<Arc<ConsentRecord>>,
+    /// Changes to [`Customer::member_of`] and [`Customer::members`].
+    pub accounts: Option<Box<AccountChange>>,
 }
 
 impl CustomerChange {
@@ -144,6 +153,7 @@ impl CustomerChange {
             || !self.conflicts.is_empty()
             || self.audiences.is_some()
             || self.entries.is_some()
+            || self.accounts.is_some()
     }
 
     /// Whether applying the change to `before` adds or alters a value that expressions can read.
@@ -189,6 +199,8 @@ impl Customer {
             audiences: Memberships::default(),
             waiting: Vec::new(),
             consent: None,
+            member_of: Vec::new(),
+            members: MemberList::default(),
         }
     }
 
@@ -287,6 +299,9 @@ impl Customer {
         }
         if change.consent.is_some() {
             self.consent.clone_from(&change.consent);
+        }
+        if let Some(accounts) = &change.accounts {
+            accounts.apply(self);
         }
         if let Some(now) = change.rewind_to {
             crate::executions::rewind::rewind_customer(self, now);

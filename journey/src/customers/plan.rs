@@ -197,6 +197,9 @@ pub fn plan_with_entry_caps(
     if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
         change.list_times.0.clear();
     }
+    if !signal.member_of.is_empty() {
+        change.accounts = customer.change_from_member_of(signal, moment);
+    }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
 
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);

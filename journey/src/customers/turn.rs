@@ -236,6 +236,7 @@ fn prepare_signal(
             moment.occurred,
         ))
         .chain(crate::customers::lists::unapplied_list_edit_remarks(signal))
+        .chain(crate::customers::accounts::receipt_remarks(record.as_deref(), signal, moment))
         .map(Note::from)
         .chain(linking_notes)
         .collect();

@@ -282,6 +282,10 @@ impl Signal {
             ));
         }
 
+        if let Err(why) = crate::data::member_of::check_entries(&self.member_of) {
+            wrong.push(("member_of", why));
+        }
+
         #[cfg(feature = "rules")]
         if let Err(why) = crate::customers::contact::consent::validate_opt_out(self) {
             wrong.push(("attributes", why));

@@ -1,5 +1,6 @@
 //! A signal as the rules see it, independent of protobuf and workspaces.
 
+use crate::data::member_of::MemberOf;
 use crate::data::time::Time;
 use crate::data::trace_parent::TraceParent;
 use crate::data::value::Value;
@@ -41,6 +42,8 @@ pub struct Signal {
     pub address_time: Option<Time>,
     /// Whether attribute values such as `{"$add": ["vip"]}` edit lists. Otherwise they are maps.
     pub edit_lists: bool,
+    /// The accounts that the customer belongs to or has left, as of the signal's time.
+    pub member_of: Vec<MemberOf>,
 }
 
 impl Signal {
@@ -58,6 +61,7 @@ impl Signal {
             trace: None,
             address_time: None,
             edit_lists: false,
+            member_of: Vec::new(),
         }
     }
 

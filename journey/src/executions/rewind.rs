@@ -63,6 +63,10 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
         std::sync::Arc::make_mut(consent).rewind_future_times(now);
     }
     record.list_times.0.values_mut().for_each(cap);
+    for membership in &mut record.member_of {
+        cap(&mut membership.occurred);
+        membership.role_occurred.iter_mut().for_each(cap);
+    }
 
     for run in &mut record.runs {
         cap(&mut run.started);

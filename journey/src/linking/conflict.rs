@@ -103,7 +103,7 @@ pub fn exceeds_limits(ours: &Customer, theirs: &Customer) -> Option<String> {
     } else if active > limits::MAX_ACTIVE_EXECUTIONS {
         (active, "active executions", limits::MAX_ACTIVE_EXECUTIONS)
     } else {
-        return None;
+        crate::customers::accounts::limit_exceeded_by_merge(ours, theirs)?
     };
     Some(format!(
         "together, {} and {} would have {count} {what}, and the limit is {limit}",

@@ -24,6 +24,8 @@ impl Customer {
         self.activity.absorb(&other.activity);
         self.absorb_assignments(other);
         self.absorb_queued_signals(other);
+        self.absorb_memberships(other, link.at);
+        self.members.absorb(&other.members);
         self.absorb_links(other, link);
         left_out
     }

@@ -53,6 +53,9 @@ pub fn validate_and_authorize(
     if signal.r#type == TAGGED || signal.edit_lists {
         api.require_feature(Feature::Tags)?;
     }
+    if !signal.member_of.is_empty() {
+        api.require_feature(Feature::AccountMembers)?;
+    }
     CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))
 }
 

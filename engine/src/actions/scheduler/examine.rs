@@ -46,6 +46,10 @@ impl Scheduler {
                 self.examine_links(hash, customer, now, &mut work);
             }
             let is_frozen = customer.linking.is_frozen();
+            if !is_frozen && customer.owes_membership_notices() {
+                let due = self.examine_notices(hash, customer, now);
+                next = [next, due].into_iter().flatten().min();
+            }
             let waiting = order::blocked_actions(&self.context.view(), customer);
             for (n, execution) in customer.executions.iter().enumerate().filter(|_| !is_frozen) {
                 let waits = |number| waiting.contains(&(n, number));

@@ -37,6 +37,8 @@ pub(super) enum LinkJob {
     Result(ExecutionKey, u64),
     /// Waits before this action's result is submitted again.
     Resubmit(ExecutionKey, u64),
+    /// Delivers the notices that the record owes to its accounts.
+    Notices,
 }
 
 impl Scheduler {
@@ -185,7 +187,7 @@ impl Scheduler {
         match job {
             LinkJob::Result(key, number) => self.finish_action_attempt(&(who, key, number)),
             LinkJob::Resubmit(key, number) => return self.resubmit((who, key, number)),
-            LinkJob::Offer | LinkJob::Detach(_) => {}
+            LinkJob::Offer | LinkJob::Detach(_) | LinkJob::Notices => {}
         }
         self.reschedule(hash);
     }

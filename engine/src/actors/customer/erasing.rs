@@ -44,6 +44,7 @@ fn reduce_to_opt_out(input: &mut Arc<CustomerInput>) {
         consent::UNSUBSCRIBED_SIGNAL.clone_into(&mut signal.kind);
         signal.data.clear();
         signal.attributes.clear();
+        signal.member_of.clear();
         **sent = v1::Signal {
             history: sent.history,
             exact_time: sent.exact_time,

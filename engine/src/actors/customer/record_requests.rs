@@ -8,7 +8,7 @@ use super::linking::Linker;
 use super::state::LoadStatus;
 use super::time_repair::TimeRepair;
 use super::turn::to_turn_input;
-use super::{AwakeCustomer, repeated_rows};
+use super::{AwakeCustomer, accounts, repeated_rows};
 use crate::convert::linking::result_from_proto;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, ExecutionKey, MergeStep, Reply};
@@ -55,6 +55,11 @@ impl AwakeCustomer {
                 Box::pin(repeated_rows::find_first_copy(&self.state, request))
                     .await
                     .map(Response::from)
+            }
+
+            CustomerInput::MembershipNotice(notice) => accounts::decide_notice(&self.state, notice),
+            CustomerInput::MembershipAnswers(answers) => {
+                Ok(accounts::decide_answers(&self.state, answers))
             }
 
             CustomerInput::Evict => self.decide_eviction(Eviction::plan_if_idle(&self.state)).await,

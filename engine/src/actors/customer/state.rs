@@ -91,6 +91,12 @@ impl PendingState {
     /// Loads the pending state from the committed record, unless it is already loaded. Returns
     /// whether it had to wait for the record to be read.
     pub(super) async fn load(&mut self) -> Result<bool, Reply> {
+        // A record's decisions are made under its real key, so the state that was loaded for its
+        // anonymous key may be out of date.
+        if self.customer_key.key.name.is_empty() && matches!(self.load_status, LoadStatus::Loaded) {
+            self.load_status = LoadStatus::Woken;
+            self.reloaded_bytes = None;
+        }
         if matches!(self.load_status, LoadStatus::Woken) {
             self.load_status = self.wake().map_err(Reply::internal)?;
         }

@@ -213,13 +213,22 @@ impl CustomerState {
         self.executions.is_empty()
             && self.quarantined.is_empty()
             && self.customer.waiting.is_empty()
+            && !self.owes_membership_notices()
             && !self.linking.has_unfinished_steps()
             && !self.is_tombstone()
     }
 
+    /// Whether one of the customer's accounts has yet to confirm a change of membership.
+    pub fn owes_membership_notices(&self) -> bool {
+        self.customer.owed_memberships().next().is_some()
+    }
+
     /// When the next timer or action is due, if there is one. `Time(i64::MIN)` means immediately.
     pub fn next_due(&self) -> Option<Time> {
-        if self.linking.has_unfinished_steps() || !self.customer.waiting.is_empty() {
+        if self.linking.has_unfinished_steps()
+            || !self.customer.waiting.is_empty()
+            || self.owes_membership_notices()
+        {
             return Some(Time(i64::MIN));
         }
         self.executions.iter().filter_map(|e| next_effect_due(e)).min()

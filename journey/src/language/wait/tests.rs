@@ -26,6 +26,8 @@ fn due_time(kind: WaitKind, from: &str) -> String {
         audiences: Default::default(),
         early: vec![],
         list_times: Default::default(),
+        member_of: Vec::new(),
+        members: Default::default(),
         waiting: vec![],
         activity: Default::default(),
     };

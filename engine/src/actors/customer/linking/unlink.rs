@@ -40,8 +40,10 @@ impl Linker<'_> {
             .revision;
         let merge = Some(merge_to_proto(&identifier, revision));
         let stored_links = links.iter().map(link_to_proto).collect();
-        let detached =
+        let members = self.record.clone().split_off_members(&links);
+        let mut detached =
             Customer::from_unlinked(identifier, links, self.record.customer.consent_attributes());
+        detached.members = members;
 
         let mut leaving = PastSignalScan::for_types(&self.state.context, &detached);
         if self.state.context.has(Feature::WholeHistory) {
