@@ -3,6 +3,7 @@
 //! Decision record 19 explains the design.
 
 mod columns;
+mod earlier;
 mod executions;
 mod goal;
 mod messages;
@@ -21,6 +22,7 @@ use crate::shard::replica::customer::{Slot, bytes_after_header as packed_states}
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
+use earlier::EarlierHistory;
 use executions::{EncodedDecision, ExecutionRowCollector};
 use goal::GoalRowReader;
 use messages::EmailEventCollector;
@@ -81,6 +83,8 @@ struct TableReader<'a> {
     states: HeaderWriter<'a>,
     names: NameInterner,
     signals: SignalRowCollector,
+    /// Whether `signals` has one of the request's repeatable types.
+    has_repeatable_signal: bool,
     executions: ExecutionRowCollector,
     /// The encoded column values of the signal being read.
     values: Vec<u8>,
@@ -106,6 +110,7 @@ impl<'a> TableReader<'a> {
             },
             names: NameInterner::default(),
             signals: SignalRowCollector::default(),
+            has_repeatable_signal: false,
             executions: ExecutionRowCollector::default(),
             values: Vec::new(),
             rows: Vec::new(),
@@ -175,6 +180,7 @@ impl<'a> TableReader<'a> {
             if record.may_have_entered {
                 let mut reader = GoalRowReader {
                     goal,
+                    repeatable_types: &self.wanted.repeatable_types,
                     workspace: self.states.workspace,
                     columns: &mut self.columns,
                     names: &mut self.names,
@@ -213,6 +219,7 @@ impl<'a> TableReader<'a> {
         pass: &mut BatchReader<'_>,
     ) -> Result<(), ReadError> {
         self.signals.clear();
+        self.has_repeatable_signal = false;
         self.executions.clear();
         let mut messages = EmailEventCollector::default();
 
@@ -247,8 +254,12 @@ impl<'a> TableReader<'a> {
             Ok(self.add_decision(taken.hash, decision, &outline)?)
         })?;
 
-        if since.is_some() && messages.needs_earlier_history() {
-            messages = read_all_emails(workspace, record, taken, pass)?;
+        if let Some(since) = since {
+            let earlier = EarlierHistory { workspace, record, taken, since };
+            if messages.needs_earlier_history() {
+                messages = earlier.replay_emails(pass, EmailEventCollector::default)?;
+            }
+            self.add_earlier_signals(&earlier, pass)?;
         }
 
         if let Some(column) = self.columns.expired_history.filter(|_| has_expired_history) {
@@ -261,6 +272,23 @@ impl<'a> TableReader<'a> {
             Row::Message(&event.encode_to_vec()).write(&mut self.rows);
         }
         self.executions.write(&mut self.rows);
+        Ok(())
+    }
+
+    /// Adds the signals from before the period that the customer's signals in it may repeat.
+    fn add_earlier_signals(
+        &mut self,
+        earlier: &EarlierHistory<'_>,
+        pass: &mut BatchReader<'_>,
+    ) -> Result<(), ReadError> {
+        let types = self.wanted.repeatable_types.as_slice();
+        let may_be_repeated = self.has_repeatable_signal || earlier.may_continue_in_other_record();
+        if may_be_repeated && earlier.may_have_signals(types, pass) {
+            for signal in earlier.read_signals(types, &mut self.columns, pass)? {
+                let name = self.names.intern(&signal.kind);
+                self.signals.add(name, signal.time, &signal.values);
+            }
+        }
         Ok(())
     }
 
@@ -281,7 +309,10 @@ impl<'a> TableReader<'a> {
         if let Some(signal) = outline.signal {
             self.columns.evaluate_signal(signal, &mut self.values)?;
             if is_in_period && outline.is_traced && !enters_broadcast(bytes, signal)? {
-                let name = self.names.intern(wire::field(signal, 3)?.text()?);
+                let kind = wire::field(signal, 3)?.text()?;
+                let name = self.names.intern(kind);
+                self.has_repeatable_signal |=
+                    self.wanted.repeatable_types.iter().any(|repeatable| repeatable == kind);
                 self.executions.mark_splits(outline.occurred, &mut self.values);
                 self.signals.add(name, outline.occurred, &self.values);
             }
@@ -314,27 +345,6 @@ impl<'a> TableReader<'a> {
         }
         Ok(())
     }
-}
-
-/// Collects the email events in a record's whole history.
-fn read_all_emails(
-    workspace: &str,
-    record: &Record<'_>,
-    taken: &BucketSnapshot,
-    pass: &mut BatchReader<'_>,
-) -> Result<EmailEventCollector, ReadError> {
-    let mut messages = EmailEventCollector::default();
-    pass.visit_decisions(taken, None, |decision| {
-        let outline = DecisionOutline::read(decision)?;
-        if outline.is_expiry {
-            messages = EmailEventCollector::default();
-        }
-        if record.owns(workspace, &outline) {
-            messages.add(decision, outline.signal)?;
-        }
-        Ok(())
-    })?;
-    Ok(messages)
 }
 
 /// Whether a decision affects several executions of the same journey.

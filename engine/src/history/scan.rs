@@ -9,6 +9,7 @@ use crate::convert::Unreadable;
 use crate::wire::fields;
 use fjall::KvPair;
 use sojourn_journey::data::time::Time;
+use std::sync::atomic::Ordering::Relaxed;
 
 const ERROR_CONTEXT: &str = "reading records";
 /// The maximum number of other customers' values to step over. Beyond this, seeking is cheaper.
@@ -26,7 +27,8 @@ pub struct Scan<'a> {
     rows: Option<(Rows, u64)>,
     /// The first value that belongs to a later customer, if there is one.
     ahead: Option<KvPair>,
-    /// The customers that were read in full, and their records that a search would have skipped.
+    /// The customers that were read in full although a search was allowed, and their records that
+    /// it would have skipped.
     sampled_customers: usize,
     skippable_records: usize,
 }
@@ -51,6 +53,11 @@ impl Store {
             sampled_customers: 0,
             skippable_records: 0,
         }
+    }
+
+    /// How many stored records scans have visited since the store was opened.
+    pub fn scanned_record_count(&self) -> u64 {
+        self.scanned_records.load(Relaxed)
     }
 
     /// The records in a stored value, in log order.
@@ -90,20 +97,23 @@ impl Scan<'_> {
             };
             self.seek(customer, start.key_index)?;
         } else {
-            self.sampled_customers += 1;
+            self.sampled_customers += usize::from(since.is_some());
             self.move_to(customer)?;
         }
 
+        let mut visited = 0;
         while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
             for record in store.records_in(&value)? {
                 let record = record?;
                 let is_before =
                     |time| matches!(was_decided_before(record.decision, time), Ok(true));
                 self.skippable_records += usize::from(since.is_some_and(is_before));
+                visited += 1;
                 visit(record)?;
             }
             self.advance()?;
         }
+        store.scanned_records.fetch_add(visited, Relaxed);
         Ok(())
     }
 

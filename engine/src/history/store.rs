@@ -60,6 +60,7 @@ pub struct Store {
     /// By shard, loaded on first use. This lock is never held during a call to the database.
     pub(super) time_orders: Mutex<HashMap<u16, TimeOrder>>,
     pub(super) shortened: AtomicU64,
+    pub(super) scanned_records: AtomicU64,
     pub(super) faults: FaultTracker,
 }
 
@@ -216,6 +217,7 @@ impl Store {
             names: DiskMutex::new(names),
             time_orders: Mutex::default(),
             shortened: AtomicU64::new(0),
+            scanned_records: AtomicU64::new(0),
             faults,
         })
     }

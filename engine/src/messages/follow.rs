@@ -155,6 +155,11 @@ impl<'a> MessageTracker<'a> {
         self.has_missed_action
     }
 
+    /// Makes [`Self::has_missed_action`] consider only the decisions that are added from now on.
+    pub fn forget_missed_actions(&mut self) {
+        self.has_missed_action = false;
+    }
+
     fn check_for_missed_action(&mut self, id: ExecutionId, event: &Event) {
         match &event.what {
             EventKind::Action(_) | EventKind::Unrendered { .. } => {

@@ -3,6 +3,7 @@
 //! and a [`Row::Arrival`] precedes those of each decision.
 
 use super::columns::Columns;
+use super::earlier::EarlierHistory;
 use super::executions::{
     ASSIGNED_FIELD, ENDED_FIELD, STARTED_FIELD, execution_id, kind_of, to_ending,
 };
@@ -30,6 +31,7 @@ const DONE_FIELD: u32 = 1;
 /// Reads the goal rows of one record.
 pub(super) struct GoalRowReader<'r, 'a> {
     pub goal: &'r v1::TableGoal,
+    pub repeatable_types: &'r [String],
     pub workspace: &'r str,
     pub columns: &'r mut Columns<'a>,
     pub names: &'r mut NameInterner,
@@ -51,8 +53,8 @@ impl GoalRows {
 }
 
 impl GoalRowReader<'_, '_> {
-    /// Appends the record's rows. The history before `since` is read only if a late signal has
-    /// dated an entry before it, or an email was already waiting.
+    /// Appends the record's rows. The history before `since` is read only if it has a signal that
+    /// a later one may repeat, a late signal has dated an entry in it, or an email began in it.
     pub fn read(
         &mut self,
         record: &Record<'_>,
@@ -61,11 +63,19 @@ impl GoalRowReader<'_, '_> {
         since: Option<Time>,
         to: &mut Vec<u8>,
     ) -> Result<(), ReadError> {
+        let workspace = self.workspace;
+        let skipped = since
+            .map(|since| EarlierHistory { workspace, record, taken, since })
+            .filter(|earlier| !earlier.may_have_signals(self.repeatable_types, pass));
+
+        let since = skipped.as_ref().map(|earlier| earlier.since);
         let mut found = self.collect(record, taken, pass, since)?;
-        if since.is_some_and(|since| {
-            found.earliest_entry < since.0 || found.emails.needs_earlier_history()
-        }) {
-            found = self.collect(record, taken, pass, None)?;
+        if let Some(earlier) = skipped {
+            if found.earliest_entry < earlier.since.0 {
+                found = self.collect(record, taken, pass, None)?;
+            } else if found.emails.needs_earlier_history() {
+                found.emails = earlier.replay_emails(pass, EmailEventCollector::keeping_ids)?;
+            }
         }
 
         to.append(&mut found.rows);

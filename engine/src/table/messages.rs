@@ -26,6 +26,8 @@ pub(super) struct EmailEventCollector {
     /// have no messages, and their decisions are then never decoded.
     deferred: Vec<u8>,
     events: Vec<MessageEvent>,
+    /// How many of `events` came before the period.
+    earlier_event_count: usize,
     keeps_ids: bool,
 }
 
@@ -41,12 +43,26 @@ impl EmailEventCollector {
             put_bytes(&mut self.deferred, decision);
             return Ok(());
         }
+        self.collect_deferred()?;
+        self.collect_from_decision(decision)
+    }
+
+    /// Notes that the decisions so far only lead up to the period, so their own emails may be
+    /// incomplete.
+    pub fn start_period(&mut self) -> Result<(), Unreadable> {
+        self.collect_deferred()?;
+        self.follower.forget_missed_actions();
+        self.earlier_event_count = self.events.len();
+        Ok(())
+    }
+
+    fn collect_deferred(&mut self) -> Result<(), Unreadable> {
         let deferred = std::mem::take(&mut self.deferred);
         let mut rest = deferred.as_slice();
         while let Some(earlier) = take_bytes(&mut rest) {
             self.collect_from_decision(earlier)?;
         }
-        self.collect_from_decision(decision)
+        Ok(())
     }
 
     fn collect_from_decision(&mut self, decision: &[u8]) -> Result<(), Unreadable> {
@@ -79,12 +95,14 @@ impl EmailEventCollector {
         Ok(())
     }
 
-    /// Whether an email's action or execution began before the first decision that was added.
+    /// Whether an email in the period has an action or execution that began before the first
+    /// decision that was added.
     pub fn needs_earlier_history(&self) -> bool {
         let lacks_version = |event: &MessageEvent| {
             event.version == 0 && matches!(event.kind(), Kind::Sent | Kind::Failed | Kind::Bounced)
         };
-        self.follower.has_missed_action() || self.events.iter().any(lacks_version)
+        self.follower.has_missed_action()
+            || self.events[self.earlier_event_count..].iter().any(lacks_version)
     }
 
     /// The events, in log order, without the emails to which nothing has happened since `since`.

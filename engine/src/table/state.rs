@@ -6,6 +6,7 @@ use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from_proto;
 use crate::convert::value::{identifier_from_proto, value_from_proto};
+use crate::linking::record::RecordState;
 use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::replica::customer::CustomerState;
 use crate::wire::{Field, field, fields};
@@ -25,6 +26,10 @@ pub(super) struct Record<'a> {
     /// Whether the history may matter to the goal of [`HeaderWriter::goal_journey`]: the record has
     /// a run of that journey, has forgotten some runs, or has been merged into another.
     pub may_have_entered: bool,
+    /// Whether it has been merged into another record, or is being merged.
+    pub is_merged: bool,
+    /// When another record was last merged into it, if the table has links.
+    pub last_merge_at: Option<i64>,
 }
 
 impl Record<'_> {
@@ -77,8 +82,11 @@ impl HeaderWriter<'_> {
                 || customer.forgotten > 0
                 || state.pointer().is_some()
         });
+        let links = customer.links.linked.iter().filter(|_| self.with_links);
         Some(Record {
             may_have_entered,
+            is_merged: state.linking.state != RecordState::Customer,
+            last_merge_at: links.map(|link| link.at.0).max(),
             identifier,
             name,
             trace: state.trace.bytes(),
@@ -107,6 +115,8 @@ impl HeaderWriter<'_> {
         let mut attributes = Vec::new();
         let mut wants_identifier = is_wanted(identifier);
         let mut may_have_entered = false;
+        let mut is_merged = false;
+        let mut last_merge_at = None;
         for part in fields(state) {
             let part = part?;
             match part.number {
@@ -119,10 +129,13 @@ impl HeaderWriter<'_> {
                 }
                 13 => may_have_entered |= part.value > 0,
                 15 => trace = part.bytes,
-                17 if self.goal_journey.is_some() => {
-                    may_have_entered |= !field(part.bytes, 3)?.bytes.is_empty();
+                17 => {
+                    let is_pointer = !field(part.bytes, 3)?.bytes.is_empty();
+                    let is_frozen = !field(part.bytes, 2)?.bytes.is_empty();
+                    may_have_entered |= is_pointer;
+                    is_merged = is_pointer || is_frozen;
                 }
-                16 if self.with_links => self.write_links(part.bytes, to)?,
+                16 if self.with_links => last_merge_at = self.write_links(part.bytes, to)?,
                 130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
                 _ => {}
             }
@@ -140,6 +153,8 @@ impl HeaderWriter<'_> {
             name,
             trace,
             may_have_entered,
+            is_merged,
+            last_merge_at,
             is_needed: self.finish(start, to),
         }))
     }
@@ -167,16 +182,19 @@ impl HeaderWriter<'_> {
         has_rows
     }
 
-    /// Writes a [`Row::Linked`] for each link in an encoded `stored::CustomerLinks`.
-    fn write_links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
+    /// Writes a [`Row::Linked`] for each link in an encoded `stored::CustomerLinks`, and returns
+    /// the time of the newest.
+    fn write_links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<Option<i64>, Unreadable> {
+        let mut newest = None;
         for link in fields(links) {
             let link = link?;
             if link.number == 1 {
                 let linked = identifier_from_proto(decode(field(link.bytes, 1)?.bytes)?);
                 Row::Linked(customer_hash(self.workspace, &linked)).write(to);
+                newest = newest.max(Some(field(link.bytes, 4)?.value.cast_signed()));
             }
         }
-        Ok(())
+        Ok(newest)
     }
 
     /// Adds the group in an encoded `stored::Assignment` to the columns that ask for its split.

@@ -6,7 +6,10 @@
 //! A bound holds for the `pivot`, `funnel` and `attribution` reports and their warnings, without a
 //! path definition. There are two exceptions, because they describe the whole log: a funnel's
 //! `cases`, and the warnings for which [`is_unknown_name_warning`] holds. A shortened log can have
-//! more of those, so a caller that gets one must ask again with all history.
+//! more of those, so a caller that gets one must ask again with more history.
+//!
+//! Purchases are events of the log like any other. Whoever builds a shortened log must still tell
+//! them from repeats, which can take signals from before the bound.
 
 use super::{Attribution, GroupBy, Pivot, Query};
 use crate::filter::Filter;
@@ -24,26 +27,7 @@ impl Query {
     /// In a log with a case for each customer, the time before which events can be left out
     /// without changing the result. `None` means that all history is needed.
     pub fn earliest_needed_event_time(&self) -> Option<i64> {
-        let accounted_for = Query {
-            when: self.when,
-            during: self.during,
-            hide: self.hide.clone(),
-            measure: self.measure.clone(),
-            currency: self.currency.clone(),
-            funnel: self.funnel.clone(),
-            attribution: self.attribution.clone(),
-            ..self.with_only_keys_safe_for_truncated_history()
-        };
-        let ignores_earlier_events = |property: &Property| {
-            !matches!(property, Property::Variable(_)) && !property.is_derived_from_history()
-        };
-        let sums_own_amounts =
-            self.measured_property().is_none_or(|property| property.is_event_property());
-        if *self != accounted_for
-            || !self.properties().iter().all(ignores_earlier_events)
-            || !sums_own_amounts
-            || self.pivot_has_activity_wildcard()
-        {
+        if !self.allows_truncated_paths() {
             return None;
         }
 
@@ -61,6 +45,19 @@ impl Query {
             }
             _ => None,
         }
+    }
+
+    /// In a log with a case for each customer, whether all events before the first that the query
+    /// counts can be left out, whatever its period.
+    pub fn ignores_events_before_first_counted(&self) -> bool {
+        let counts_in_place =
+            |pivot: &Pivot| pivot.after.is_none() && !self.pivot_reads_whole_paths(pivot);
+        // The warnings about a sum take an amount's currency from earlier events.
+        self.measure.is_none()
+            && self.funnel.is_none()
+            && self.attribution.is_none()
+            && self.pivot.as_ref().is_some_and(counts_in_place)
+            && self.allows_truncated_paths()
     }
 
     /// In a log with a case for each execution, the time such that executions that started before
@@ -85,6 +82,30 @@ impl Query {
         self.span_start_micros(begun)
     }
 
+    /// Whether nothing but the report itself may depend on the start of a customer's path.
+    fn allows_truncated_paths(&self) -> bool {
+        let accounted_for = Query {
+            when: self.when,
+            during: self.during,
+            hide: self.hide.clone(),
+            measure: self.measure.clone(),
+            currency: self.currency.clone(),
+            purchase: self.purchase.clone(),
+            funnel: self.funnel.clone(),
+            attribution: self.attribution.clone(),
+            ..self.with_only_keys_safe_for_truncated_history()
+        };
+        let ignores_earlier_events = |property: &Property| {
+            !matches!(property, Property::Variable(_)) && !property.is_derived_from_history()
+        };
+        let sums_own_amounts =
+            self.measured_property().is_none_or(|property| property.is_event_property());
+        *self == accounted_for
+            && self.properties().iter().all(ignores_earlier_events)
+            && sums_own_amounts
+            && !self.pivot_has_activity_wildcard()
+    }
+
     /// A copy with the keys that both rules account for.
     fn with_only_keys_safe_for_truncated_history(&self) -> Query {
         Query {
@@ -106,11 +127,14 @@ impl Query {
         self.pivot.iter().flat_map(|pivot| &pivot.activities).any(|name| name.ends_with('*'))
     }
 
-    fn earliest_event_time_needed_by_pivot(&self, pivot: &Pivot) -> Option<i64> {
-        let reads_whole_paths = pivot.timings != Some(false)
+    fn pivot_reads_whole_paths(&self, pivot: &Pivot) -> bool {
+        pivot.timings != Some(false)
             || !self.goals.is_empty()
-            || self.pivot_axes().any(reads_start_of_path);
-        if reads_whole_paths {
+            || self.pivot_axes().any(reads_start_of_path)
+    }
+
+    fn earliest_event_time_needed_by_pivot(&self, pivot: &Pivot) -> Option<i64> {
+        if self.pivot_reads_whole_paths(pivot) {
             return None;
         }
         self.span_start_micros(pivot.after.as_ref().map_or(self.when, |after| after.at))

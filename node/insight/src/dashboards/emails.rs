@@ -1,19 +1,27 @@
 //! The parts of an emails card. Each is a pivot table of the `messages` source, which
 //! docs/reference/sending-rules.md describes.
 
-use super::definition::{Card, Metric};
+use super::definition::{Card, Kind, Metric};
 use super::plan::CardPlan;
+use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_paths::report::types::WarningRow;
 
 pub(super) const SENT_ACTIVITY: &str = "email.sent";
 pub(super) const FAILED_ACTIVITY: &str = "email.failed";
 pub(super) const OPENED_ACTIVITY: &str = "email.opened";
 pub(super) const CLICKED_ACTIVITY: &str = "email.clicked";
+pub(super) const ACTIVITIES: [&str; 4] =
+    [SENT_ACTIVITY, FAILED_ACTIVITY, OPENED_ACTIVITY, CLICKED_ACTIVITY];
+const BROADCAST_PROPERTY: &str = "event.broadcast";
+/// How far a shard's clock may be behind the one that dated a broadcast.
+const BROADCAST_CLOCK_MARGIN_MICROS: i64 = 86_400_000_000;
 /// The properties that say which email an event is about.
 pub(super) const IDENTIFYING_PROPERTIES: [&str; 6] = [
     "event.journey",
     "event.stage",
-    "event.broadcast",
+    BROADCAST_PROPERTY,
     "event.message",
     "event.full_name",
     "event.template",
@@ -95,4 +103,27 @@ pub(super) fn is_email_property(name: &str) -> bool {
 /// The property that marks required emails, which earn no credit for a purchase.
 pub(super) fn required_email_property() -> String {
     format!("event.{}", crate::paths::REQUIRED_EMAIL_FIELD)
+}
+
+/// If a card selects the emails of one broadcast, a time before which nothing happened to them.
+pub(super) fn broadcast_start(api: &ApiContext, workspace: &str, card: &Card) -> Option<i64> {
+    let reads_emails = card.messages || card.kind == Kind::Emails;
+    let name = card.conditions.0.get(BROADCAST_PROPERTY).filter(|_| reads_emails)?.as_str()?;
+    let state = api.catalog.state();
+    let broadcast = state.broadcasts.get(workspace, name)?;
+
+    // If the clock was set back while it was being sent, some emails predate its creation.
+    let is_in_order = broadcast.created_at <= broadcast.ended_at.unwrap_or(clock::wall().0);
+    is_in_order.then(|| broadcast.created_at.saturating_sub(BROADCAST_CLOCK_MARGIN_MICROS))
+}
+
+/// Whether a warning on a card about one broadcast only means that there is nothing to count yet,
+/// such as before the first click. The names are Sojourn's own, so they are not typos.
+pub(super) fn is_expected_for_broadcast(warning: &WarningRow) -> bool {
+    match warning.name.as_deref() {
+        Some(BROADCAST_PROPERTY) => true,
+        Some("event.url") => warning.kind == "unknown_variable",
+        Some(name) => warning.kind == "unknown_activity" && ACTIVITIES.contains(&name),
+        None => false,
+    }
 }

@@ -4,6 +4,7 @@ use super::calendar::Period;
 use super::comparison::Comparison;
 use super::conditions::Conditions;
 use super::definition::{Card, Kind, Metric, PeriodOf};
+use super::emails;
 use super::filters::FilterSelection;
 use super::unit::Unit;
 use crate::paths;
@@ -42,6 +43,8 @@ pub(super) struct CardPlan {
     pub context: RunContext,
     /// The journey in the card's `stages_of`.
     pub journey: Option<Arc<JourneyView>>,
+    /// The [`emails::broadcast_start`] of a card about one broadcast.
+    pub broadcast_start: Option<i64>,
     /// The titles of a journey's stages, and of the purchase.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
@@ -115,6 +118,7 @@ impl CardPlan {
             unit: Unit::parse(card.unit.as_ref())?,
             rank: (card.metric(), card.variable.clone()),
             has_purchases: card.kind == Kind::Emails && card.variable.is_some(),
+            broadcast_start: emails::broadcast_start(api, &setting.workspace, &card),
             card,
             context: setting.clone(),
             journey: None,

@@ -10,9 +10,16 @@ use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::report::types::WarningRow;
-use sojourn_paths::{Query, is_unknown_name_warning};
+use sojourn_paths::{Property, Query, is_unknown_name_warning};
 use sojourn_proto::v1;
+use std::ops::Range;
 use tonic::Status;
+
+const WEEK_MICROS: i64 = 7 * 86_400_000_000;
+/// How much further back each attempt reads while a card's report does not know a name. The last
+/// reads all history.
+const RETRY_EXTENSIONS_MICROS: [Option<i64>; 3] =
+    [Some(2 * WEEK_MICROS), Some(14 * WEEK_MICROS), None];
 
 /// A report, and how much history it needs.
 pub(super) struct PlannedReport {
@@ -21,11 +28,17 @@ pub(super) struct PlannedReport {
     since: Option<i64>,
     /// The activities and properties whose absence its card does not warn about.
     optional_names: Vec<String>,
+    is_about_broadcast: bool,
 }
 
 impl PlannedReport {
     pub fn over_all_history(request: v1::PathReportRequest) -> PlannedReport {
-        PlannedReport { request, since: None, optional_names: Vec::new() }
+        PlannedReport {
+            request,
+            since: None,
+            optional_names: Vec::new(),
+            is_about_broadcast: false,
+        }
     }
 
     pub fn for_card(plan: &CardPlan) -> PlannedReport {
@@ -42,12 +55,23 @@ impl PlannedReport {
             if query.where_ == Default::default() {
                 optional_names.push(emails::SENT_ACTIVITY.to_owned());
             }
+            // The bounce rate's warnings are not shown, and failed emails lack some properties.
+            let counts_failures =
+                plan.card.activities.iter().any(|name| name == emails::FAILED_ACTIVITY);
+            if counts_failures && !plan.credits_last_email {
+                optional_names.extend(query.where_.properties().map(Property::key));
+            }
         }
-        PlannedReport { request, since: earliest_needed_time(plan, &query), optional_names }
+        PlannedReport {
+            request,
+            since: earliest_needed_time(plan, &query),
+            optional_names,
+            is_about_broadcast: plan.broadcast_start.is_some(),
+        }
     }
 
     /// Whether a result says that a name is unknown, which may be true only of the period read.
-    fn needs_retry_with_all_history(&self, result: &v1::PathReportResult) -> bool {
+    fn needs_more_history(&self, result: &v1::PathReportResult) -> bool {
         #[derive(Deserialize)]
         struct Warnings {
             warnings: Vec<WarningRow>,
@@ -61,7 +85,8 @@ impl PlannedReport {
         };
         warnings.iter().any(|warning| {
             let is_optional = warning.name.iter().any(|name| self.optional_names.contains(name));
-            is_unknown_name_warning(&warning.kind) && !is_optional
+            let is_expected = self.is_about_broadcast && emails::is_expected_for_broadcast(warning);
+            is_unknown_name_warning(&warning.kind) && !is_optional && !is_expected
         })
     }
 }
@@ -70,11 +95,19 @@ impl PlannedReport {
 fn earliest_needed_time(plan: &CardPlan, query: &Query) -> Option<i64> {
     let card = &plan.card;
     // In a path definition, where a path starts depends on where the previous one ended.
-    if card.paths.is_some() || may_count_opens_or_clicks(card) {
+    if card.paths.is_some() {
         return None;
     }
     match &plan.journey {
-        None => query.earliest_needed_event_time(),
+        None => {
+            let period_start =
+                query.earliest_needed_event_time().filter(|_| !may_count_opens_or_clicks(card));
+            let broadcast_start = plan.broadcast_start.filter(|_| {
+                counts_only(card, &emails::ACTIVITIES)
+                    && query.ignores_events_before_first_counted()
+            });
+            period_start.max(broadcast_start)
+        }
         Some(journey) if depends_on_older_executions(journey, card) => None,
         Some(_) => query.earliest_needed_execution_start(),
     }
@@ -85,8 +118,20 @@ fn may_count_opens_or_clicks(card: &Card) -> bool {
     let reactions = [emails::OPENED_ACTIVITY, emails::CLICKED_ACTIVITY];
     match card.kind {
         Kind::Emails => card.activities.iter().any(|name| reactions.contains(&name.as_str())),
-        _ => card.messages,
+        _ => card.messages && !counts_only(card, &[emails::SENT_ACTIVITY, emails::FAILED_ACTIVITY]),
     }
+}
+
+/// Whether a card is a table of these activities' events, which does not look at what follows them.
+fn counts_only(card: &Card, activities: &[&str]) -> bool {
+    let is_table =
+        matches!(card.kind, Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails);
+    let reads_later_events = card.metric() == Metric::DropOffs
+        || card.axes().any(|axis| ["next", "last"].contains(&axis));
+    is_table
+        && !reads_later_events
+        && !card.activities.is_empty()
+        && card.activities.iter().all(|name| activities.contains(&name.as_str()))
 }
 
 /// Whether an execution that a card does not count can still affect it. A migration can rename a
@@ -110,6 +155,20 @@ fn depends_on_older_executions(journey: &JourneyView, card: &Card) -> bool {
     !keeps_all_stages || (card.metric() == Metric::Conversion && !has_goal)
 }
 
+/// The reports of one card or menu.
+struct ReportGroup {
+    reports: Vec<PlannedReport>,
+    /// Their places among the results of the whole run.
+    positions: Range<usize>,
+}
+
+impl ReportGroup {
+    fn needs_more_history(&self, results: &[v1::PathReportResult]) -> bool {
+        let own = results.get(self.positions.clone()).unwrap_or_default();
+        self.reports.iter().zip(own).any(|(report, result)| report.needs_more_history(result))
+    }
+}
+
 /// Computes the reports of one run of a dashboard.
 pub(super) struct DashboardReportRunner<'a> {
     pub api: &'a PathsService,
@@ -126,36 +185,34 @@ impl DashboardReportRunner<'_> {
         &self,
         groups: Vec<Vec<PlannedReport>>,
     ) -> Result<Vec<v1::PathReportResult>, Status> {
-        let mut results = self.compute_in_batches(&groups).await?;
-
-        let mut repeated_groups = Vec::new();
-        let mut repeated_positions = Vec::new();
+        let mut pending = Vec::new();
         let mut start = 0;
-        for mut group in groups {
-            let positions = start..start + group.len();
+        for reports in groups {
+            let positions = start..start + reports.len();
             start = positions.end;
-            let own = results.get(positions.clone()).unwrap_or_default();
-            if group
-                .iter()
-                .zip(own)
-                .any(|(report, result)| report.needs_retry_with_all_history(result))
-            {
-                group.iter_mut().for_each(|report| report.since = None);
-                repeated_groups.push(group);
-                repeated_positions.extend(positions);
-            }
+            pending.push(ReportGroup { reports, positions });
         }
+        let mut results = self.compute_in_batches(&pending).await?;
 
-        let repeated = self.compute_in_batches(&repeated_groups).await?;
-        for (position, result) in repeated_positions.into_iter().zip(repeated) {
-            results[position] = result;
+        for extension in RETRY_EXTENSIONS_MICROS {
+            pending.retain(|group| group.needs_more_history(&results));
+            for report in pending.iter_mut().flat_map(|group| &mut group.reports) {
+                report.since =
+                    report.since.zip(extension).map(|(since, by)| since.saturating_sub(by));
+            }
+
+            let repeated = self.compute_in_batches(&pending).await?;
+            let positions = pending.iter().flat_map(|group| group.positions.clone());
+            for (position, result) in positions.zip(repeated) {
+                results[position] = result;
+            }
         }
         Ok(results)
     }
 
     async fn compute_in_batches(
         &self,
-        groups: &[Vec<PlannedReport>],
+        groups: &[ReportGroup],
     ) -> Result<Vec<v1::PathReportResult>, Status> {
         let mut results = Vec::new();
         for (reports, lower_bounds) in self.split_into_batches(groups) {
@@ -167,9 +224,9 @@ impl DashboardReportRunner<'_> {
     }
 
     /// Packs whole groups into as few calls as possible.
-    fn split_into_batches(&self, groups: &[Vec<PlannedReport>]) -> Vec<ReportRequestBatch> {
+    fn split_into_batches(&self, groups: &[ReportGroup]) -> Vec<ReportRequestBatch> {
         let mut batches: Vec<ReportRequestBatch> = Vec::new();
-        for group in groups {
+        for ReportGroup { reports: group, .. } in groups {
             let reports = group.iter().map(|report| {
                 let audience = self.audience.to_owned();
                 (v1::PathReportRequest { audience, ..report.request.clone() }, report.since)

@@ -182,9 +182,7 @@ pub(crate) async fn fold<S: Send + 'static>(
         has_blocking_entries: has_blocking_entries(journey),
         email_window: DEFAULT_PURCHASE_WINDOW_SPAN,
     };
-    // With `once_per`, a signal of any age can show that a later one is only a repeat.
     let since = first_publication(journey).saturating_sub(HISTORY_MARGIN_MICROS);
-    let since = goal.once_per.is_none().then_some(since);
     fold_goal_log(paths, call, space, (source, since), state, add_slice).await
 }
 

@@ -232,12 +232,12 @@ pub(crate) async fn fold_goal_log<S: Send + 'static>(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    (source, since): (GoalSource, Option<i64>),
+    (source, since): (GoalSource, i64),
     state: S,
     add_slice: fn(&mut S, &Log),
 ) -> Result<S, Status> {
     let source = LogSource::Goal(Box::new(source));
-    let wanted = LogRequest { source, since, columns: GoalSource::log_columns() };
+    let wanted = LogRequest { source, since: Some(since), columns: GoalSource::log_columns() };
     let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;
     if !coverage.missing_shards.is_empty() {
         return Err(missing_shards_error());

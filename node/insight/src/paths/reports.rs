@@ -94,7 +94,7 @@ pub(crate) async fn reports(
         all.push(prepare(api, space, one).await);
     }
     if !lower_bounds.is_empty() && !has_ambiguous_title(api, space) {
-        set_lower_bounds(&mut all, lower_bounds);
+        set_lower_bounds(api, &mut all, lower_bounds);
     }
 
     let mut results = Vec::new();
@@ -415,9 +415,17 @@ async fn purchase_goal(query: &Query, has_stages: bool) -> Result<Option<Arc<Sig
     .await
 }
 
-fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {
+fn set_lower_bounds(
+    api: &PathsService,
+    all: &mut [Result<PreparedReport, Status>],
+    lower_bounds: &[Option<i64>],
+) {
+    // An owner of an earlier release would leave out the signals that later ones repeat.
+    let owners_send_earlier_signals = api.catalog.level().has(Feature::SignalGoals);
     for (prepared, since) in all.iter_mut().zip(lower_bounds) {
-        if let Ok(prepared) = prepared {
+        if let Ok(prepared) = prepared
+            && (owners_send_earlier_signals || prepared.wanted.source.repeatable_types().is_empty())
+        {
             prepared.wanted.since = *since;
         }
     }

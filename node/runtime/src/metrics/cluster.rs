@@ -46,6 +46,8 @@ fn collect_node(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_history_disk_bytes", "Disk space used by the history", api.membership.disk.history_bytes()),
         ("sojourn_history_checks_total", "Completed verifications of the history files",
             api.membership.history_checks.load(Ordering::Relaxed)),
+        ("sojourn_history_records_scanned_total", "Stored history records that were read for reports",
+            history.map_or(0, |h| h.scanned_record_count())),
         ("sojourn_history_waiting_bytes", "History in memory that is waiting for a checkpoint",
             sum(|s| s.context.state.lock().history_buffer.bytes())),
         ("sojourn_catalog_position", "Position of the catalog on this node", catalog_position),

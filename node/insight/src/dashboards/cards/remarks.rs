@@ -75,6 +75,9 @@ fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<Warn
 pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec<WarningRow>) {
     explain_missing_tracking(table, plan, &mut reported);
     explain_purchases(table, plan, &mut reported);
+    if plan.broadcast_start.is_some() {
+        reported.retain(|warning| !emails::is_expected_for_broadcast(warning));
+    }
     let is_empty =
         table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;

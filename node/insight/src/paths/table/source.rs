@@ -218,6 +218,18 @@ pub(in crate::paths) fn drop_redundant_bounds(logs: Vec<&mut LogRequest>) {
     }
 }
 
+impl LogSource {
+    /// The types of the signals that count only if no earlier one was about the same record.
+    pub fn repeatable_types(&self) -> &[String] {
+        let goal = match self {
+            LogSource::Signals(signals) => signals.purchase.as_deref(),
+            LogSource::Goal(source) => Some(&source.goal),
+            LogSource::Stages(_) | LogSource::Assigned(..) => None,
+        };
+        goal.filter(|goal| goal.once_per.is_some()).map_or(&[], |goal| goal.on.as_slice())
+    }
+}
+
 impl LogRequest {
     pub fn requirements(&self) -> TableRequirements {
         let mut needs = TableRequirements {
@@ -225,6 +237,9 @@ impl LogRequest {
             since: self.since,
             ..TableRequirements::default()
         };
+        if self.since.is_some() {
+            needs.repeatable_types.extend(self.source.repeatable_types().iter().cloned());
+        }
         match &self.source {
             LogSource::Signals(signals) => {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);
@@ -263,6 +278,8 @@ pub(in crate::paths) struct TableRequirements {
     pub goal: Option<(String, Vec<String>)>,
     /// The earliest time to read. `None` is all history, and sorts before every time.
     pub since: Option<i64>,
+    /// Customers who have a signal of one of these types after `since` also get their earlier ones.
+    pub repeatable_types: BTreeSet<String>,
 }
 
 impl TableRequirements {
@@ -277,6 +294,7 @@ impl TableRequirements {
     pub fn covers(&self, other: &TableRequirements) -> bool {
         self.goal == other.goal
             && self.since <= other.since
+            && (self.since.is_none() || self.repeatable_types.is_superset(&other.repeatable_types))
             && self.stages >= other.stages
             && self.messages >= other.messages
             && self.columns.is_superset(&other.columns)
@@ -304,6 +322,7 @@ impl TableRequirements {
             messages: self.messages || other.messages,
             goal: self.goal.clone(),
             since: self.since.min(other.since),
+            repeatable_types: &self.repeatable_types | &other.repeatable_types,
         };
         let fits = both.fits_one_pass()
             && self.goal == other.goal
@@ -325,6 +344,7 @@ impl TableRequirements {
             messages: self.messages,
             goal: self.goal.clone().map(|(journey, types)| v1::TableGoal { journey, types }),
             since: self.since,
+            repeatable_types: self.repeatable_types.iter().cloned().collect(),
         }
     }
 }
