@@ -5,7 +5,7 @@
 use crate::template::Library;
 use sha2::{Digest as _, Sha256};
 use sojourn_journey::language::template::escape_html;
-use sojourn_journey::language::template::html::{self, Tag, Token};
+use sojourn_journey::language::template::html::{self, Attribute, Tag, Token};
 use sojourn_journey::problem::shorten;
 use sojourn_proto::saved_text::SavedText;
 
@@ -27,6 +27,12 @@ pub fn path(picture: &SavedText) -> String {
     let token = &picture.text;
     let name = &picture.name;
     format!("/mail/i/{workspace}/{token}/{name}?v={}", picture.revision)
+}
+
+/// The name of the picture that an attribute refers to.
+pub(crate) fn name_in<'a>(attribute: &Attribute<'a>) -> Option<&'a str> {
+    let name = attribute.value.trim().strip_prefix(SCHEME)?;
+    matches!(attribute.name.as_str(), "src" | "background" | "href").then_some(name)
 }
 
 /// Replaces the names of pictures with their URLs under `base`.
@@ -52,11 +58,7 @@ pub fn resolve_urls(
         };
         linked.push_str(&tag.rewrite(|attribute| {
             let key = attribute.name.as_str();
-            let name = attribute
-                .value
-                .trim()
-                .strip_prefix(SCHEME)
-                .filter(|_| matches!(key, "src" | "background" | "href"))?;
+            let name = name_in(attribute)?;
             let Some(picture) = library.picture(name) else {
                 let name = shorten(name);
                 problem = Some(format!("picture `{name}` does not exist: upload it first"));

@@ -21,6 +21,7 @@ mod library;
 mod markdown;
 mod markdown_cost;
 mod mjml;
+mod outline;
 mod pairing;
 mod plain_text;
 mod recipient;
@@ -48,6 +49,7 @@ use header::{HeaderName, Sections};
 use layout::Style;
 use markdown::Format;
 use mjml::MjmlTemplate;
+use outline::{DesignCache, Outline};
 use sender::Addresses;
 use sojourn_journey::customers::contact::broken_links;
 use sojourn_journey::language::expr::{EvalSettings, Scope};
@@ -72,6 +74,7 @@ pub struct Template {
     /// A warning if a line such as `From:` follows the subject, where it is treated as part of the
     /// body.
     misplaced: Option<String>,
+    designs: DesignCache,
 }
 
 /// The language that a template is written in.
@@ -121,6 +124,7 @@ impl Template {
             mjml,
             has_more_headers: !sections.has_only_subject(),
             misplaced: sections.misplaced_header_warning(),
+            designs: DesignCache::default(),
         })
     }
 
@@ -148,6 +152,19 @@ impl Template {
         to: &Recipient<'_>,
         budget: &Budget,
     ) -> Result<RenderedContent, String> {
+        self.fill_or_outline(layout, language, to, budget, None)
+    }
+
+    /// With an `outline`, the content has neither HTML nor text, and an error only means that the
+    /// message has to be rendered in full.
+    fn fill_or_outline(
+        &self,
+        layout: Option<&Layout>,
+        language: &Language,
+        to: &Recipient<'_>,
+        budget: &Budget,
+        outline: Option<Outline<'_>>,
+    ) -> Result<RenderedContent, String> {
         let revealed = to.reveal_private_vars();
         let base = if to.is_staff { to.base.clone().for_staff() } else { to.base.clone() };
         let mut values = PartEvaluator {
@@ -159,6 +176,7 @@ impl Template {
             scope: to.scope(),
             budget,
             is_public: to.is_public,
+            outline,
             missing: Vec::new(),
             empty: Vec::new(),
             date_warnings: Vec::new(),
@@ -174,10 +192,16 @@ impl Template {
             None => String::new(),
         };
         let mut html = self.render_document(layout, language, &mut values)?;
-        let text = plain_text::from_html(&html, budget)?;
-        if !preheader.is_empty() {
-            layout::add_preheader(&mut html, &preheader);
-        }
+        let (text, html) = if let Some(outline) = &values.outline {
+            outline.finish(&preheader, budget)?;
+            (None, None)
+        } else {
+            let text = plain_text::from_html(&html, budget)?;
+            if !preheader.is_empty() {
+                layout::add_preheader(&mut html, &preheader);
+            }
+            (Some(text), Some(html))
+        };
 
         values.scope = to.scope();
         let mut sender = self.addresses.render_sender(&mut values)?;
@@ -206,8 +230,8 @@ impl Template {
             preheader,
             sender,
             reply_to,
-            text: Some(text),
-            html: Some(html),
+            text,
+            html,
             omitted: distinct(omitted),
             advice: distinct(empty.chain(values.date_warnings).chain(self.misplaced.clone())),
             missing,
@@ -245,15 +269,12 @@ impl Template {
 
         let marked =
             values.render_marked(pair.as_ref().map_or(&self.body, |pair| &pair.content))?;
-        let content = self.format.render(&marked, &marked.text, style.colour)?;
-        values.omitted.extend(content.warnings);
+        let content = values.render_html(self.format, &marked, &marked.text, style.colour)?;
         let mut html = match (layout, &pair) {
-            (Some(layout), Some(pair)) => {
-                layout.wrap_sections(&pair.frame, &content.html, values)?
-            }
-            (Some(layout), None) => layout.wrap(&content.html, style, values)?,
-            (None, _) if self.format == Format::Document => content.html,
-            (None, _) => layout::default_document(&content.html, style),
+            (Some(layout), Some(pair)) => layout.wrap_sections(&pair.frame, &content, values)?,
+            (Some(layout), None) => layout.wrap(&content, style, values)?,
+            (None, _) if self.format == Format::Document => content,
+            (None, _) => layout::default_document(&content, style),
         };
 
         if let Some(tag) = tag {
@@ -270,6 +291,8 @@ struct PartEvaluator<'a> {
     budget: &'a Budget,
     /// Whether missing values are marked for [`web_version`] to remove.
     is_public: bool,
+    /// Takes the place of the HTML, in a review.
+    outline: Option<Outline<'a>>,
     missing: Vec<String>,
     empty: Vec<String>,
     date_warnings: Vec<String>,
@@ -294,6 +317,22 @@ impl PartEvaluator<'_> {
         self.empty.extend_from_slice(&marked.empty);
         self.date_warnings.extend(marked.date_warning.clone());
         Ok(marked)
+    }
+
+    /// The HTML of `text`, which is all or part of `marked`.
+    fn render_html(
+        &mut self,
+        format: Format,
+        marked: &TextWithValueMarkers,
+        text: &str,
+        colour: Colour,
+    ) -> Result<String, String> {
+        if let Some(outline) = &mut self.outline {
+            return outline.add_part(format, marked, text).map(|()| String::new());
+        }
+        let filled = format.render(marked, text, colour)?;
+        self.omitted.extend(filled.warnings);
+        Ok(filled.html)
     }
 
     fn render_plain(&mut self, part: &template::Template) -> Result<String, String> {

@@ -151,7 +151,7 @@ impl Layout {
         let [before, after] = match &self.body {
             LayoutBody::Halves([before, after]) => {
                 [values.render_marked(before)?, values.render_marked(after)?]
-                    .map(|half| self.render_header_or_footer(&half, &half.text, style, values))
+                    .map(|half| values.render_html(self.format, &half, &half.text, style.colour))
             }
             LayoutBody::Whole(whole) => self.render_around_slot(whole, style, values)?.map(Ok),
         };
@@ -185,21 +185,9 @@ impl Layout {
             ));
         };
         Ok([
-            self.render_header_or_footer(&marked, before, style, values)?,
-            self.render_header_or_footer(&marked, after, style, values)?,
+            values.render_html(self.format, &marked, before, style.colour)?,
+            values.render_html(self.format, &marked, after, style.colour)?,
         ])
-    }
-
-    fn render_header_or_footer(
-        &self,
-        marked: &TextWithValueMarkers,
-        text: &str,
-        style: Style,
-        values: &mut PartEvaluator<'_>,
-    ) -> Result<String, String> {
-        let half = self.format.render(marked, text, style.colour)?;
-        values.omitted.extend(half.warnings);
-        Ok(half.html)
     }
 
     fn assemble(&self, before: &str, content: &str, after: &str, style: Style) -> String {

@@ -7,6 +7,7 @@ use super::language::{
     are_variants_of_same_language, fallback_tags, normalise_template_name, primary_subtag,
     split_name,
 };
+use super::outline::Outline;
 use super::source::{Dialect, is_layout, layout_name};
 use super::{Language, Layout, Recipient, Source, Template, is_mjml, missing_layout_error};
 use crate::content::RenderedContent;
@@ -328,7 +329,21 @@ impl Library {
             let closest = split_name(name).1.and_then(|_| self.closest_variant(layout, wanted, to));
             self.layout(closest.map_or(layout, |saved| saved.name.as_str()), wanted)
         });
-        let mut content = template.fill(layout.transpose()?.as_deref(), &language, to, budget)?;
+        let layout = layout.transpose()?;
+        let layout = layout.as_deref();
+
+        if to.is_review {
+            let can_load = |name: &str| {
+                self.built_in.settings.can_load_pictures && self.picture(name).is_some()
+            };
+            let outline = Some(Outline::new(&template.designs, &can_load));
+            let trial = budget.fork();
+            if let Ok(content) = template.fill_or_outline(layout, &language, to, &trial, outline) {
+                return Ok(content);
+            }
+        }
+
+        let mut content = template.fill(layout, &language, to, budget)?;
         if template.layout.as_deref() == Some(BRAND_LAYOUT) {
             content.advice.extend(self.built_in.warnings());
         }

@@ -22,6 +22,7 @@ pub struct Recipient<'a> {
     private_vars: BTreeMap<String, Value>,
     /// Whether it stands for anyone who opens a [web version](super::web_version).
     pub(super) is_public: bool,
+    pub(super) is_review: bool,
     now: Time,
 }
 
@@ -42,6 +43,7 @@ impl<'a> Recipient<'a> {
             is_required: false,
             private_vars: BTreeMap::new(),
             is_public: false,
+            is_review: false,
             now,
         }
     }
@@ -62,6 +64,13 @@ impl<'a> Recipient<'a> {
     pub fn with_required_email(mut self, is_required: bool) -> Self {
         self.is_required = is_required;
         self
+    }
+
+    /// Asks only whether the email could be sent. Rendering fails as it otherwise would, but may
+    /// leave out the HTML and the text.
+    #[must_use]
+    pub fn for_review(self) -> Self {
+        Recipient { is_review: true, ..self }
     }
 
     /// Whether unsubscribing would stop emails like this one.

@@ -420,7 +420,7 @@ fn compose(
         })
 }
 
-/// Renders an email and checks its sender, as an attempt would.
+/// Checks that an attempt could render an email and use its sender.
 pub(super) fn dry_run<'a>(
     context: &ActionContext,
     workspace: &str,
@@ -430,6 +430,7 @@ pub(super) fn dry_run<'a>(
     to: impl Fn() -> Recipient<'a>,
 ) -> Result<(), Refusal> {
     let templates = templates.cloned().unwrap_or_else(|| context.templates(workspace));
+    let to = || to().for_review();
     EmailAction::read(action)
         .and_then(|email| email.build_message(relay, &templates, Some(to()), None))
         .and_then(|(email, ..)| context.senders(workspace).check(&email.from))

@@ -26,6 +26,17 @@ impl Default for Budget {
 }
 
 impl Budget {
+    /// A separate budget with as many bytes left as this one.
+    #[must_use]
+    pub fn fork(&self) -> Budget {
+        Budget(Rc::new(Cell::new(self.0.get())))
+    }
+
+    /// The bytes that have been charged, up to the whole budget.
+    pub fn spent(&self) -> usize {
+        BUDGET_BYTES_PER_MESSAGE - self.0.get().unwrap_or(0)
+    }
+
     /// Charges the budget for working memory, or for bytes that are read again.
     ///
     /// # Errors

@@ -83,6 +83,13 @@ impl TextWithValueMarkers {
         }
     }
 
+    /// The total size of the values, each in the longer of its plain and its URL-encoded form.
+    pub fn value_bytes(&self) -> usize {
+        let bytes =
+            |value: &PrintedValue| value.text.len().max(value.link.as_ref().map_or(0, String::len));
+        self.values.iter().map(bytes).sum()
+    }
+
     /// The value whose marker holds this index.
     pub(super) fn value(&self, index: &str) -> Option<&PrintedValue> {
         self.values.get(index.parse::<usize>().ok()?)
