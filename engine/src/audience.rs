@@ -5,6 +5,7 @@
 //! changes, [`crate::shard::replica::audiences`] counts them, and `owner` re-evaluates records when
 //! a definition changes or time affects their memberships.
 
+use crate::catalog::subscriptions::SubscriptionInputs;
 use crate::past::PastSignalScan;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
@@ -45,24 +46,30 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
     }
 }
 
-/// Visits a workspace's customers, including evicted ones, in up to `buckets` buckets from the hash
-/// `from` on. Returns the hash at which to continue, or `None` at the end of the shard. Blocks.
-///
-/// # Errors
-/// A record cannot be read, or `visit` fails.
-pub fn scan_workspace_customers(
+/// Whether every member of an audience has an entry for it in their stored record. Someone who will
+/// join with time has one in advance, but a new definition or a change of subscriptions reaches the
+/// records only in the background.
+pub fn has_entry_for_every_member(
     context: &ShardContext,
     workspace: &str,
-    from: u64,
-    buckets: usize,
-    visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
-) -> Result<Option<u64>, ReadError> {
-    scan_all_customers(context, from, buckets, &mut |hash, record| {
-        if record.workspace == workspace { visit(hash, record) } else { Ok(()) }
-    })
+    audiences: &Audiences,
+    name: &str,
+) -> bool {
+    let Some(saved) = audiences.get(name) else { return false };
+    let is_swept = context.state.lock().audiences.is_swept(workspace, audiences.fingerprint());
+    is_swept && (saved.audience.when.topics().is_empty() || are_subscriptions_checked(context))
 }
 
-/// Like [`scan`], for all workspaces.
+/// Whether every record has the subscriptions that the catalog now gives it.
+pub(crate) fn are_subscriptions_checked(context: &ShardContext) -> bool {
+    let Some(inputs) = SubscriptionInputs::read(&context.view()) else { return false };
+    let checked = context.checked_subscriptions.lock();
+    checked.as_ref().is_some_and(|earlier| inputs.is_unchanged_since(earlier))
+}
+
+/// Visits the customers of all workspaces, including evicted ones, in up to `buckets` buckets from
+/// the hash `from` on. Returns the hash at which to continue, or `None` at the end of the shard.
+/// Blocks.
 pub(crate) fn scan_all_customers(
     context: &ShardContext,
     from: u64,

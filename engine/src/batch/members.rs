@@ -11,6 +11,7 @@ use crate::audience;
 use crate::convert::value::identifier_to_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
+use crate::shard::queries::scan::{self, HashRanges, RecordDetail};
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
@@ -21,6 +22,7 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use tokio::time::Instant;
 
 /// How many customer hashes are scanned between deadline checks.
@@ -58,36 +60,62 @@ pub(crate) fn computed_audience_revision(
     Ok(newest)
 }
 
-/// Visits the customers, evicted ones too, with the hashes of their records. It starts at the hash
-/// `from`, and reads at least one page. If it has not finished by `until`, it returns the hash at
-/// which to continue. This blocks.
+/// Visits the customers in `ranges`, evicted ones too, with the hashes of their records. It starts
+/// at the hash `from`, and reads at least one page. If it has not finished by `until`, it returns
+/// the hash at which to continue. This blocks.
 ///
 /// # Errors
 /// A record cannot be read.
 pub fn visit_customers(
     context: &ShardContext,
     (workspace, recipients): (&str, Recipients<'_>),
+    ranges: &HashRanges,
     mut from: u64,
     until: Instant,
     mut visit: impl FnMut(u64, &CustomerState, RecipientVerdict) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, String> {
-    let page = if recipients.is_resend() { RESEND_CUSTOMERS_PER_PAGE } else { CUSTOMERS_PER_PAGE };
+    let size = if recipients.is_resend() { RESEND_CUSTOMERS_PER_PAGE } else { CUSTOMERS_PER_PAGE };
     loop {
         let now = context.env.clock.now();
-        let scanned = audience::scan_workspace_customers(
-            context,
-            workspace,
-            from,
-            page,
-            &mut |hash, record| {
-                visit(hash, record, recipients.evaluate_customer(context, hash, record, now)?)
-            },
-        );
-        match scanned.map_err(|error| error.to_string())? {
+        let (page, next) = next_page(context, ranges, from, size);
+        let mut buckets =
+            page.into_iter().flat_map(|range| scan::buckets(context, range, RecordDetail::Whole));
+        let visited = buckets.try_for_each(|found| -> Result<(), ReadError> {
+            let (hash, bucket) = found?;
+            for record in bucket.iter().filter(|record| record.workspace == workspace) {
+                if record.pointer().is_none() && !record.is_tombstone() {
+                    visit(hash, record, recipients.evaluate_customer(context, hash, record, now)?)?;
+                }
+            }
+            Ok(())
+        });
+        visited.map_err(|error| error.to_string())?;
+
+        match next {
             Some(next) if Instant::now() < until => from = next,
             next => return Ok(next),
         }
     }
+}
+
+/// The ranges that hold the next `room` buckets, and the hash at which to continue after them.
+fn next_page(
+    context: &ShardContext,
+    ranges: &HashRanges,
+    from: u64,
+    mut room: usize,
+) -> (Vec<RangeInclusive<u64>>, Option<u64>) {
+    let mut page = Vec::new();
+    for range in ranges.between(from, u64::MAX) {
+        let (slots, next) = scan::copy_slots(context, range.clone(), room);
+        room -= slots.len();
+        if let Some(next) = next {
+            page.extend(slots.last().map(|_| *range.start()..=next - 1));
+            return (page, Some(next));
+        }
+        page.push(range);
+    }
+    (page, None)
 }
 
 /// Lists the members for a batch, continuing where its last attempt stopped. This blocks.
@@ -106,7 +134,7 @@ pub(super) fn list(
             found.extend(choice.is_listed.then_some(record));
             Ok(())
         };
-        visit_customers(context, (workspace, recipients), from, until, add)
+        visit_customers(context, (workspace, recipients), &HashRanges::all(), from, until, add)
     };
     let records = context
         .listings

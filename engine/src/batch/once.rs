@@ -5,7 +5,9 @@
 use super::mark::MarkSubject;
 use crate::catalog::WorkspaceView;
 use crate::catalog::address::normalize;
+use crate::catalog::broadcasts::email::template_name;
 use crate::messages::recipients::email_address;
+use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::broadcast::{
     CHANGED_RECIPIENT_REASON, SHARED_ADDRESS_REASON, broadcast_of_journey, journey_name,
 };
@@ -83,17 +85,30 @@ pub(super) fn fails_follow_up_condition(
     let Some(saved) = space.audiences.get(audience) else {
         return false;
     };
-    if saved.audience.rules_out_by_email(customer, now) {
-        return true;
-    }
-    saved.audience.when.literals_in_negated_measures().into_iter().any(|name| {
-        match broadcast_of_journey(name) {
-            Some(name) => space.broadcasts.get(name).is_some_and(|one| has_entered(one, customer)),
-            None => space.broadcasts.values().any(|one| {
-                crate::catalog::broadcasts::email::template_name(one) == name
-                    && has_entered(one, customer)
-            }),
-        }
+    saved.audience.rules_out_by_email(customer, now)
+        || followed_up_broadcasts(space, &saved.audience).any(|one| has_entered(one, customer))
+}
+
+/// Whether [`fails_follow_up_condition`] can be true for anyone.
+pub(super) fn is_follow_up(space: &WorkspaceView, audience: &str) -> bool {
+    space.audiences.get(audience).is_some_and(|saved| {
+        saved.audience.when.selects_missed_emails()
+            || followed_up_broadcasts(space, &saved.audience).next().is_some()
+    })
+}
+
+/// The broadcasts that an audience names, by their journey or their template, when it selects the
+/// absence of a signal.
+fn followed_up_broadcasts<'a>(
+    space: &'a WorkspaceView,
+    audience: &'a Audience,
+) -> impl Iterator<Item = &'a CatalogBroadcast> {
+    audience.when.literals_in_negated_measures().into_iter().flat_map(move |name| {
+        let all = space.broadcasts.values().map(|one| &**one);
+        all.filter(move |one| match broadcast_of_journey(name) {
+            Some(name) => one.name == name,
+            None => template_name(one) == name,
+        })
     })
 }
 

@@ -72,6 +72,23 @@ impl<'a> Recipients<'a> {
         own.into_iter().chain(self.exclude.iter().map(String::as_str))
     }
 
+    /// The audiences outside which no customer is listed or, with `compares_addresses`, bars an
+    /// address. Returns `None` if anyone might.
+    pub fn deciding_audiences(
+        self,
+        space: &WorkspaceView,
+        compares_addresses: bool,
+    ) -> Option<Vec<&'a str>> {
+        if self.everyone || !self.tag.is_empty() {
+            return None;
+        }
+        if !compares_addresses {
+            return Some(vec![self.audience]);
+        }
+        let may_anyone_bar = self.is_resend() || once::is_follow_up(space, self.audience);
+        (!may_anyone_bar).then(|| self.audiences().collect())
+    }
+
     /// Whether the list is exactly an audience, whose size is known without a scan.
     pub fn is_audience(self) -> bool {
         !self.everyone && self.tag.is_empty() && self.resend_of.is_empty()

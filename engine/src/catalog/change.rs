@@ -52,6 +52,8 @@ pub struct Catalog {
     /// while a new cluster writes its first entries.
     time_confirmed: std::sync::OnceLock<watch::Receiver<bool>>,
     secret_keys: std::sync::OnceLock<KeySource>,
+    /// How often a customer's subscriptions could not be looked up.
+    pub(super) missed_subscription_lookups: std::sync::atomic::AtomicU64,
 }
 
 /// Why the catalog was not, or may not have been, changed.
@@ -98,6 +100,7 @@ impl Catalog {
                 newest: watch::channel(view).0,
                 time_confirmed: Default::default(),
                 secret_keys: Default::default(),
+                missed_subscription_lookups: Default::default(),
             }
         })
     }

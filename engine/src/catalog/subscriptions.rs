@@ -2,8 +2,9 @@
 //! the suppression list or a contact policy changes, so this reads the newest state.
 
 use super::consent::CONTACT_POLICY_NAME;
+use super::suppressions::Suppressions;
 use super::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
-use super::{Catalog, CatalogState};
+use super::{Catalog, CatalogState, View};
 use parking_lot::Mutex;
 use sojourn_journey::customers::audience::{
     SubscriptionSource, TopicSubscription, TopicSubscriptions,
@@ -12,6 +13,7 @@ use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{ConsentState, Suppression, SuppressionReason};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 /// The actor of the entries that a list of customers adds to the suppression list.
@@ -28,12 +30,46 @@ impl LiveCatalogHandle {
         catalog.group().is_current().then(|| catalog.state())
     }
 
+    fn count_missed_lookup(&self) {
+        if let Some(catalog) = self.0.upgrade() {
+            catalog.missed_subscription_lookups.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     pub fn subscription_source_for(&self, workspace: &str) -> Arc<dyn SubscriptionSource> {
         Arc::new(CatalogSubscriptionSource {
             catalog: self.clone(),
             workspace: workspace.to_owned(),
             policy: Mutex::default(),
         })
+    }
+}
+
+/// Everything outside a customer's record that their stored subscriptions depend on.
+pub(crate) struct SubscriptionInputs {
+    list: Suppressions,
+    /// The revisions of the contact policies, and the fingerprints of the audiences.
+    definitions: Vec<u64>,
+    /// A record that changes while the catalog is out of touch keeps its earlier subscriptions.
+    missed_lookups: u64,
+}
+
+impl SubscriptionInputs {
+    /// `None` while the catalog's replica is out of touch.
+    pub(crate) fn read(view: &View) -> Option<SubscriptionInputs> {
+        let catalog = view.live_catalog.0.upgrade()?;
+        let missed_lookups = catalog.missed_subscription_lookups.load(Ordering::Relaxed);
+        let state = view.live_catalog.current_state()?;
+        let mut definitions =
+            Vec::from_iter(state.contact_policies.all().map(|policy| policy.revision));
+        definitions.extend(view.workspaces.values().map(|space| space.audiences.fingerprint()));
+        Some(SubscriptionInputs { list: state.suppressions.clone(), definitions, missed_lookups })
+    }
+
+    pub(crate) fn is_unchanged_since(&self, earlier: &SubscriptionInputs) -> bool {
+        self.list.is_unchanged_since(&earlier.list)
+            && self.definitions == earlier.definitions
+            && self.missed_lookups == earlier.missed_lookups
     }
 }
 
@@ -58,7 +94,10 @@ impl CatalogSubscriptionSource {
 
 impl SubscriptionSource for CatalogSubscriptionSource {
     fn subscriptions(&self, customer: &Customer) -> Option<TopicSubscriptions> {
-        let state = self.catalog.current_state()?;
+        let Some(state) = self.catalog.current_state() else {
+            self.catalog.count_missed_lookup();
+            return None;
+        };
         let policy = self.policy(&state).unwrap_or_default();
         let overall = state.describe_consent(&self.workspace, customer).state();
         let is_contactable = matches!(overall, ConsentState::NotAsked | ConsentState::Subscribed);

@@ -48,7 +48,6 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
             let customer = Arc::make_mut(&mut profile.customer);
             customer.runs.clear();
             customer.activity = Default::default();
-            customer.audiences = Default::default();
 
             let oldest = |state: &CustomerState| {
                 state.customer.attributes.values().map(|a| a.occurred).min()
@@ -60,7 +59,9 @@ fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
             }
 
             let mut plan = profile.clone();
-            Arc::make_mut(&mut plan.customer).attributes.retain(|name, _| name == "plan");
+            let customer = Arc::make_mut(&mut plan.customer);
+            customer.attributes.retain(|name, _| name == "plan");
+            customer.audiences = Default::default();
 
             for (detail, expected) in [
                 (RecordDetail::Verdict(&everything), activity),

@@ -3,9 +3,11 @@
 //!
 //! A first pass builds each, for all workspaces. After that, only the customers who change are read
 //! again. A background [`job`] does this ahead of time on the shard's owner. Each query first does
-//! whatever is left of the [`IndexPart`] that it needs, so it never sees an outdated row.
+//! whatever is left of the [`IndexPart`] that it needs, so it never sees an outdated row. Scans use
+//! the indexes only to choose their [`candidates`].
 
 mod broadcasts;
+pub(crate) mod candidates;
 pub(crate) mod job;
 mod packed;
 mod table;

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
-use sojourn_engine::shard::queries::scan::{self, RecordDetail};
+use sojourn_engine::shard::queries::scan::{self, HashRanges, RecordDetail};
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -162,10 +162,25 @@ impl CustomerWalk {
         shard: &Shard,
         workspace: &str,
         detail: RecordDetail<'_>,
+        visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
+    ) -> Result<String, Status> {
+        self.visit_in_ranges(shard, workspace, &HashRanges::all(), detail, visit)
+    }
+
+    /// Like [`CustomerWalk::visit`], but skips the customers outside `ranges`.
+    pub fn visit_in_ranges(
+        self,
+        shard: &Shard,
+        workspace: &str,
+        ranges: &HashRanges,
+        detail: RecordDetail<'_>,
         mut visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
+        let ranges = ranges.between(self.from, self.last);
+        let buckets = ranges.flat_map(|range| scan::buckets(shard, range, detail));
+
         let mut is_full = false;
-        for (number, found) in scan::buckets(shard, self.from..=self.last, detail).enumerate() {
+        for (number, found) in buckets.enumerate() {
             let (hash, bucket) = found.map_err(|error| read_error_status(&error))?;
             let has_customers = texts::customers_in_bucket(&bucket, workspace).next().is_some();
             if (is_full && has_customers) || (number > 0 && self.is_out_of_time()) {

@@ -6,7 +6,7 @@
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
 use crate::audience;
-use crate::catalog::suppressions::Suppressions;
+use crate::catalog::subscriptions::SubscriptionInputs;
 use crate::request::CustomerKey;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;
@@ -20,25 +20,12 @@ const MIN_PAUSE_BETWEEN_SCANS: Duration = Duration::from_secs(1);
 /// The pause after a check is this many times as long as the check took.
 const PAUSE_TO_SCAN_TIME_RATIO: u32 = 10;
 
-/// Everything outside a customer's record that their subscriptions depend on.
-struct SubscriptionInputs {
-    list: Suppressions,
-    /// The revisions of the contact policies, and the fingerprints of the audiences.
-    definitions: Vec<u64>,
-}
+/// Forgets the last check when the leadership ends.
+struct CheckGuard<'a>(&'a ShardContext);
 
-impl SubscriptionInputs {
-    fn read(context: &ShardContext) -> Option<SubscriptionInputs> {
-        let view = context.view();
-        let state = view.live_catalog.current_state()?;
-        let mut definitions =
-            Vec::from_iter(state.contact_policies.all().map(|policy| policy.revision));
-        definitions.extend(view.workspaces.values().map(|space| space.audiences.fingerprint()));
-        Some(SubscriptionInputs { list: state.suppressions.clone(), definitions })
-    }
-
-    fn is_unchanged_since(&self, earlier: &SubscriptionInputs) -> bool {
-        self.list.is_unchanged_since(&earlier.list) && self.definitions == earlier.definitions
+impl Drop for CheckGuard<'_> {
+    fn drop(&mut self) {
+        *self.0.checked_subscriptions.lock() = None;
     }
 }
 
@@ -48,30 +35,29 @@ fn has_topic_audiences(context: &ShardContext) -> bool {
 
 pub(super) async fn run(shard: &Shard) {
     let mut catalog = shard.context.watch_catalog_position();
-    let mut checked: Option<SubscriptionInputs> = None;
+    let context = &shard.context;
+    let _checking = CheckGuard(context);
     loop {
-        while !has_topic_audiences(&shard.context) {
-            checked = None;
+        while !has_topic_audiences(context) {
+            *context.checked_subscriptions.lock() = None;
             // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
         }
 
         let started = Instant::now();
-        checked = match (SubscriptionInputs::read(&shard.context), checked) {
-            (None, _) => None,
-            (Some(inputs), Some(earlier)) if inputs.is_unchanged_since(&earlier) => Some(inputs),
-            (Some(inputs), _) => match refresh_stale_subscriptions(shard).await {
-                Ok(is_complete) => is_complete.then_some(inputs),
-                Err(error) => {
-                    tracing::warn!(
-                        shard = shard.number,
-                        error,
-                        "the check of subscriptions will be retried"
-                    );
-                    None
-                }
-            },
-        };
+        let inputs = SubscriptionInputs::read(&context.view());
+        if inputs.is_some() && !audience::are_subscriptions_checked(context) {
+            *context.checked_subscriptions.lock() = None;
+            match refresh_stale_subscriptions(shard).await {
+                Ok(true) => *context.checked_subscriptions.lock() = inputs,
+                Ok(false) => {}
+                Err(error) => tracing::warn!(
+                    shard = shard.number,
+                    error,
+                    "the check of subscriptions will be retried"
+                ),
+            }
+        }
         tokio::time::sleep(
             MIN_PAUSE_BETWEEN_SCANS.max(started.elapsed() * PAUSE_TO_SCAN_TIME_RATIO),
         )

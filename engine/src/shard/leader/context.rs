@@ -3,6 +3,7 @@
 
 use crate::batch::listings::Listings;
 use crate::catalog::View;
+use crate::catalog::subscriptions::SubscriptionInputs;
 use crate::history::Store;
 use crate::level::ClusterLevel;
 use crate::limits;
@@ -104,6 +105,8 @@ pub struct ShardContext {
     pub merges: MergeTracker,
     /// The running scans that list audience members for enrolment batches. Used only on the owner.
     pub(crate) listings: Listings,
+    /// What every record's subscriptions were last checked against. Set only on the owner.
+    pub(crate) checked_subscriptions: Mutex<Option<SubscriptionInputs>>,
     /// Tracks the shard's attempts to deliver actions, and pauses them.
     pub(crate) outlet: AttemptTracker,
     /// How far the shard's owner is behind with timers and actions.
@@ -155,6 +158,7 @@ impl ShardContext {
             remote,
             merges: MergeTracker::default(),
             listings: Listings::default(),
+            checked_subscriptions: Mutex::default(),
             outlet: AttemptTracker::default(),
             lag: Mutex::default(),
             env: machine.env.clone(),

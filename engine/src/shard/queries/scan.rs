@@ -12,6 +12,41 @@ use std::sync::Arc;
 
 /// The number of slots to copy under one lock.
 const SLOTS_PER_LOCK: usize = 256;
+/// The number of wanted hashes that may share a range.
+const HASHES_PER_RANGE: usize = 64;
+
+/// The parts of a shard that a scan has to read, in ascending order.
+#[derive(Clone, Debug)]
+pub struct HashRanges(Vec<RangeInclusive<u64>>);
+
+impl HashRanges {
+    pub fn all() -> HashRanges {
+        HashRanges(vec![0..=u64::MAX])
+    }
+
+    /// Covers these sorted hashes, and everything from the higher hash `rest` on.
+    pub fn covering(replica: &impl Replica, hashes: &[u64], rest: Option<u64>) -> HashRanges {
+        let mut ranges = Vec::new();
+        for chunk in hashes.chunks(HASHES_PER_RANGE) {
+            // If at least half of a range is wanted, reading all of it is cheaper than a seek for
+            // each hash.
+            let whole = chunk[0]..=chunk[chunk.len() - 1];
+            if copy_slots(replica, whole.clone(), 2 * chunk.len()).1.is_none() {
+                ranges.push(whole);
+            } else {
+                ranges.extend(chunk.iter().map(|hash| *hash..=*hash));
+            }
+        }
+        ranges.extend(rest.map(|first| first..=u64::MAX));
+        HashRanges(ranges)
+    }
+
+    /// The ranges, cut to lie between two hashes.
+    pub fn between(&self, first: u64, last: u64) -> impl Iterator<Item = RangeInclusive<u64>> {
+        let all = self.0.iter().map(move |one| first.max(*one.start())..=last.min(*one.end()));
+        all.filter(|range| !range.is_empty())
+    }
+}
 
 /// How much of each record a reader needs.
 #[derive(Clone, Copy)]
@@ -19,8 +54,7 @@ pub enum RecordDetail<'a> {
     Whole,
     /// Enough to compute this audience's verdict. Even attributes may be missing.
     Verdict(&'a Audience),
-    /// Identifiers, attributes and links. Runs, executions, activity and memberships may be
-    /// missing.
+    /// Identifiers, attributes, memberships and links. Runs, executions and activity may be missing.
     Profile,
 }
 
@@ -60,8 +94,10 @@ impl RecordDetail<'_> {
         wire::without_fields(state, |field| match field.number {
             // attributes; the decoder reports a malformed one
             4 => is_unused(field.bytes).unwrap_or(false),
-            // runs, recent, trace, audiences and activity
-            5 | 8 | 15 | 18 | 40 => !has_measures,
+            // runs, recent, trace and activity
+            5 | 8 | 15 | 40 => !has_measures,
+            // audiences
+            18 => audience.is_some() && !has_measures,
             // executions, sends and broadcasts
             10 | 41 | 210 => true,
             _ => false,

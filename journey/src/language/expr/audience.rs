@@ -368,6 +368,12 @@ impl Expression {
         is_node_ruled_out_by_email(&self.node, false, base, scope)
     }
 
+    /// Whether [`Expression::is_ruled_out_by_email`] can be true for anyone.
+    pub fn selects_missed_emails(&self) -> bool {
+        let is_email = |measure: &Measure| EMAIL_SIGNALS.contains(&measure.signal_type.as_str());
+        negated_measures(&self.node, false).into_iter().any(is_email)
+    }
+
     /// The numeric literals in the expression.
     pub(crate) fn numeric_literals(&self) -> Vec<f64> {
         let mut numbers = Vec::new();

@@ -4,6 +4,7 @@ use super::membership::{catalog_if_current, member_to_proto, refreshed_if_stale}
 use super::{AudiencesService, audience_index, not_found};
 use crate::executions::list::resolve_page_size;
 use crate::executions::run_blocking_read;
+use crate::index::candidates::ranges_of_members;
 use crate::walk::{CustomerWalk, MAX_PAGE_BYTES, fraction_complete};
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
@@ -29,8 +30,8 @@ pub(super) async fn list(
     read_page(&service.api, &call, &request).await
 }
 
-/// The hashes of the keys of all of an audience's members. This reads every customer, so it can
-/// outlast a request.
+/// The hashes of the keys of all of an audience's members. This may read every customer, so it
+/// can outlast a request.
 ///
 /// # Errors
 /// The audience does not exist or is edited in the meantime, or a shard cannot be read.
@@ -120,37 +121,42 @@ fn list_in_shard(
     walk: CustomerWalk,
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
     let key = AudienceKey::from_name(&request.name);
+    let space = request.workspace.as_str();
+    let ranges = ranges_of_members(shard, space, index, &[request.name.as_str()], walk.from);
+
     let now = clock::wall();
     let mut page = v1::ListAudienceMembersResponse::default();
     let mut bytes = 0;
-    let token = walk.visit(shard, &request.workspace, RecordDetail::Whole, |hash, record| {
-        let customer = refreshed_if_stale(shard, index, hash, &record, now)?;
-        let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
-            return Ok(ControlFlow::Continue(()));
-        };
-
-        if request.hashes_only {
-            bytes += size_of_val(&hash);
-            page.hashes.push(hash);
-        } else {
-            let attributes = customer
-                .attributes
-                .iter()
-                .filter(|_| request.attributes)
-                .map(|(name, one)| (name.clone(), one.value.to_text()));
-            let member = v1::AudienceCustomer {
-                since: Some(membership.since.0),
-                leaves_at: membership.next.map(|next| next.0),
-                attributes: attributes.collect(),
-                ..member_to_proto(catalog, &request.workspace, &customer)
+    let token =
+        walk.visit_in_ranges(shard, space, &ranges, RecordDetail::Whole, |hash, record| {
+            let customer = refreshed_if_stale(shard, index, hash, &record, now)?;
+            let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
+                return Ok(ControlFlow::Continue(()));
             };
-            bytes += member.encoded_len();
-            page.members.push(member);
-        }
 
-        let is_full = page.members.len() >= request.page_size as usize || bytes >= MAX_PAGE_BYTES;
-        Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
-    })?;
+            if request.hashes_only {
+                bytes += size_of_val(&hash);
+                page.hashes.push(hash);
+            } else {
+                let attributes = customer
+                    .attributes
+                    .iter()
+                    .filter(|_| request.attributes)
+                    .map(|(name, one)| (name.clone(), one.value.to_text()));
+                let member = v1::AudienceCustomer {
+                    since: Some(membership.since.0),
+                    leaves_at: membership.next.map(|next| next.0),
+                    attributes: attributes.collect(),
+                    ..member_to_proto(catalog, &request.workspace, &customer)
+                };
+                bytes += member.encoded_len();
+                page.members.push(member);
+            }
+
+            let is_full =
+                page.members.len() >= request.page_size as usize || bytes >= MAX_PAGE_BYTES;
+            Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
     page.next_page_token = token;
     Ok(page)
 }

@@ -1,4 +1,4 @@
-//! Estimates a review from the first customers of each shard. Their order is that of a hash, so
+//! Estimates a review from the first candidates of each shard. Their order is that of a hash, so
 //! they are a random sample.
 
 use super::{BatchesService, reach};

@@ -3,7 +3,7 @@
 
 use super::BatchesService;
 use super::counts::{UnfinishedReason, add_exclusion_count, add_recipient_consent};
-use super::review::{review_members, should_continue};
+use super::review::{ranges_to_review, review_members, should_continue};
 use crate::executions::target::run_blocking_read;
 use crate::{limits, spare_cores};
 use sojourn_engine::batch::coordinator::{Cluster, member_limit_error};
@@ -263,13 +263,22 @@ pub(super) async fn count_in_shard(
     let mut answer = BatchAnswer { next: Some(wanted.from), ..BatchAnswer::default() };
 
     while let Ok(turn) = tokio::time::timeout_at(until, threads.clone().acquire_owned()).await {
+        // Queries would wait for a thread that held the index at a low priority.
+        let ranges = {
+            let shard = shard.clone();
+            let request = wanted.clone();
+            let from = answer.next.unwrap_or_default();
+            run_blocking_read(move || Ok(ranges_to_review(&shard, &request, from)))
+        };
+        let ranges = ranges.await.map_err(|status| status.message().to_owned())?;
+
         let slice_end = until.min(Instant::now() + SCAN_TIME_SLICE);
         let context = api.api.clone();
         let shard = shard.clone();
         let request = wanted.clone();
         let review = move || {
             let _turn = turn;
-            review_members(&context, &shard, &request, answer, slice_end)
+            review_members(&context, &shard, &request, &ranges, answer, slice_end)
         };
         let reviewed = if is_for_sending {
             run_blocking_read(move || Ok(review())).await

@@ -3,6 +3,7 @@
 
 use super::counts::add_exclusion_count;
 use super::reach::recipients;
+use crate::index::candidates::ranges_of_members;
 use crate::limits;
 use crate::lists::review::{DeliveryPrediction, INCIDENT_CODE, predicted_incident};
 use sojourn_email::template::Library;
@@ -15,6 +16,7 @@ use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_backfilled_activity;
 use sojourn_engine::shard::queries::read::ReadError;
+use sojourn_engine::shard::queries::scan::HashRanges;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::{Exclusion, Schedule};
 use sojourn_journey::customers::customer::Customer;
@@ -44,12 +46,29 @@ pub(super) fn should_continue(wanted: &CountMembers, answer: &BatchAnswer, until
         && Instant::now() < until
 }
 
-/// Adds the members from `answer.next` on to the answer, until it is full or the time is up. This
-/// blocks.
+/// Whether other customers can keep a member from getting the email, by having the same address.
+fn compares_addresses(wanted: &CountMembers) -> bool {
+    !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address)
+}
+
+/// The parts of a shard, from a hash on, whose customers can affect a review. This blocks.
+pub(super) fn ranges_to_review(shard: &Shard, wanted: &CountMembers, from: u64) -> HashRanges {
+    let view = shard.view();
+    let space = view.workspace_or_empty(&wanted.workspace);
+    let Some(names) = recipients(wanted).deciding_audiences(space, compares_addresses(wanted))
+    else {
+        return HashRanges::all();
+    };
+    ranges_of_members(shard, &wanted.workspace, &space.audiences, &names, from)
+}
+
+/// Adds the members in `ranges` from `answer.next` on to the answer, until it is full or the time
+/// is up. This blocks.
 pub(super) fn review_members(
     api: &ApiContext,
     shard: &Shard,
     wanted: &CountMembers,
+    ranges: &HashRanges,
     mut answer: BatchAnswer,
     until: Instant,
 ) -> Result<BatchAnswer, String> {
@@ -59,8 +78,7 @@ pub(super) fn review_members(
         .map(|record| BroadcastReview::new(api, shard, record))
         .transpose()?;
     let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
-    let compares_addresses =
-        !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
+    let compares_addresses = compares_addresses(wanted);
 
     if shard.context.has(Feature::ConsentRules) {
         answer.consent.get_or_insert_default();
@@ -122,8 +140,14 @@ pub(super) fn review_members(
 
         // With no time left, this reads one page.
         let audience = (wanted.workspace.as_str(), recipients(wanted));
-        answer.next =
-            members::visit_customers(&shard.context, audience, from, Instant::now(), review)?;
+        answer.next = members::visit_customers(
+            &shard.context,
+            audience,
+            ranges,
+            from,
+            Instant::now(),
+            review,
+        )?;
         if !should_continue(wanted, &answer, until) {
             break;
         }

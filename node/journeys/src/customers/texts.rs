@@ -1,4 +1,5 @@
-//! Indexes the text of customers, so that a search unpacks only those that can match.
+//! Indexes the text and the audiences of customers, so that a search or a list of members unpacks
+//! only those that can match.
 
 use crate::index::Block;
 use memchr::memmem::{self, Finder};
@@ -8,6 +9,7 @@ use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::queries::scan::{self, RecordDetail};
 use sojourn_engine::shard::replica::customer::{Bucket, CustomerState};
 use sojourn_formats::fold;
+use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::customer::Customer;
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
@@ -22,6 +24,7 @@ pub(crate) struct TextEntry {
     /// A line for each value of an identifier or attribute, in folded form.
     values: String,
     fingerprints: String,
+    audiences: String,
     is_abridged: bool,
 }
 
@@ -38,14 +41,22 @@ impl TextEntry {
         let all = address_fingerprints(identifiers.as_bytes())
             .chain(address_fingerprints(values.as_bytes()));
         let fingerprints = BTreeSet::from_iter(all).into_iter().collect();
+        let entries = customer.audiences.entries().iter();
         TextEntry {
             workspace: workspace_hash(workspace.as_bytes()),
             identifiers,
             values,
             fingerprints,
+            audiences: entries.map(|entry| audience_symbol(entry.key)).collect(),
             is_abridged,
         }
     }
+}
+
+/// The four-byte character that stands for an audience. Two audiences rarely share one, which only
+/// makes a list read the members of both.
+pub(crate) fn audience_symbol(key: AudienceKey) -> char {
+    char::from_u32(0x1_0000 + key.0 % 0x10_0000).unwrap_or(char::MAX)
 }
 
 /// The key, so that these texts sort by it, and then a line for each identifier. Identifiers have
@@ -111,6 +122,8 @@ pub(crate) enum SearchColumn {
     Identifiers,
     /// The folded values of identifiers and attributes.
     Values,
+    /// An [`audience_symbol`] for each audience that the customer is in, has just left or will join.
+    Audiences,
 }
 
 /// The texts of consecutive customers.
@@ -121,6 +134,7 @@ pub(crate) struct TextBlock {
     abridged: Vec<bool>,
     identifiers: Column,
     values: Column,
+    audiences: Column,
     /// Lets a search for an email address skip the block. Every bounce that a provider reports
     /// causes such a search.
     fingerprints: Column,
@@ -145,6 +159,7 @@ impl TextBlock {
         let column = match searched {
             SearchColumn::Identifiers => &self.identifiers,
             SearchColumn::Values => &self.values,
+            SearchColumn::Audiences => &self.audiences,
         };
         let bytes = column.buffer.as_bytes();
         let mut row = 0;
@@ -189,7 +204,8 @@ impl Block for TextBlock {
     }
 
     fn bytes(&self) -> usize {
-        let texts = self.identifiers.bytes() + self.values.bytes() + self.fingerprints.bytes();
+        let columns = [&self.identifiers, &self.values, &self.audiences, &self.fingerprints];
+        let texts: usize = columns.into_iter().map(Column::bytes).sum();
         texts + self.hashes.len() * (size_of::<(u64, u64)>() + size_of::<bool>())
     }
 
@@ -199,6 +215,7 @@ impl Block for TextBlock {
         self.abridged.push(entry.is_abridged);
         self.identifiers.add(&entry.identifiers);
         self.values.add(&entry.values);
+        self.audiences.add(&entry.audiences);
         self.fingerprints.add(&entry.fingerprints);
     }
 
@@ -208,6 +225,7 @@ impl Block for TextBlock {
         self.abridged.extend_from_slice(&from.abridged[rows.clone()]);
         self.identifiers.copy_rows(&from.identifiers, rows.clone());
         self.values.copy_rows(&from.values, rows.clone());
+        self.audiences.copy_rows(&from.audiences, rows.clone());
         self.fingerprints.copy_rows(&from.fingerprints, rows);
     }
 }

@@ -5,6 +5,7 @@ use super::filter::{Filter, require_audiences, require_level};
 use super::ordered::{SortOrder, list_ordered};
 use super::read_error_status;
 use super::slots::BroadcastSlotFilter;
+use crate::index::candidates::ranges_of_executions;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to_proto;
@@ -204,13 +205,30 @@ pub(crate) fn visit_executions(
     until: Instant,
     mut each: impl FnMut(ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
-    visit_executions_up_to_hash(
-        shard,
-        filter,
-        (after, u64::MAX),
-        Some(until),
-        &mut |_, place, e| each(place, e),
-    )
+    let from = after.unwrap_or_default().0;
+    let candidates = ranges_of_executions(shard, filter, from);
+    let slot_filter = BroadcastSlotFilter::new(shard, filter);
+
+    let mut covered = None;
+    for hashes in candidates.between(from, u64::MAX) {
+        if covered.is_some() && Instant::now() >= until {
+            return Ok(covered);
+        }
+        // Runs are numbered from 1.
+        let range = (after.max(Some((*hashes.start(), 0, 0))), *hashes.end());
+        let stopped = visit_executions_up_to_hash(
+            shard,
+            (filter, &slot_filter),
+            range,
+            Some(until),
+            &mut |_, place, e| each(place, e),
+        )?;
+        if stopped.is_some() {
+            return Ok(stopped);
+        }
+        covered = Some((*hashes.end(), u64::MAX, u32::MAX));
+    }
+    Ok(None)
 }
 
 /// Visits all matching executions of the customers with these hashes, each with its workspace.
@@ -226,18 +244,18 @@ pub(super) fn visit_executions_in_hash_range(
         each(workspace, place, execution);
         true
     };
-    visit_executions_up_to_hash(shard, filter, range, None, &mut each).map(drop)
+    let slot_filter = BroadcastSlotFilter::new(shard, filter);
+    visit_executions_up_to_hash(shard, (filter, &slot_filter), range, None, &mut each).map(drop)
 }
 
 fn visit_executions_up_to_hash(
     shard: &Shard,
-    filter: &Filter,
+    (filter, slot_filter): (&Filter, &BroadcastSlotFilter),
     (mut after, last_hash): (Option<ListPosition>, u64),
     until: Option<Instant>,
     each: &mut dyn FnMut(&str, ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
     let mut known: Option<(u64, Arc<Bucket>)> = None;
-    let slot_filter = BroadcastSlotFilter::new(shard, filter);
     loop {
         let remaining = after.unwrap_or_default().0..=last_hash;
         let (slots, next) = copy_slots(shard, remaining, slot_filter.buckets_per_read());

@@ -35,7 +35,7 @@ impl ExecutionBlock {
         self.offsets.get(customer).map_or(self.packed.len(), |offset| *offset as usize)
     }
 
-    fn for_each_row(&self, layouts: &RowLayouts, mut visit: impl FnMut(ExecutionIndexRow<'_>)) {
+    pub fn for_each_row(&self, layouts: &RowLayouts, mut visit: impl FnMut(ExecutionIndexRow<'_>)) {
         let mut unread = self.packed.as_slice();
         for (customer, hash) in self.hashes.iter().enumerate() {
             let bytes_after_customer = self.packed.len() - self.offset(customer + 1);
@@ -134,6 +134,16 @@ pub(crate) struct Dictionaries {
     pub layouts: RowLayouts,
 }
 
+impl Dictionaries {
+    /// Whether each state matches a filter, by the state's number.
+    pub fn matching_states(&self, filter: &Filter) -> Vec<bool> {
+        let states = self.states.all.iter().zip(&self.states.workspaces);
+        states
+            .map(|(one, workspace)| filter.covers_workspace(workspace) && filter.matches_state(one))
+            .collect()
+    }
+}
+
 /// The distinct states in a table. There are few, however many executions there are.
 #[derive(Default)]
 struct DistinctStates {
@@ -183,13 +193,7 @@ impl Selection<'_> {
 
     /// Whether each of the [distinct states](Self::distinct_states) matches the filter.
     fn matching_states(&self) -> Vec<bool> {
-        self.distinct_states()
-            .iter()
-            .zip(&self.table.shared.states.workspaces)
-            .map(|(one, workspace)| {
-                self.filter.covers_workspace(workspace) && self.filter.matches_state(one)
-            })
-            .collect()
+        self.table.shared.matching_states(self.filter)
     }
 
     pub fn is_out_of_time(&self) -> bool {
