@@ -81,7 +81,7 @@ pub fn events_with_commands(random: &mut Random) -> Vec<Step> {
 }
 
 /// Sends the emails that have been waiting, possibly for days.
-fn deliver_pending_emails(engine: &Engine, record: &CustomerState) {
+pub fn deliver_pending_emails(engine: &Engine, record: &CustomerState) {
     for execution in &record.executions {
         for pending in &execution.owed {
             let result = Value::from_json(br#"{"class": "marketing"}"#).expect("JSON");

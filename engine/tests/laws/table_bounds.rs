@@ -1,16 +1,35 @@
-//! Property test: an event table with a lower bound has the same rows for its period as one of all
-//! history.
+//! An event table with a lower bound has the same rows for its period as one of all history, and
+//! reads no more as history grows.
 
 use crate::engine::Engine;
 use crate::generators::audiences::oracle::{DAY, HOUR};
-use crate::periods::{engine_after, events_with_commands};
-use crate::script::WORKSPACE;
+use crate::past::perform;
+use crate::periods::{deliver_pending_emails, engine_after, events_with_commands};
+use crate::script::{self, Step, WORKSPACE, object};
 use prost::Message;
+use serde_json::json;
 use sojourn_engine::table::read_table_page;
 use sojourn_engine::table::rows::{Row, Rows};
+use sojourn_journey::data::identifier::customer_hash;
+use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Span;
 use sojourn_proto::v1::{self, message_event, table_column};
 use std::collections::BTreeMap;
+
+const ORDER_TYPE: &str = "shop.order";
+const SHOPPER_COUNT: u64 = 12;
+
+const REMINDER_JOURNEY: &str = r#"
+journey: reminder
+entry: [{ on: shop.cart }]
+reentry: { mode: after_exit }
+stages:
+  - { stage: open, transitions: [{ to: reminded, after: 5d }] }
+  - stage: reminded
+    enter: [{ email: { to: "{{ customer.email }}", template: reminder } }]
+    transitions: [{ to: lost, after: 1d }]
+  - { stage: lost, end: lost }
+"#;
 
 /// The rows of one signal, email or execution.
 #[derive(Debug, Default, PartialEq)]
@@ -32,12 +51,27 @@ fn describe(row: Row<'_>, names: &[String]) -> String {
     }
 }
 
-fn read_table(engine: &Engine, since: Option<i64>) -> BTreeMap<String, Item> {
-    let request = v1::TracesRequest { workspace: WORKSPACE.to_owned(), ..Default::default() };
+/// Reads all kinds of rows or, with a goal, only those for it.
+fn read_page(engine: &Engine, since: Option<i64>, goal: Option<v1::TableGoal>) -> v1::ShardTraces {
+    let request = v1::TracesRequest {
+        workspace: WORKSPACE.to_owned(),
+        paging: Some(v1::TracePaging { links: true, ..Default::default() }),
+        ..Default::default()
+    };
     let total = v1::TableColumn { kind: Some(table_column::Kind::Value("event.total".to_owned())) };
-    let mut wanted = v1::TableRequest { stages: true, messages: true, since, ..Default::default() };
-    wanted.columns.push(total);
-    let page = read_table_page(&*engine.shard.context, &request, &wanted, None).expect("a page");
+    let wanted = v1::TableRequest {
+        columns: vec![total],
+        stages: goal.is_none(),
+        messages: goal.is_none(),
+        since,
+        goal,
+        repeatable_types: vec![ORDER_TYPE.to_owned()],
+    };
+    read_table_page(&*engine.shard.context, &request, &wanted, None).expect("a page")
+}
+
+fn read_table(engine: &Engine, since: Option<i64>) -> BTreeMap<String, Item> {
+    let page = read_page(engine, since, None);
     let table = page.table.expect("rows");
 
     let mut items: BTreeMap<String, Item> = BTreeMap::new();
@@ -89,4 +123,111 @@ fn a_table_limited_to_a_period_has_all_its_signals_emails_and_executions() {
         Ok(())
     });
     assert!(skipped > 0, "the bounded tables left nothing out");
+}
+
+/// The time and values of each order in some records.
+fn orders_in(page: &v1::ShardTraces, hashes: &[u64]) -> Vec<(i64, String)> {
+    let table = page.table.as_ref().expect("rows");
+    let mut orders = Vec::new();
+    for (hash, rows) in table.hashes.iter().zip(&table.rows) {
+        for row in Rows(rows) {
+            if let Row::Signal { name, time, values } = row
+                && hashes.contains(hash)
+                && page.types[name as usize - 1] == ORDER_TYPE
+            {
+                orders.push((time, format!("{values:?}")));
+            }
+        }
+    }
+    orders
+}
+
+#[test]
+fn a_customer_who_orders_in_the_period_gets_the_earlier_orders_of_all_their_records() {
+    let mut added = 0;
+    let mut skipped = 0;
+    crate::check(events_with_commands, |steps| {
+        let engine = engine_after(steps);
+        let whole = read_page(&engine, None, None);
+        for period in [HOUR, DAY, 3 * DAY, 9 * DAY] {
+            let since = engine.now().plus(Span::from_seconds(-period)).0;
+            let bounded = read_page(&engine, Some(since), None);
+
+            for record in engine.records().iter().filter(|record| record.pointer().is_none()) {
+                let keys = record.customer.owned_identifiers();
+                let hashes = Vec::from_iter(keys.map(|key| customer_hash(WORKSPACE, key)));
+                let found = orders_in(&bounded, &hashes);
+                let expected = orders_in(&whole, &hashes);
+                if expected.iter().all(|(time, _)| *time < since) {
+                    skipped += expected.len() - found.len();
+                } else if found == expected {
+                    added += found.iter().filter(|(time, _)| *time < since).count();
+                } else {
+                    return Err(format!("since {since}: {found:#?}\nis not\n{expected:#?}"));
+                }
+            }
+        }
+        Ok(())
+    });
+    assert!(added > 0 && skipped > 0, "{added} earlier orders were added and {skipped} skipped");
+}
+
+fn send_to_shoppers(engine: &mut Engine, id: &str, kind: &str) {
+    for number in 0..SHOPPER_COUNT {
+        let shopper = Identifier::new("user", &number.to_string()).expect("an identifier");
+        let attributes = object(json!({ "email": format!("{number}@example.org") }));
+        let signal = Signal { attributes, ..script::signal(id, kind, &shopper) };
+        perform(engine, &Step::Send(signal));
+    }
+}
+
+/// Each week, everyone browses and fills a cart, and gets an email five days later.
+fn trade(engine: &mut Engine, weeks: std::ops::Range<u32>) {
+    for week in weeks {
+        send_to_shoppers(engine, &format!("cart-{week}"), "shop.cart");
+        for view in 0..4 {
+            send_to_shoppers(engine, &format!("view-{week}-{view}"), "app.view");
+        }
+
+        engine.advance(engine.now().plus(Span::from_seconds(5 * DAY + HOUR)));
+        for record in engine.records() {
+            deliver_pending_emails(engine, &record);
+        }
+        engine.advance(engine.now().plus(Span::from_seconds(2 * DAY - HOUR)));
+        let written = engine.run(async { engine.shard.group.checkpoint_now().await });
+        written.expect("the group runs").expect("a checkpoint");
+    }
+}
+
+/// How many stored records it takes to read the whole table, that of the last four days, and a
+/// goal's table for those days. Their emails come from executions that began earlier.
+fn count_scanned_records(engine: &Engine) -> [u64; 3] {
+    let history = &engine.shard.context.history;
+    let since = Some(engine.now().plus(Span::from_seconds(-4 * DAY)).0);
+    let goal = v1::TableGoal { journey: "reminder".to_owned(), types: vec![ORDER_TYPE.to_owned()] };
+
+    let emails = read_table(engine, since).into_keys().filter(|key| key.starts_with("email"));
+    assert_eq!(emails.count() as u64, SHOPPER_COUNT);
+    [(None, None), (since, None), (since, Some(goal))].map(|(since, goal)| {
+        let before = history.scanned_record_count();
+        read_page(engine, since, goal);
+        history.scanned_record_count() - before
+    })
+}
+
+#[test]
+fn a_recent_table_reads_little_more_when_history_doubles() {
+    let mut engine = Engine::start();
+    perform(&mut engine, &Step::Publish("reminder", REMINDER_JOURNEY.to_owned()));
+    trade(&mut engine, 0..10);
+    let young = count_scanned_records(&engine);
+    trade(&mut engine, 10..20);
+    let old = count_scanned_records(&engine);
+
+    // A scan reads two histories in full, to learn that they are long.
+    let added_per_shopper = (old[0] - young[0]) / SHOPPER_COUNT;
+    assert!(added_per_shopper >= 70, "{young:?} {old:?}");
+    for table in [1, 2] {
+        assert!(old[table] <= young[table] + 3 * added_per_shopper, "{young:?} {old:?}");
+    }
 }

@@ -9,6 +9,7 @@ mod daily_limit;
 mod enrolment;
 mod estimates;
 mod index;
+mod lower_bounds;
 mod own_email;
 mod pace;
 mod review;

@@ -52,6 +52,13 @@ const BOUNDED_CARDS: &str = "
   - { title: Speed, type: time_to_convert, steps: [shop.cart, shop.paid] }
   - { title: Credit, type: attribution, goals: shop.paid, channel: event.source, variable: event.total, window: 4d }
   - { title: Carts, type: bar, stages_of: cart, by: last }
+  - title: Orders
+    type: bar
+    purchase: { on: shop.paid, once_per: signal.data.order, amount: signal.data.total }
+    metric: sum
+    variable: event.purchase.amount
+    activities: (purchase)
+    by: day
 ";
 
 /// Cards that need all history, and a filter's menu.
@@ -159,7 +166,9 @@ async fn send_random_signals(client: &Client, random: &mut StdRng, round: u32) -
 
         let late = signal(kind, &format!("{round}-{number}"), &identifiers)
             .time(time)
-            .data(&json!({ "total": f64::from(cents) / 100.0, "source": source }))?
+            .data(
+                &json!({ "total": f64::from(cents) / 100.0, "source": source, "order": cents % 3 }),
+            )?
             .attributes(&json!({ "plan": plan }))?;
         let is_imported = random.random_bool(0.4);
         send(client, if is_imported { late.history(History::Last) } else { late }).await?;
