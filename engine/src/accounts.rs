@@ -5,6 +5,7 @@
 //! other way, from an entry of an account's list to the member's own record, which has the last
 //! word.
 
+pub mod erased;
 pub mod notices;
 
 use crate::linking::{JitteredBackoff, Records, Step};

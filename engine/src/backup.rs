@@ -4,6 +4,7 @@
 //! [`consent`] and [`stops`] apply later opt-outs, pauses and revocations to a restore; see
 //! `docs/decisions/0022-consent-log.md`.
 
+pub mod accounts;
 pub mod consent;
 pub mod export;
 pub mod import;

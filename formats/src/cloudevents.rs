@@ -7,8 +7,10 @@ use super::notes::Notes;
 use super::{ReadSettings, Row, RowError, json, numbers};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
+use sojourn_proto::v1;
 use sojourn_types::Signal;
 use sojourn_types::internal::kind_of;
 use std::borrow::Cow;
@@ -143,6 +145,9 @@ impl EventRows {
         if let Some(flag) = event.get(EDIT_LISTS_EXTENSION) {
             signal.wire.edit_lists = parse_edit_lists(flag)?;
         }
+        if let Some(accounts) = event.get(MEMBER_OF_EXTENSION) {
+            signal.wire.member_of = parse_member_of(accounts)?;
+        }
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
             signal = signal.traceparent(trace);
         }
@@ -176,6 +181,39 @@ pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
 const ATTRIBUTES_EXTENSION: &str = "customerattributes";
 /// The extension attribute that sets the signal's `edit_lists`.
 const EDIT_LISTS_EXTENSION: &str = "editlists";
+
+/// The extension attribute that sets the signal's `member_of`. Directories already use `memberof`
+/// for groups, and events that have it must keep their meaning.
+const MEMBER_OF_EXTENSION: &str = "sojournmemberof";
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MemberOfEntry {
+    account_id: String,
+    #[serde(default)]
+    role: Option<String>,
+    #[serde(default)]
+    left: bool,
+}
+
+/// Accepts a list, or its JSON text.
+fn parse_member_of(value: &Value) -> Result<Vec<v1::MemberOf>, RowError> {
+    let entries: Result<Vec<MemberOfEntry>, _> = match value {
+        Value::String(text) => serde_json::from_str(text),
+        other => serde_json::from_value(other.clone()),
+    };
+    let entries = entries.map_err(|error| {
+        let expected = r#"expected a list such as [{"account_id": "acme", "role": "admin"}]"#;
+        RowError::new(MEMBER_OF_EXTENSION, format!("{error}; {expected}"))
+    })?;
+
+    let entries = entries.into_iter().map(|entry| v1::MemberOf {
+        account_id: entry.account_id,
+        role: entry.role.unwrap_or_default(),
+        left: entry.left,
+    });
+    Ok(entries.collect())
+}
 
 /// Accepts a Boolean, or its text, which is how a header carries it.
 fn parse_edit_lists(value: &Value) -> Result<bool, RowError> {

@@ -57,7 +57,13 @@ impl Signal {
             .iter()
             .map(|i| VALUE_OVERHEAD_BYTES + i.name.len() + i.value.len())
             .sum();
-        4 * VALUE_OVERHEAD_BYTES + self.id.len() + self.source.len() + self.kind.len() + named + who
+        let accounts: usize = self
+            .member_of
+            .iter()
+            .map(|m| m.account_id.len() + m.role.as_ref().map_or(0, String::len))
+            .sum();
+        let names = self.id.len() + self.source.len() + self.kind.len();
+        4 * VALUE_OVERHEAD_BYTES + names + named + who + accounts
     }
 }
 

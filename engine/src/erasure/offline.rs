@@ -147,6 +147,7 @@ impl Restore<'_> {
         let step = stored::ForgetConflicts {
             records: erasure.records.clone(),
             until: erased_until(erasure),
+            memberships_until: 0,
         };
         let (Some(record), packed) = self.read_record(id)? else {
             return Ok(());

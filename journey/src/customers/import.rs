@@ -4,6 +4,7 @@
 use crate::customers::contact::statement::SignalWithConsentStatement;
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, plan_with_consent};
+use crate::data::member_of::account_key;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
 use std::collections::BTreeSet;
@@ -16,7 +17,7 @@ pub struct ImportEffect {
     pub customer: Arc<Customer>,
     /// Whether the import would create the record or change one of its values.
     pub changes: bool,
-    /// The attributes and identifiers for which the record has no room.
+    /// The attributes, identifiers and accounts for which the record has no room.
     pub left_out: Vec<String>,
     /// The future journey entries that the import would schedule or reschedule, as (journey, time).
     /// They come from date rules and time-dependent audiences.
@@ -39,12 +40,26 @@ pub fn predict_effect(
     let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
     let date_entries =
         catalog.audiences().newly_scheduled_entries(catalog, &before, &plan.customer);
+
+    let lost_accounts = signal.0.member_of.iter().filter(|stated| {
+        !stated.left && plan.customer.current_membership(&stated.account_id).is_none()
+    });
+    let mut left_out = plan.change.left_out.clone();
+    left_out.extend(lost_accounts.map(|stated| account_key(&stated.account_id).to_string()));
+
     ImportEffect {
         changes: plan.change.consent.is_some()
+            || record.is_some_and(|record| has_other_accounts(record, &plan.customer))
             || record.is_none_or(|record| plan.change.is_visible_to_expressions(record)),
-        left_out: plan.change.left_out,
+        left_out,
         date_entries,
         running_journeys: plan.touched.into_iter().map(|run| run.journey).collect(),
         customer: plan.customer,
     }
+}
+
+/// Whether two records differ in their accounts or roles.
+fn has_other_accounts(before: &Customer, after: &Customer) -> bool {
+    let before = before.accounts().map(|known| (&known.account_id, &known.role));
+    !before.eq(after.accounts().map(|known| (&known.account_id, &known.role)))
 }

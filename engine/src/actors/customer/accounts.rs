@@ -2,6 +2,7 @@
 
 use super::draft::{Response, housekeeping_cause};
 use super::state::PendingState;
+use crate::accounts::erased::ErasedMemberships;
 use crate::accounts::record_hash;
 use crate::convert::accounts::{listing_from_proto, member_from_proto};
 use crate::convert::require_field;
@@ -83,6 +84,17 @@ pub(super) fn decide_answers(state: &PendingState, step: &stored::MembershipAnsw
     }
     let change = AccountChange { member_of, ..AccountChange::default() };
     draft(state, "an account answered a notice of membership", change)
+}
+
+/// Ends the record's memberships that involve erased records. Returns `None` if it has none.
+pub(super) fn decide_erased_memberships(
+    state: &PendingState,
+    request: &stored::ForgetConflicts,
+) -> Option<Response> {
+    let record = state.unerased_record().filter(|_| state.is_live_customer())?;
+    let change =
+        ErasedMemberships::from(request).change_for(&record.workspace, &record.customer)?;
+    Some(draft(state, "a member or an account was erased", *change))
 }
 
 /// Drafts a decision that counts as activity only if it creates the record.

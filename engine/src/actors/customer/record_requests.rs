@@ -41,6 +41,10 @@ impl AwakeCustomer {
                 Err(answer) => answer.into(),
             }),
             CustomerInput::ForgetConflicts(request) => {
+                // If the record also has conflicts, the sweep's next pass finds it again.
+                if let Some(response) = accounts::decide_erased_memberships(&self.state, request) {
+                    return Ok(response);
+                }
                 let record = self.state.record_or_blank();
                 Linker::new(&mut self.state, record).forget_conflicts(request)
             }

@@ -13,7 +13,7 @@ use sojourn_cluster::{Machine, Position};
 use sojourn_engine::backup::consent::restore_list::UnresolvedHashes;
 use sojourn_engine::backup::consent::{ConsentLogs, restore_customers, restore_list};
 use sojourn_engine::backup::replay::Replay;
-use sojourn_engine::backup::{format_hash, import, stops};
+use sojourn_engine::backup::{accounts, format_hash, import, stops};
 use sojourn_engine::catalog::{CatalogDecoder, CatalogParts};
 use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
@@ -89,7 +89,7 @@ impl Source<'_> {
             let mut held = Vec::new();
             for (shard, group) in (0..).zip(&self.manifest.shards) {
                 let (machine, mark) = self.import_shard(&cluster, shard, group).await?;
-                if carried.erasures.is_empty() && !has_changes(&carried.consent) {
+                if held.is_empty() && !carried.needs_other_shards(&machine)? {
                     cluster.add_shard(&machine, mark, carried.info.at)?;
                 } else {
                     // A customer's records may be in any shard.
@@ -257,6 +257,17 @@ impl Source<'_> {
 }
 
 impl CarriedForward {
+    /// Whether a shard can only be finished together with the others.
+    fn needs_other_shards(&self, machine: &ShardMachine) -> Result<bool, BackupError> {
+        Ok(!self.erasures.is_empty()
+            || has_changes(&self.consent)
+            || (self.may_have_accounts() && accounts::has_memberships(machine).map_err(Damaged)?))
+    }
+
+    fn may_have_accounts(&self) -> bool {
+        Feature::AccountMembers.is_available_at(self.catalog.rest.level)
+    }
+
     /// Applies the erasures and opt-outs to the shards that have not been added yet, and completes
     /// the cluster.
     async fn finish(
@@ -267,6 +278,9 @@ impl CarriedForward {
         cluster.apply_erasures(&shards, &self.erasures)?;
         restore_customers::apply_consent_logs(&shards, &self.consent, &self.erasures)
             .map_err(Damaged)?;
+        if self.may_have_accounts() {
+            accounts::announce_memberships(&shards).map_err(Damaged)?;
+        }
 
         let catalog = &mut self.catalog;
         for (machine, position) in shards {

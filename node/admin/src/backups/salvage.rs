@@ -13,6 +13,7 @@ use super::new_cluster::{AccessOnRestore, NewCluster, RestoreOutcome, create_dat
 use gaps::SurvivingReplicas;
 use newest::{ChosenReplica, ReplicaSelector};
 use sojourn_cluster::Position;
+use sojourn_engine::backup::accounts::announce_memberships;
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::linking::audit;
@@ -213,6 +214,7 @@ async fn fill_from_survivors(
     let erasures = super::erasures::merge(&mut parts, Vec::new(), oldest_at);
     cluster.apply_erasures(&shards, &erasures)?;
     lacks.extend(one_sided_merges(&shards)?);
+    announce_memberships(&shards).map_err(Damaged)?;
     for (machine, position) in shards {
         cluster.add_shard(&machine, position, at)?;
     }

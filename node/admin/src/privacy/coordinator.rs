@@ -201,9 +201,12 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
 
     let links = api.catalog.state().identities.contains_key(workspace);
     let until = clock::wall().0;
-    let conflicts = (links && !is_whole).then(|| stored::ForgetConflicts {
+    let has_accounts = api.catalog.level().has(Feature::AccountMembers);
+    let removed_at = batch.iter().map(|e| e.removed_at).max().unwrap_or(0);
+    let conflicts = ((links || has_accounts) && !is_whole).then(|| stored::ForgetConflicts {
         records: batch.iter().flat_map(|e| e.records.clone()).collect(),
         until,
+        memberships_until: if has_accounts { removed_at + IN_FLIGHT_GRACE_MICROS } else { 0 },
     });
 
     let mut positions = Vec::new();

@@ -2,6 +2,7 @@
 
 use super::peer::parse_record_id;
 use super::service::PrivacyService;
+use sojourn_engine::accounts::erased::ErasedMemberships;
 use sojourn_engine::clock;
 use sojourn_engine::erasure;
 use sojourn_engine::erasure::addresses::Definitions;
@@ -98,6 +99,7 @@ pub(super) async fn sweep(
     let mut swept = ShardSwept::default();
     if request.conflicts.is_some() || request.erase_all.is_some() {
         let mentions = request.conflicts.as_ref().map(ErasedRecords::from);
+        let memberships = request.conflicts.as_ref().map(ErasedMemberships::from);
         let replica = shard.clone();
         let space = workspace.to_owned();
         let after = request.after;
@@ -111,7 +113,11 @@ pub(super) async fn sweep(
                     let has = |mentions: &ErasedRecords| {
                         conflicts.iter().any(|c| mentions.is_party_to_conflict(&space, c))
                     };
-                    if mentions.as_ref().is_none_or(has) {
+                    let is_involved =
+                        |erased: &ErasedMemberships| erased.change_for(&space, customer).is_some();
+                    if mentions.as_ref().is_none_or(has)
+                        || memberships.as_ref().is_some_and(is_involved)
+                    {
                         keys.push(customer.key.clone());
                     }
                     match keys.len() {

@@ -1,5 +1,6 @@
 //! The Customers service, which looks up, tags and exports customers.
 
+mod accounts;
 mod archived;
 mod broadcast_check;
 mod consent;
@@ -125,7 +126,15 @@ pub(crate) fn customer_to_proto(
         Some(v1::WaitingEntry { journey, since })
     });
 
+    let member_of = customer.accounts().map(|membership| v1::MemberOf {
+        account_id: membership.account_id.clone(),
+        role: membership.role.clone(),
+        left: false,
+    });
+
     v1::GetCustomerResponse {
+        member_of: member_of.collect(),
+        member_count: customer.members.listed().count() as u32,
         waiting_entries: waiting.collect(),
         tags: customer.tags(),
         identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),

@@ -15,6 +15,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
         ListTags => CustomersService::list_tags, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
         GetConsentCounts => CustomersService::get_consent_counts, Receiver, ExecutionsRead, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
         RecordConsent => CustomersService::record_consent, Receiver, ExecutionsAct, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
+        ListAccounts => CustomersService::list_accounts, Receiver, ExecutionsRead, needs AccountMembers, limit MAX_SMALL_MESSAGE_BYTES;
+        ListMembers => CustomersService::list_members, Receiver, ExecutionsRead, needs AccountMembers, limit MAX_SMALL_MESSAGE_BYTES;
         ListRows => CustomersService::list_rows, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
     });
     let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };

@@ -77,8 +77,18 @@ pub(super) fn customer_line(
         json!({ "journey": journey, "split": split, "group": one.group, "at": format_time(one.at) })
     });
 
+    let member_of = customer.member_of.iter().map(|one| {
+        json!({
+            "account_id": one.account_id,
+            "role": one.role,
+            "left": !one.is_current(),
+            "at": format_time(one.occurred),
+        })
+    });
+
     let line = json!({
         "kind": "customer",
+        "member_of": member_of.collect::<Json>(),
         "consent": consent,
         "workspace": workspace,
         "key": identifier_to_json(&customer.key),
@@ -200,6 +210,13 @@ pub(crate) fn signal_line(at: Time, signal: &v1::Signal) -> String {
     });
     if signal.edit_lists {
         head["edit_lists"] = true.into();
+    }
+    if !signal.member_of.is_empty() {
+        let entries = signal
+            .member_of
+            .iter()
+            .map(|one| json!({ "account_id": one.account_id, "role": one.role, "left": one.left }));
+        head["member_of"] = entries.collect::<Json>();
     }
 
     let raw = [("data", &signal.data[..]), ("attributes", &signal.attributes[..])];

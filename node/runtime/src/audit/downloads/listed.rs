@@ -68,6 +68,10 @@ pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
             let page: v1::ListCustomersResponse = decode(response);
             key_hashes(&page.customers, |row| row.identifiers.first())
         }
+        rpc::customers::ListMembers::PATH => {
+            let page: v1::ListAccountMembersResponse = decode(response);
+            key_hashes(&page.members, |row| row.identifiers.first())
+        }
         rpc::customers::ListMessages::PATH | rpc::messages::List::PATH => {
             let page: v1::ListMessagesResponse = decode(response);
             key_hashes(&page.messages, |row| row.customer.as_ref())
