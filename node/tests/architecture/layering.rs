@@ -64,7 +64,7 @@ const PURE_LIBRARIES: [&str; 14] = [
 ];
 
 /// The libraries that email templates may use. Of `lettre`, they use only the address types.
-const TEMPLATE_LIBRARIES: [&str; 13] = [
+const TEMPLATE_LIBRARIES: [&str; 14] = [
     "bytes",
     "hex",
     "imagesize",
@@ -78,6 +78,7 @@ const TEMPLATE_LIBRARIES: [&str; 13] = [
     "sojourn-journey",
     "sojourn-proto",
     "url",
+    "xxhash-rust",
 ];
 
 #[derive(Deserialize)]

@@ -3,6 +3,7 @@
 mod exits;
 mod expiry;
 mod journeys;
+mod lists;
 mod past;
 mod recording;
 mod records;

@@ -2,6 +2,8 @@
 
 #[cfg(test)]
 mod layout_tests;
+#[cfg(test)]
+mod review_tests;
 
 use super::attachments::FetchedFile;
 use super::extras::ExtraParts;
