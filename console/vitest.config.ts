@@ -41,6 +41,7 @@ export default defineConfig({
           name: "manual-pictures",
           include: ["test/tools/manual-pictures.ts"],
           environment: "node",
+          expect: { poll: { timeout: 30_000 } },
           testTimeout: 300_000,
         },
       },

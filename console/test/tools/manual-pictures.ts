@@ -1,12 +1,13 @@
 // Takes the manual's screenshots: `npm run manual-pictures`, or add `-- -t NAME` for one page. Look at them before you commit.
-// Each guide's commands run against a new server, by the rules in chaos-tests/tests/chaos/operations/manual/guides.rs, and each picture is
-// taken at the point where the guide shows it.
+// The businesses' guides are followed by mouse. Any other guide's commands run against a new server, by the rules in
+// chaos-tests/tests/chaos/operations/manual/guides.rs, and each picture is taken at the point where the guide shows it.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test } from "vitest";
+import { businessGuides } from "../businesses/guides";
 import { launch } from "../support/browser";
 import { followFirstHour } from "../tours/first-hour";
 import { binary, consoleDirectory, type Sojourn, startDemo, startSojourn } from "../support/server";
@@ -47,32 +48,6 @@ const guidePictures: Record<string, Picture> = {
     address: "journeys/cart#as=drawing",
     prepare: (user) => user.sees("skipped"),
     parts: (page) => [page.locator("[data-stage], .react-flow__viewport path")],
-  },
-  "win-back-audience.png": {
-    address: "audiences/inactive#customer=cleo@example.com",
-    prepare: (user) => Promise.all([user.sees("is not a member"), user.sees("ben@example.com")]),
-    parts: (page) => [title(page), page.locator("main section")],
-  },
-  "win-back-skipped.png": {
-    address: "customers#email=ben@example.com",
-    prepare: (user) => user.sees(/skipped/i),
-    parts: (page) => [panel(page, "Timeline")],
-    width: 1280,
-  },
-  "onboarding-waiting.png": {
-    address: "customers#email=ada@example.com",
-    prepare: async (user) => {
-      await user.page.getByText("What can happen next").click();
-      await user.sees("still waiting for");
-    },
-    parts: (page) => [title(page), panel(page, "Details"), panel(page, "Record in Onboarding")],
-    width: 1100,
-  },
-  "onboarding-timeline.png": {
-    address: "customers#email=ada@example.com",
-    prepare: (user) => user.sees(/^Email .* sent/),
-    parts: (page) => [panel(page, "Timeline")],
-    width: 1440,
   },
   "drop-off-map.png": {
     address: "paths",
@@ -150,7 +125,7 @@ async function takePicture(
 const guideStepPattern =
   /(?:as\s+`(?<file>[^`]+)`:\s+)?```(?<language>\w+)\n(?<text>.*?)```|!\[[^\]]*\]\((?<image>[^)]+)\)/gs;
 
-test.for(["abandoned-carts", "win-back", "onboarding", "drop-off"])("%s", async (guide) => {
+test.for(["abandoned-carts", "drop-off"])("%s", async (guide) => {
   const server = await startSojourn("--shards", "2");
   const cwd = mkdtempSync(join(tmpdir(), "sojourn-guide-"));
   onTestFinished(async () => {
@@ -173,6 +148,11 @@ test.for(["abandoned-carts", "win-back", "onboarding", "drop-off"])("%s", async 
       execFileSync("bash", ["-ec", text], { cwd, env, stdio: "pipe" });
   }
 });
+
+for (const [name, follow] of Object.entries(businessGuides))
+  test(name, () =>
+    follow((user, file, parts) => savePicture(user.page, join(docs, "guides", "images", file), parts), browser),
+  );
 
 test("first-hour", async () => {
   const server = await startSojourn("--shards", "2");

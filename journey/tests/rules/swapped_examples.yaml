@@ -31,30 +31,6 @@
     - { signal: shop.refund.created, data: { id: 50, order_id: 11 } }
   outcome: refunded
 
-- file: docs/guides/onboarding.md
-  journey: onboarding
-  setup: { identity: { names: [zoho_crm_id, stripe_id, zendesk_id, email] } }
-  signals:
-    - { signal: zoho_crm.deal.won, customer: { zoho_crm_id: "501", email: ada@example.com } }
-    - { signal: stripe.invoice.paid, customer: { stripe_id: cus_7, email: ada@example.com }, data: { total: 4900 } }
-    - { signal: zendesk.user.created, customer: { zendesk_id: "42", email: ada@example.com } }
-    - signal: zendesk.ticket.status_changed
-      customer: { zendesk_id: "42" }
-      data: { event: { current: SOLVED }, detail: { tags: [setup] } }
-  outcome: converted
-
-- file: docs/guides/onboarding.md
-  journey: onboarding
-  signals:
-    - { signal: zoho_crm.deal.won, time: null }
-    - { signal: stripe.invoice.paid, data: { total: 4900 } }
-    - { signal: zendesk.ticket.status_changed, data: { event: { current: SOLVED }, detail: { tags: [setup] } } }
-  outcome: converted
-  exceptions:
-    - late: 1
-      because: This workflow omits the `occurred_at` that the guide asks for, so the payment seems older than the deal.
-      expect: { stage: setting_up, waits: [stripe.invoice.paid] }
-
 - file: docs/guides/team-accounts.md
   journey: team_trial
   signals: [{ signal: account.trial.started, data: { ends_at: "2026-01-19T09:00:00Z" } }, { signal: account.paid }]
@@ -67,16 +43,6 @@
     - { signal: team.trial.ending, data: { account: acme } }
     - { signal: team.trial.paid, data: { account: acme } }
   outcome: neutral
-
-- file: docs/guides/win-back.md
-  journey: win_back
-  setup: { audiences: [{ audience: inactive, when: "happened(app.login) && !happened(app.login, 30d)" }] }
-  signals: [{ signal: app.login }, { after: 31d, signal: app.login }]
-  outcome: converted
-  exceptions:
-    - late: 1
-      because: If the newer login arrives first, the customer never looks inactive, so no run starts.
-      expect: { audiences: [] }
 
 - file: docs/journeys/event-order.md
   journey: order

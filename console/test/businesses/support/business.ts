@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import type { Browser } from "playwright-core";
 import { onTestFinished } from "vitest";
 import { Secrets } from "../../../src/api/generated/sojourn/v1/secrets_pb";
 import { sharedBrowser } from "../../support/browser";
@@ -42,7 +43,7 @@ function saveEmails(emails: Email[], folder: string) {
  * Everything stops when the test ends. If PICTURES names a folder, the received emails are saved there, with a
  * screenshot if the test fails.
  */
-export async function openBusiness(company: Company): Promise<Business> {
+export async function openBusiness(company: Company, browser?: Browser): Promise<Business> {
   const folder = mkdtempSync(join(tmpdir(), "sojourn-business-"));
   const relay = await startRelay("acme", "violet kettle");
   const clock = createClock(folder);
@@ -70,7 +71,7 @@ export async function openBusiness(company: Company): Promise<Business> {
   };
   await server.api.workspaces.update({ workspace, settings, actor: "Kim" });
 
-  const user = await User.create(await sharedBrowser(), server.page);
+  const user = await User.create(browser ?? (await sharedBrowser()), server.page);
   onTestFinished(async ({ task }) => {
     if (task.result?.state === "fail" && process.env.PICTURES)
       await user.page.screenshot({ path: join(process.env.PICTURES, `failed-${company.domain}.png`), fullPage: true });

@@ -41,18 +41,18 @@ async fn the_abandoned_cart_guide_runs_as_documented() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_win_back_guide_runs_as_documented() -> Result<()> {
-    let reader = follow("win-back.md", &[]).await?;
-    // The inbox alone would not show that Ben's email is skipped rather than late.
-    let script = "sojourn execution timeline --journey win_back --customer email=ben@example.com";
-    let expected = "…\n…skipped: the customer has unsubscribed…\n…";
-    reader.wait_for(script, expected).await
+async fn the_shop_guide_earns_its_revenue() -> Result<()> {
+    follow("shop.md", &[]).await?.expect_revenue("abandoned_checkout", "25.00").await
 }
 
 #[tokio::test]
-async fn the_onboarding_guide_runs_as_documented() -> Result<()> {
-    follow("onboarding.md", &[]).await?;
-    Ok(())
+async fn the_software_guide_earns_its_revenue() -> Result<()> {
+    follow("software.md", &[]).await?.expect_revenue("failed_payment", "49.00").await
+}
+
+#[tokio::test]
+async fn the_consultancy_guide_earns_its_revenue() -> Result<()> {
+    follow("consultancy.md", &[]).await?.expect_revenue("onboarding", "4800.00").await
 }
 
 #[tokio::test]
@@ -102,7 +102,9 @@ async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
         fs::copy(guides.join(name), reader.directory.path().join(name))?;
     }
 
-    let mut blocks = blocks(&page)?.into_iter().peekable();
+    // A Python block shows code for the reader's own application.
+    let mut blocks =
+        blocks(&page)?.into_iter().filter(|block| block.language != "python").peekable();
     ensure!(
         blocks.next().map(|block| block.text) == Some("sojourn dev\n"),
         "{guide} must begin by starting a server"
@@ -273,6 +275,12 @@ impl Reader {
             bail!("{script}\nended with {}:\n{output}", done.status);
         }
         Ok(output)
+    }
+
+    /// Checks the amount that a guide tells its reader to find in the console.
+    async fn expect_revenue(&self, journey: &str, amount: &str) -> Result<()> {
+        let script = format!("sojourn journey report {journey}");
+        self.wait_for(&script, &format!("…\n…{amount}…\n…")).await
     }
 
     /// Repeats a script that changes nothing until it prints what is expected.
