@@ -1,6 +1,9 @@
 //! Audience files: tables of people, whose columns become identifiers, attributes and signal data.
 
 #[cfg(test)]
+mod account_tests;
+mod accounts;
+#[cfg(test)]
 mod application_id_tests;
 mod application_ids;
 mod header;

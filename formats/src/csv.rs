@@ -371,6 +371,9 @@ impl CsvRows {
         if let Some(attributes) = self.json_object(&self.columns.attributes)? {
             signal.wire.attributes = attributes.into();
         }
+
+        let cell = |name: &str| self.cell_value(self.columns.membership[name]).map(Cow::into_owned);
+        signal.wire.member_of.extend(self.mapping.membership.read(cell)?);
         Ok(signal)
     }
 

@@ -7,6 +7,7 @@ use super::stages::{self, StageColumn};
 use super::table::Preamble;
 use super::whole_numbers::IdColumn;
 use super::{OpenError, ReadSettings};
+use std::collections::BTreeMap;
 use unicode_normalization::UnicodeNormalization as _;
 
 pub(super) struct Header {
@@ -33,6 +34,8 @@ pub(super) struct ResolvedColumns {
     pub ids: Vec<IdColumn>,
     pub data: Vec<Field>,
     pub attributes: Vec<Field>,
+    /// The columns of a membership, by their names in the mapping.
+    pub membership: BTreeMap<String, usize>,
 }
 
 pub(super) struct Field {
@@ -211,6 +214,11 @@ impl ResolvedColumns {
         let time_of_day = one("time-of-day", &mapping.time_of_day)?;
         let kind = one("type", &mapping.kind)?;
 
+        let mut membership = BTreeMap::new();
+        for (key, name) in mapping.membership.mapped() {
+            membership.insert(name.to_owned(), find_column_index(&names, key, name)?);
+        }
+
         let stages = stages::resolve_stage_columns(&names, &mapping.stage_columns)?;
         if kind.is_none() && mapping.constant.is_none() && stages.is_empty() {
             let has_addresses = names.iter().any(|name| address_channel(name).is_some());
@@ -281,6 +289,7 @@ impl ResolvedColumns {
             customer,
             data,
             attributes,
+            membership,
             respelled,
             nameless: names.iter().filter(|name| name.is_empty()).count(),
             names,

@@ -13,6 +13,7 @@ mod evaluate;
 mod form;
 mod html;
 pub mod inbound;
+mod member_of;
 mod opt_out;
 mod person;
 mod pointers;
@@ -81,6 +82,8 @@ pub struct Event {
     pub person: Option<Person>,
     /// The customer's attributes and consent, which are not part of `signal` yet.
     pub profile: Option<Profile>,
+    /// A further signal, for the account that the event concerns.
+    pub account_signal: Option<v1::Signal>,
 }
 
 impl Event {
@@ -181,7 +184,10 @@ impl Items {
             Ok(event) => {
                 let addresses = event.consents.iter().map(|one| one.address.len());
                 let is_copied = event.about.is_some() && !event.signal.identifiers.is_empty();
-                event.signal.encoded_len() * (1 + usize::from(is_copied)) + addresses.sum::<usize>()
+                let account = event.account_signal.as_ref().map_or(0, |one| one.encoded_len());
+                event.signal.encoded_len() * (1 + usize::from(is_copied))
+                    + addresses.sum::<usize>()
+                    + account
             }
             Err(SkipReason::Invalid(why)) => why.len(),
             // These messages quote only the hook's settings, so a sender cannot inflate them.

@@ -28,6 +28,7 @@ mod logs;
 mod mapping;
 #[doc(hidden)]
 pub mod meanings;
+mod memberships;
 mod names;
 mod notes;
 mod number_columns;
@@ -63,6 +64,7 @@ pub use hook::hook_signal;
 pub use import_definition::import_definition;
 pub use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
+pub use memberships::MembershipColumns;
 pub use names::TypeNames;
 pub use numbers::quote_large_integers;
 pub use one_event::{cloud_event, cloud_event_from_json};
@@ -200,6 +202,8 @@ impl Reader {
         }
 
         settings.check_order_settings(format).map_err(OpenError::Mapping)?;
+        let has_records = settings.kind.is_some() || settings.constant.is_some();
+        settings.membership.check(format, has_records).map_err(OpenError::Mapping)?;
 
         let mut read = opened.read.clone();
         let mut size = opened.size;

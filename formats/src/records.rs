@@ -138,7 +138,8 @@ impl RecordRows {
             path::for_each_leaf(first, "", &mut |path, _| {
                 fields.push(String::from_iter(path.chars().take(200)));
             });
-            if settings.columns().any(|field| path::get(first, field).is_none()) {
+            let membership = settings.membership.mapped().map(|(_, field)| field);
+            if settings.columns().chain(membership).any(|field| path::get(first, field).is_none()) {
                 notes.add(&format!(
                     "the first record lacks a mapped field; its fields are {}",
                     format_names(&fields)
@@ -258,6 +259,9 @@ impl RecordRows {
         if !attributes.is_empty() {
             signal.wire.attributes = Value::Object(attributes).to_string().into();
         }
+        let cell = |field: &str| optional_field_text(settings, &record, field);
+        signal.wire.member_of.extend(settings.membership.read(cell)?);
+
         let data = extract_data(settings, record)?;
         if !data.is_empty() {
             signal = signal.data_bytes(Value::Object(data).to_string());
@@ -330,6 +334,18 @@ fn required_field_text(
     scalar_text(value).ok_or_else(|| {
         RowError::new(field, format!("it is {}, expected a string or a number", kind_of(value)))
     })
+}
+
+/// The text of a field, which is empty if the record lacks it.
+fn optional_field_text(
+    settings: &ReadSettings,
+    record: &Value,
+    field: &str,
+) -> Result<String, RowError> {
+    if crate::identifiers::is_blank(non_missing_value(settings, record, field)) {
+        return Ok(String::new());
+    }
+    required_field_text(settings, record, field)
 }
 
 /// Splits `amount:number` into the field and its type.

@@ -1,6 +1,7 @@
 //! The full set of options for reading a file, and the opening of files with them.
 
 use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
+use super::memberships::MembershipColumns;
 use super::names::TypeNames;
 use super::number_columns::{DetectionCache, NumberColumns};
 use super::open::{self, OpenedFile};
@@ -62,6 +63,8 @@ pub struct ReadSettings {
     pub text_columns: Vec<String>,
     /// Whether and how the rows of each order become one signal.
     pub gather: GatherSettings,
+    /// The columns with the account that each row's customer belongs to.
+    pub membership: MembershipColumns,
     /// Whether gathered orders are backfilled history, which starts no journey.
     #[doc(hidden)]
     pub backfills_orders: bool,
@@ -132,11 +135,13 @@ impl ReadSettings {
         } = toml::from_str(text).map_err(wrong)?;
 
         let gather: GatherSettings = toml::from_str(text).map_err(wrong)?;
+        let membership: MembershipColumns = toml::from_str(text).map_err(wrong)?;
 
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
         table.retain(|key, _| {
             !GatherSettings::KEYS.contains(&key)
+                && !MembershipColumns::KEYS.contains(&key)
                 && !matches!(
                     key,
                     "sheet"
@@ -159,6 +164,7 @@ impl ReadSettings {
             detect_numbers,
             text_columns,
             gather,
+            membership,
             ..ReadSettings::default()
         };
         Ok((file.map_err(wrong)?, settings))
@@ -187,7 +193,8 @@ impl ReadSettings {
             || !self.attributes.is_empty()
             || !self.stage_columns.is_empty()
             || !self.consent_answers.is_empty()
-            || !self.gather.is_empty();
+            || !self.gather.is_empty()
+            || !self.membership.is_empty();
         if is_mapped {
             return Err(format!(
                 "the columns of an export from {} are known; omit the options that map them",
@@ -463,6 +470,9 @@ impl ReadSettings {
         if self.shop.is_some() || !self.gather.is_empty() {
             let shop = self.shop.as_ref().map(|shop| (&shop.name, &shop.currency));
             mapping.push_str(&crate::names::hash(&format!("{shop:?}|{:?}", self.gather)));
+        }
+        if !self.membership.is_empty() {
+            mapping.push_str(&crate::names::hash(&format!("{:?}", self.membership)));
         }
         if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
             return mapping;

@@ -7,6 +7,7 @@ mod hook_documents;
 mod hook_limits;
 mod hook_ranks;
 mod logs;
+mod memberships;
 mod orders;
 mod plain_lists;
 mod preset_events;

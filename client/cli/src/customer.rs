@@ -1,5 +1,6 @@
 //! `customer`: finding customers, and their attributes and consent.
 
+mod accounts;
 mod columns;
 mod consent;
 mod create;
@@ -35,6 +36,10 @@ pub enum CustomerCommand {
     Show(ShowArgs),
     /// List a customer's messages and what happened to each, newest first
     Messages(crate::messages::MessagesArgs),
+    /// List the accounts that a customer belongs to, with their role in each
+    Accounts(ShowArgs),
+    /// List an account's members and their roles
+    Members(accounts::MembersArgs),
     /// Set a customer's attributes
     #[command(visible_alias = "put")]
     Set(set::SetArgs),
@@ -124,7 +129,7 @@ pub struct FindArgs {
     limit: u32,
 }
 
-/// `sojourn customer show` and `topics`.
+/// `sojourn customer show`, `accounts` and `topics`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {
     /// The customer's key or a linked identifier
@@ -165,6 +170,10 @@ pub(super) async fn run(
         CustomerCommand::Messages(args) => {
             crate::messages::list_for_customer(&client, args, output).await?
         }
+        CustomerCommand::Accounts(args) => {
+            accounts::list_accounts(&client, &args.customer, output).await?
+        }
+        CustomerCommand::Members(args) => accounts::list_members(&client, &args, output).await?,
         CustomerCommand::Create(args) => create::run(&client, args, output).await?,
         CustomerCommand::Tag(args) => tags::change_tags(&client, &args, output).await?,
         CustomerCommand::Tags(args) => tags::list(&client, &args, output).await?,
@@ -329,6 +338,7 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
             at => format!("  {name}: {value}, since {}", show::time(Some(at))),
         });
     }
+    lines.extend(accounts::summary_lines(customer));
     for membership in customer.audiences.iter().filter(|m| m.member) {
         let since = show::time(Some(membership.since));
         lines.push(format!("  in audience {} since {since}", membership.audience));

@@ -229,6 +229,9 @@ fn signal_type_text(hook: &Hook) -> String {
 
 fn customer_mapping_text(hook: &Hook) -> String {
     match &hook.write_key {
+        Some(key) if key.accounts => {
+            format!("{} account_id", segment::identifier_names(key).join(" "))
+        }
         Some(key) => segment::identifier_names(key).join(" "),
         None if hook.form.is_some() => "email".to_owned(),
         None if !hook.document.is_empty() => "(in the document)".to_owned(),
@@ -413,7 +416,10 @@ fn to_json(hook: &Hook) -> Value {
         "form": hook.form.as_ref().map(form::settings_json),
         "segment": hook.write_key.as_ref().map(|key| {
             let [user_id, anonymous_id] = segment::identifier_names(key);
-            json!({ "browser": key.browser, "user_id": user_id, "anonymous_id": anonymous_id, "traits": key.traits })
+            json!({
+                "browser": key.browser, "user_id": user_id, "anonymous_id": anonymous_id, "traits": key.traits,
+                "accounts": key.accounts,
+            })
         }),
     })
 }

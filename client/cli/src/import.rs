@@ -199,7 +199,7 @@ async fn import_files(
         old: OldRows::new(args.is_history() || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
-        server_edits_lists: false,
+        supported_features: Vec::new(),
     };
 
     let people = seen.linked.as_ref().map(|linked| &linked.people);
@@ -333,8 +333,8 @@ struct ImportState {
     edited: EditedRowDetector,
     old: OldRows,
     linked: Option<IdentifierGroups>,
-    /// Whether the server is known to support `edit_lists`.
-    server_edits_lists: bool,
+    /// The features that rows have needed so far, and that the server is known to support.
+    supported_features: Vec<Feature>,
 }
 
 /// Sends the rows of one or more files as one sequence, and returns a summary for each file.

@@ -200,12 +200,20 @@ pub(super) fn timeline_entry_to_json(entry: &v1::TimelineEntry) -> Value {
     }))
 }
 
+fn member_of_to_json(entries: &[v1::MemberOf]) -> Value {
+    let each = entries.iter().map(
+        |entry| json!({ "account_id": entry.account_id, "role": entry.role, "left": entry.left }),
+    );
+    each.collect()
+}
+
 pub(super) fn signal_to_json(s: &v1::Signal) -> Value {
     without_nulls(json!({
         "id": s.id, "source": s.source, "type": s.r#type, "time": time_to_json(s.time),
         "identifiers": s.identifiers.iter().map(|i| identifier_to_json(Some(i))).collect::<Vec<_>>(),
         "data": parse_embedded(&s.data), "attributes": parse_embedded(&s.attributes),
         "edit_lists": s.edit_lists.then_some(true),
+        "member_of": (!s.member_of.is_empty()).then(|| member_of_to_json(&s.member_of)),
         "traceparent": Some(&s.traceparent).filter(|t| !t.is_empty()),
     }))
 }

@@ -98,6 +98,15 @@ pub struct MappingArgs {
     /// Columns to use as customer attributes
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HELP_HEADING)]
     attributes: Vec<String>,
+    /// Column with the ID of an account that the row's customer belongs to
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    account: Option<String>,
+    /// With --account: column with the customer's role in the account
+    #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    role: Option<String>,
+    /// With --account: in the rows with this value, the customer leaves the account
+    #[arg(long, value_name = "COLUMN=VALUE", help_heading = HELP_HEADING)]
+    left: Option<String>,
     /// Column separator: one character, or `tab` [default: detected from the header]
     #[arg(long, value_name = "CHARACTER", help_heading = HELP_HEADING)]
     separator: Option<String>,
@@ -219,6 +228,9 @@ impl MappingArgs {
         over(&self.item_total, &mut settings.gather.item_total);
         over(&self.item_price, &mut settings.gather.item_price);
         over(&self.item_quantity, &mut settings.gather.item_quantity);
+        over(&self.account, &mut settings.membership.account);
+        over(&self.role, &mut settings.membership.role);
+        over(&self.left, &mut settings.membership.left);
         settings.detect_numbers |= self.detect_numbers;
         settings.text_columns.extend_from_slice(&self.text_column);
         if !self.stage_column.is_empty() {

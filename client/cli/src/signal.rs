@@ -53,6 +53,12 @@ pub struct SendArgs {
     /// Read `$add` and `$remove` in an attribute as changes to a list, such as the customer's tags
     #[arg(long, requires = "attributes")]
     edit_lists: bool,
+    /// Account that the customer belongs to, such as acme or acme=admin; can be repeated
+    #[arg(long, value_name = "ACCOUNT[=ROLE]")]
+    member_of: Vec<String>,
+    /// Account that the customer has left; can be repeated
+    #[arg(long, value_name = "ACCOUNT")]
+    left: Vec<String>,
     /// Signal ID, used to detect duplicates [default: a new ID]
     #[arg(long)]
     id: Option<String>,
@@ -99,14 +105,21 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     if args.edit_lists {
         signal = signal.edit_lists();
     }
+    for entry in &args.member_of {
+        let (account, role) = entry.rsplit_once('=').unwrap_or((entry, ""));
+        signal = signal.member_with_role(account, role);
+    }
+    for account in args.left {
+        signal = signal.left_account(account);
+    }
     if let Some(time) = args.time {
         signal = signal.time(time.resolve(&TimeZone::UTC));
     }
 
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;
-    if args.edit_lists {
-        client.require_feature(Feature::Tags, "edit lists").await?;
+    for (feature, purpose) in required_features(&signal) {
+        client.require_feature(feature, purpose).await?;
     }
     match client.send(signal).await.map_err(|e| send_error(&id, e))? {
         Outcome::Done(receipt) => {
@@ -125,6 +138,19 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
             format!("outcome unknown: {error}; it is safe to send it again with --id {id}"),
         )),
     }
+}
+
+/// The features that a signal's fields need, each with its purpose. Earlier servers ignore these
+/// fields.
+pub(super) fn required_features(signal: &Signal) -> Vec<(Feature, &'static str)> {
+    let mut features = Vec::new();
+    if signal.wire.edit_lists {
+        features.push((Feature::Tags, "edit lists"));
+    }
+    if !signal.wire.member_of.is_empty() {
+        features.push((Feature::AccountMembers, "record memberships"));
+    }
+    features
 }
 
 fn parse_object_flag(flag: &str, text: &str) -> Result<serde_json::Value, CliError> {

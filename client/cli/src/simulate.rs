@@ -13,6 +13,7 @@ use crate::period::TimeArg;
 use customers::{CustomerSimulator, SimulationTotals};
 use jiff::tz::TimeZone;
 use sojourn_formats::{IdentifierGraph, ReadSettings, RowError, Spool, SpooledRows};
+use sojourn_journey::data::member_of::MemberOf;
 use sojourn_journey::data::signal as theirs;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
@@ -325,6 +326,12 @@ pub(super) fn convert_unvalidated(signal: &Signal) -> Result<theirs::Signal, Row
         data: object("data", &wire.data)?,
         attributes: object("attributes", &wire.attributes)?,
         edit_lists: wire.edit_lists,
+        member_of: wire
+            .member_of
+            .iter()
+            .map(|entry| MemberOf::new(&entry.account_id, &entry.role, entry.left))
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(|e| to_error("member_of", e))?,
         ..theirs::Signal::new(&wire.source, &wire.id, &wire.r#type)
     })
 }

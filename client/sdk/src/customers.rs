@@ -1,5 +1,6 @@
 //! The `Customers` service, which looks up and imports customers.
 
+mod accounts;
 mod consent;
 mod linking;
 mod tags;

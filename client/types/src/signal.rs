@@ -150,6 +150,31 @@ impl Signal {
         self
     }
 
+    /// States that the customer belongs to the account with this `account_id`. A member keeps the
+    /// role that they have. Use it only once the cluster is at feature level 12: servers up to 0.5.0
+    /// ignore memberships.
+    pub fn member_of(self, account_id: impl Into<String>) -> Signal {
+        self.member_with_role(account_id, "")
+    }
+
+    /// Like [`Signal::member_of`], and gives the customer this role in the account.
+    pub fn member_with_role(
+        mut self,
+        account_id: impl Into<String>,
+        role: impl Into<String>,
+    ) -> Signal {
+        let entry = v1::MemberOf { account_id: account_id.into(), role: role.into(), left: false };
+        self.wire.member_of.push(entry);
+        self
+    }
+
+    /// States that the customer has left an account, which also ends their role in it.
+    pub fn left_account(mut self, account_id: impl Into<String>) -> Signal {
+        let entry = v1::MemberOf { account_id: account_id.into(), role: String::new(), left: true };
+        self.wire.member_of.push(entry);
+        self
+    }
+
     /// Tells the server to refuse the signal if its customer was erased at or after `time`. Pass
     /// the time at which you read the customer's identifier, so that the signal cannot recreate
     /// someone who has been erased since.

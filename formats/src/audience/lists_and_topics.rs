@@ -1,6 +1,7 @@
-//! The list items and topic answers of one person. Unlike other values, they add up across the
-//! person's rows.
+//! The list items, topic answers and memberships of one person. Unlike other values, they add up
+//! across the person's rows.
 
+use super::accounts::Memberships;
 use crate::values::json_string;
 use serde_json::Value;
 use sojourn_journey::data::list::{TAGS_ATTRIBUTE, item_comparison_key};
@@ -37,6 +38,7 @@ impl ListColumnMode {
 pub(super) struct ListsAndTopics {
     lists: BTreeMap<(ListColumnMode, String), Vec<String>>,
     topics: BTreeMap<String, ImportedTopic>,
+    pub memberships: Memberships,
 }
 
 impl ListsAndTopics {
@@ -68,6 +70,7 @@ impl ListsAndTopics {
         for answer in other.topics.into_values() {
             self.add_answer(answer);
         }
+        self.memberships.merge(other.memberships);
     }
 
     pub fn write_to(self, member: &mut v1::AudienceMember) {

@@ -1,5 +1,6 @@
 //! Converts the rows of an audience file to members.
 
+use super::accounts::{AccountColumns, Memberships};
 use super::application_ids::{self, LinkedColumn};
 use super::list_cell::parse_items;
 use super::lists_and_topics::{ListColumnMode, ListsAndTopics};
@@ -40,6 +41,15 @@ pub(super) struct RowConverter<'a> {
     addresses: Vec<(usize, Channel)>,
     /// The columns that also supply an application's identifier.
     links: Vec<LinkedColumn<'a>>,
+    accounts: Option<AccountColumns<'a>>,
+}
+
+/// What the first row of a person with several rows says.
+struct FirstRow {
+    member: v1::AudienceMember,
+    verdict: ConsentVerdict,
+    /// Includes those of the later rows.
+    memberships: Memberships,
 }
 
 struct MappedColumn<'a> {
@@ -65,6 +75,14 @@ fn adds_no_value(first: &v1::AudienceMember, later: &v1::AudienceMember) -> bool
     later.identifiers.iter().all(|given| first.identifiers.contains(given))
         && is_covered(&first.attributes, &later.attributes)
         && is_covered(&first.data, &later.data)
+}
+
+/// Whether a column is imported under its `name`.
+fn has_own_name(column: &AudienceColumn) -> bool {
+    !matches!(
+        column.role(),
+        ColumnRole::Unspecified | ColumnRole::Account | ColumnRole::AccountRole
+    )
 }
 
 pub(super) fn parse_boolean(cell: &str) -> Option<bool> {
@@ -103,10 +121,7 @@ impl<'a> RowConverter<'a> {
             ),
         };
 
-        let used = columns
-            .iter()
-            .enumerate()
-            .filter(|(_, column)| column.role() != ColumnRole::Unspecified);
+        let used = columns.iter().enumerate().filter(|(_, column)| has_own_name(column));
         let mut fields = Vec::new();
         for (index, column) in used {
             let profile = &file.profiles[index];
@@ -139,7 +154,8 @@ impl<'a> RowConverter<'a> {
             ))
         });
         let links = LinkedColumn::survey_all(file, columns)?;
-        Ok(RowConverter { table, fields, file, addresses: addresses.collect(), links })
+        let accounts = AccountColumns::find(file, columns);
+        Ok(RowConverter { table, fields, file, addresses: addresses.collect(), links, accounts })
     }
 
     pub fn for_each_row(
@@ -149,13 +165,13 @@ impl<'a> RowConverter<'a> {
         let opted_out = self.opt_out_lines()?;
         let mut other_rows = self.values_from_other_rows()?;
         let mut first_rows = FirstRowByPerson::new(self.file.rows, self.file.is_import());
-        let mut repeated_members: HashMap<u32, (v1::AudienceMember, ConsentVerdict)> =
-            HashMap::new();
+        let mut repeated_members: HashMap<u32, FirstRow> = HashMap::new();
 
         self.for_each_row_with_position(|position, row| {
             let verdict = self.consent_verdict(&row);
             let mut refused_topics = self.refused_topics(&row);
             let mut combined = false;
+            let mut memberships = Memberships::default();
             let member = self.parse_row(&row, &verdict).and_then(|(member, mut values)| {
                 if !opted_out.is_empty()
                     && let Some(line) = self.person_keys(&row).find_map(|name| opted_out.get(&name))
@@ -164,20 +180,32 @@ impl<'a> RowConverter<'a> {
                 }
 
                 if let Some(first) = first_rows.find_or_insert(&member.identifiers, position) {
-                    let Some((known, known_verdict)) = repeated_members.get(&first.number) else {
+                    let Some(known) = repeated_members.get(&first.number) else {
                         return Err(self.duplicate_error(first));
                     };
                     refused_topics.clear();
-                    combined =
-                        adds_no_value(known, &member) && verdict.adds_nothing_to(known_verdict);
                     let error = self.duplicate_error(first);
-                    return Err(format!("{error}, which gets this row's list items and topics"));
+                    if let Some(conflict) = known.memberships.conflict_with(&values.memberships) {
+                        return Err(format!("{error}: {conflict}"));
+                    }
+                    combined = adds_no_value(&known.member, &member)
+                        && verdict.adds_nothing_to(&known.verdict);
+                    let added = match self.accounts {
+                        Some(_) => "accounts, list items and topics",
+                        None => "list items and topics",
+                    };
+                    return Err(format!("{error}, which gets this row's {added}"));
                 }
 
                 let repeated = other_rows.repeated.remove(&position.number);
-                let single_values =
-                    repeated.is_some().then(|| (member.clone(), self.consent_verdict(&row)));
+                let is_repeated = repeated.is_some();
                 values.merge(repeated.unwrap_or_default());
+                memberships = std::mem::take(&mut values.memberships);
+                let single_values = is_repeated.then(|| FirstRow {
+                    member: member.clone(),
+                    verdict: self.consent_verdict(&row),
+                    memberships: memberships.clone(),
+                });
                 for given in &member.identifiers {
                     let key = (given.name.clone(), given.value.clone());
                     values.merge(other_rows.refused.remove(&key).unwrap_or_default());
@@ -197,7 +225,9 @@ impl<'a> RowConverter<'a> {
 
             let mut member = member.ok();
             let customer = match member.take_if(|_| self.file.is_import()) {
-                Some(member) => Some(self.to_imported_customer(&row, &verdict, member)),
+                Some(member) => {
+                    Some(self.to_imported_customer(&row, &verdict, member, memberships))
+                }
                 None if self.file.options.purpose == ListPurpose::Unspecified => None,
                 None => self.opt_out_only_customer(&row, &verdict, refused_topics),
             };
@@ -236,7 +266,7 @@ impl<'a> RowConverter<'a> {
         let mut found = ValuesFromOtherRows::default();
         let has_lists =
             self.fields.iter().any(|field| ListColumnMode::for_column(field.column).is_some());
-        if !has_lists && self.topic_fields().next().is_none() {
+        if !has_lists && self.accounts.is_none() && self.topic_fields().next().is_none() {
             return Ok(found);
         }
 
@@ -314,6 +344,7 @@ impl<'a> RowConverter<'a> {
         row: &Row,
         verdict: &ConsentVerdict,
         member: v1::AudienceMember,
+        memberships: Memberships,
     ) -> v1::ImportedCustomer {
         v1::ImportedCustomer {
             identifiers: member.identifiers,
@@ -322,6 +353,7 @@ impl<'a> RowConverter<'a> {
             subscribed: member.subscribed,
             lists: member.lists,
             topics: member.topics,
+            member_of: memberships.into_entries(),
             only_opt_outs: false,
         }
     }
@@ -471,6 +503,7 @@ impl<'a> RowConverter<'a> {
                 {
                     return Err(format!("{} is empty", field.column.heading));
                 }
+                ColumnRole::Account | ColumnRole::AccountRole => {}
                 _ if field.is_empty(cell) => {}
                 ColumnRole::Key | ColumnRole::Identifier => {
                     identifiers.push(field.parse_identifier(cell).map_err(wrong)?);
@@ -494,6 +527,10 @@ impl<'a> RowConverter<'a> {
                     }
                 }
             }
+        }
+
+        if let Some(accounts) = &self.accounts {
+            values.memberships = accounts.read(row)?;
         }
 
         identifiers

@@ -33,12 +33,13 @@ pub(super) fn validate_columns(
     }
 
     super::application_ids::validate_links(file, columns)?;
+    super::accounts::validate_columns(file, columns)?;
 
     let mut uses_by_name = HashMap::new();
     for column in columns {
         let AudienceColumn { heading, name, .. } = column;
         match column.role() {
-            ColumnRole::Unspecified => {}
+            ColumnRole::Unspecified | ColumnRole::Account | ColumnRole::AccountRole => {}
             ColumnRole::Topic => validate_topic(file, column)?,
             _ if name.trim() != name || name.is_empty() || name.len() > MAX_NAME_BYTES => {
                 return Err(format!(

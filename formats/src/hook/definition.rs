@@ -4,6 +4,7 @@ use super::decode::DECODERS;
 use super::delivery::{DeliveryReportRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
 use super::inbound::InboundFormat;
+use super::member_of::{self, MembershipRule};
 use super::person;
 use super::profile::ProfileRule;
 use super::records::RecordRules;
@@ -27,7 +28,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 27] = [
+const DOCUMENT_KEYS: [&str; 28] = [
     "verify",
     "methods",
     "handshake",
@@ -49,6 +50,7 @@ const DOCUMENT_KEYS: [&str; 27] = [
     "unescape",
     "attributes",
     "profile",
+    "member_of",
     "suppress",
     "delivery",
     "suppress_after",
@@ -131,6 +133,7 @@ pub struct Definition {
     pub(super) records: RecordRules,
     pub(super) person: Option<person::PersonRule>,
     pub(super) profile: Option<ProfileRule>,
+    pub(super) member_of: Vec<MembershipRule>,
     pub(super) trim_to: Vec<String>,
     pub(super) unescape: Vec<String>,
 }
@@ -224,6 +227,7 @@ impl Definition {
             person: root
                 .optional("person", |entry| person::PersonRule::parse(entry, &identifiers))?,
             profile: root.optional("profile", ProfileRule::parse)?,
+            member_of: root.optional("member_of", member_of::parse_rules)?.unwrap_or_default(),
             trim_to: root.field_names("trim_to")?,
             unescape: root.field_names("unescape")?,
             customer: identifiers,
@@ -268,6 +272,7 @@ impl Definition {
             self.delivery.is_some().then_some(Feature::DeliveryFailures),
             self.verify.as_ref().and_then(VerificationRule::feature),
             has_profile.then_some(Feature::HookProfiles),
+            root.get("member_of").map(|_| Feature::AccountMembers),
             self.replies.map(|_| Feature::Replies),
         ];
         features.into_iter().flatten().collect()

@@ -5,7 +5,8 @@ use super::opt_out::{Consent, OptOut, Reason, opts_out};
 use super::reader::{EvaluationBudget, Evaluator};
 use super::request::Request;
 use super::{
-    Event, Items, SkipReason, UnreadableRequest, composite_id, each, form, html, invalid_json_error,
+    Event, Items, SkipReason, UnreadableRequest, composite_id, each, form, html,
+    invalid_json_error, member_of,
 };
 use crate::names;
 use crate::{json, numbers};
@@ -348,6 +349,7 @@ impl Definition {
                 r#type: kind,
                 time,
                 data: data.into(),
+                member_of: member_of::evaluate_rules(&self.member_of, reader)?,
                 attributes: if attributes.is_empty() {
                     Vec::new().into()
                 } else {

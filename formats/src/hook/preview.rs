@@ -2,6 +2,7 @@
 //! share this.
 
 use super::{Definition, Item, Items, Link, Request, Scope, SkipReason, UnreadableRequest};
+use crate::memberships::describe_membership;
 use sojourn_proto::v1;
 
 /// Stands for an ID that the server would derive from the request.
@@ -76,6 +77,11 @@ pub fn to_previewed_event(
             event.consents.iter().map(|one| format!("lifts older opt-outs of {}", one.address));
         event.notes.extend(notes);
         event.notes.extend(event.links.iter().map(Link::to_string));
+        event.notes.extend(event.signal.member_of.iter().map(describe_membership));
+        event.notes.extend(event.account_signal.iter().filter_map(|signal| {
+            let account = &signal.identifiers.first()?.value;
+            Some(format!("a signal of type {} goes to account {account}", signal.r#type))
+        }));
         let merge = event.person.as_ref().filter(|person| person.is_merge());
         event.notes.extend(merge.map(|person| {
             let ids = person.duplicates.iter().chain(&person.same).map(ToString::to_string);

@@ -67,6 +67,7 @@ impl ReferencedRecords {
             signal.id = crate::names::shorten_signal_id(format!("{}|copy", own.id));
             signal.r#type.clone_from(kind);
             signal.attributes.clear();
+            signal.member_of.clear();
         }
         signal
     }

@@ -1,10 +1,13 @@
 //! Maps the calls of Segment's HTTP tracking API to signals.
 
+mod accounts;
+
 use super::opt_out::{OptOut, is_opt_out};
 use super::request::split_json_array;
 use super::time::read_time;
 use super::{Event, Items, SkipReason, UnreadableRequest, invalid_json_error};
 use crate::{json, names};
+use accounts::GroupCall;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
@@ -303,22 +306,29 @@ impl CallMapper<'_> {
             event.signal.attributes = Value::Object(attributes).to_string().into();
         }
 
-        for name in extras {
-            if let Some(value) = optional_text(&fields, name)? {
-                data.entry(*name).or_insert(value.into());
-            }
-        }
-
+        let group_id = if self.key.accounts { self.group_id(&call, &fields)? } else { None };
         let mut context = take_object(&mut fields, "context")?;
         let prefix = type_prefix(self.source.hook);
-        event.signal.r#type = match call.as_str() {
-            "track" => to_signal_type(&prefix, &required_text(&fields, "event")?),
-            call => format!("{prefix}{call}"),
+        let event_name = (call == "track").then(|| required_text(&fields, "event")).transpose()?;
+        event.signal.r#type = match &event_name {
+            Some(name) => to_signal_type(&prefix, name),
+            None => format!("{prefix}{call}"),
         };
         event.signal.id =
             names::shorten_signal_id(optional_text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
+
+        if let Some(group_id) = &group_id {
+            let event_name = event_name.as_deref();
+            let call = GroupCall { fields: &fields, content: &data, event_name, group_id };
+            self.add_account(&call, &mut event)?;
+        }
+        for name in extras {
+            if let Some(value) = optional_text(&fields, name)? {
+                data.entry(*name).or_insert(value.into());
+            }
+        }
 
         // Copy the batch's context only after validation. Invalid calls do not count it towards the
         // request's size limit, so copying it for them would be unbounded work.

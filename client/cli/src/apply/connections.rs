@@ -152,6 +152,7 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
             user_id: fields.or_default("user_id", parse_text)?,
             anonymous_id: fields.or_default("anonymous_id", parse_text)?,
             traits: fields.or_default("traits", parse_text_list)?,
+            accounts: fields.or_default("accounts", parse_boolean)?,
         })
     })
 }
@@ -240,6 +241,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
             .with("user_id", &key.user_id)
             .with("anonymous_id", &key.anonymous_id)
             .with("traits", &key.traits)
+            .with_unless_default("accounts", key.accounts)
     });
     let signed = document.is_empty() && check.as_ref().is_some_and(|c| c.header.is_empty());
     let check = check.clone().unwrap_or_default();

@@ -6,12 +6,14 @@ use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, ColumnFormat, ColumnRole};
 
-const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 6] = [
+const COLUMN_ROLE_NAMES: [(&str, ColumnRole); 8] = [
     ("key", ColumnRole::Key),
     ("identifier", ColumnRole::Identifier),
     ("attribute", ColumnRole::Attribute),
     ("data", ColumnRole::Data),
     ("topic", ColumnRole::Topic),
+    ("account", ColumnRole::Account),
+    ("role", ColumnRole::AccountRole),
     ("ignore", ColumnRole::Unspecified),
 ];
 /// The word in `--column HEADING=link:NAME`, which leaves the column's role as it is.
@@ -163,7 +165,8 @@ fn role_text(column: &v1::AudienceColumn) -> String {
     let role = role.map_or("", |r| r.0);
     let format = format.map_or("", |f| f.0);
     match column.role() {
-        ColumnRole::Unspecified => role.to_owned(),
+        ColumnRole::Account if column.format() == ColumnFormat::List => format!("{role}::{format}"),
+        ColumnRole::Unspecified | ColumnRole::Account | ColumnRole::AccountRole => role.to_owned(),
         ColumnRole::Topic => format!("{role}:{}", column.name),
         ColumnRole::Key | ColumnRole::Identifier if column.format() != ColumnFormat::Number => {
             format!("{role}:{}", column.name)

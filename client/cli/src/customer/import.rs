@@ -16,7 +16,7 @@ use missing_consent::MissingConsent;
 use prost::Message;
 use sojourn_formats::{AudienceFile, ColumnHints, DateOrder, ListOptions};
 use sojourn_journey::feature::Feature;
-use sojourn_proto::v1::{self, ImportStatus, ListPurpose};
+use sojourn_proto::v1::{self, ColumnRole, ImportStatus, ListPurpose};
 use sojourn_sdk::Client;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -45,7 +45,9 @@ pub struct ImportArgs {
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
     /// ROLE is key, identifier, attribute, topic or ignore. FORMAT is text, number, boolean, date,
-    /// time, day-first, month-first, list (adds items) or list-replace. HEADING=tracking reads a
+    /// time, day-first, month-first, list (adds items) or list-replace. HEADING=account reads a
+    /// column as the ID of an account that the person belongs to (account::list for several), and
+    /// HEADING=role as their role in it. HEADING=tracking reads a
     /// column as each person's choice about the tracking of opens and clicks.
     /// HEADING=link:IDENTIFIER keeps a column's use, and also reads it as the IDs of a connected
     /// application; link:none prevents that.
@@ -189,6 +191,12 @@ async fn open_customer_file(
     if !args.tag.is_empty() || columns::has_lists_or_topics(&columns) {
         client
             .require_feature(Feature::ListOptions, "import lists, tags or topics")
+            .await
+            .map_err(CliError::from_query)?;
+    }
+    if columns.iter().any(|column| column.role() == ColumnRole::Account) {
+        client
+            .require_feature(Feature::AccountMembers, "import memberships")
             .await
             .map_err(CliError::from_query)?;
     }

@@ -4,6 +4,7 @@ use super::form::{self, FormArgs};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output};
 use serde_json::json;
+use sojourn_journey::feature::Feature;
 use sojourn_sdk::wire::{Hook, HookCheck, WriteKey};
 use sojourn_sdk::{Client, Identifier};
 use std::path::PathBuf;
@@ -113,6 +114,9 @@ pub struct PutArgs {
     /// Trait that a browser key may set as a customer attribute
     #[arg(long = "trait", value_name = "NAME", requires = "segment", conflicts_with_all = ["customer", "file"])]
     traits: Vec<String>,
+    /// With a server key, read Segment's groups as accounts, and their users as members
+    #[arg(long, requires = "segment", conflicts_with_all = ["customer", "file"])]
+    accounts: bool,
     /// Create a public form, whose URL is safe to put in a web page; its field `email` identifies
     /// the customer
     #[arg(
@@ -152,6 +156,7 @@ impl PutArgs {
             user_id: self.user_id.clone().unwrap_or_default(),
             anonymous_id: self.anonymous_id.clone().unwrap_or_default(),
             traits: self.traits.clone(),
+            accounts: self.accounts,
         });
 
         Ok(Hook {
@@ -185,6 +190,10 @@ pub(super) async fn run(
     let hook = args.to_hook()?;
     let is_secret_unused =
         hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
+
+    if args.accounts {
+        client.require_feature(Feature::AccountMembers, "read groups as accounts").await?;
+    }
 
     let newer = |hook: &Hook| (hook.each.is_some(), hook.id_parts.len(), hook.time_zone.len());
     let asked = newer(&hook);

@@ -10,7 +10,6 @@ use super::{ImportArgs, ImportOutcome, ImportState};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use sojourn_formats::{IdentifierGraph, RowError};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Identifier, Outcome, Pending, Signal};
 use std::collections::{BTreeSet, VecDeque};
@@ -98,8 +97,8 @@ impl RowSender<'_> {
                         return self.stop_after(&mut ahead, progress, CliError::failure(e)).await;
                     }
                     Ok(Some(PositionedRow { file, place, row, also_ends })) => {
-                        if row.signal.as_ref().is_ok_and(|signal| signal.wire.edit_lists)
-                            && let Err(error) = self.require_list_edits().await
+                        if let Ok(signal) = &row.signal
+                            && let Err(error) = self.require_features(signal).await
                         {
                             return self.stop_after(&mut ahead, progress, error).await;
                         }
@@ -198,16 +197,15 @@ impl RowSender<'_> {
         Ok((pending, ends))
     }
 
-    /// Fails unless the cluster supports `edit_lists`. An older server would ignore it, and replace
-    /// each customer's list with the edit.
-    async fn require_list_edits(&mut self) -> Result<(), CliError> {
-        if !self.seen.server_edits_lists {
-            let client = self.client.with_deadline(self.args.patience);
-            client
-                .require_feature(Feature::Tags, "edit lists")
-                .await
-                .map_err(CliError::from_query)?;
-            self.seen.server_edits_lists = true;
+    /// Fails unless the cluster supports the fields that a signal uses. An older server would ignore
+    /// them: it would replace a list with its edit, and lose a membership.
+    async fn require_features(&mut self, signal: &Signal) -> Result<(), CliError> {
+        for (feature, purpose) in crate::signal::required_features(signal) {
+            if !self.seen.supported_features.contains(&feature) {
+                let client = self.client.with_deadline(self.args.patience);
+                client.require_feature(feature, purpose).await.map_err(CliError::from_query)?;
+                self.seen.supported_features.push(feature);
+            }
         }
         Ok(())
     }

@@ -52,6 +52,8 @@ pub(crate) fn customer_to_json(c: &v1::GetCustomerResponse) -> Value {
         "identifiers": identifiers_to_json(&c.identifiers),
         "attributes": attributes,
         "tags": c.tags,
+        "member_of": super::member_of_to_json(&c.member_of),
+        "member_count": c.member_count,
         "consent": c.consent.as_ref().map(consent),
         "broadcast_check": c.broadcast_check.as_ref().map(|check| json!({
             "receives": check.receives, "code": check.code, "explanation": check.explanation,

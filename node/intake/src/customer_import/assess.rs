@@ -111,6 +111,7 @@ pub(super) fn import_signal(
     let mut topic_answers = Vec::new();
     if result.status() != ImportStatus::Rejected {
         signal.attributes = row.attributes.clone();
+        signal.member_of.clone_from(&row.member_of);
         add_list_items_to_signal(&mut signal, &row.lists)?;
         topic_answers = topics::effective_answers(&row.topics, result.topics.as_ref());
     }

@@ -465,6 +465,7 @@ impl HookIntake {
         let mut signals = Vec::new();
         let mut repeatable = Vec::new();
         let mut records = RecordEvents::default();
+        let mut account_signals = Vec::new();
 
         for (index, item) in items.items.into_iter().enumerate() {
             let key = item.event.as_ref().ok().and_then(|e| e.signal.identifiers.first());
@@ -474,6 +475,7 @@ impl HookIntake {
                     let is_repeatable =
                         may_repeat && event.has_fallback_id && event.signal.time.is_none();
                     records.add(index, &event, self.arrived_at, is_repeatable);
+                    account_signals.extend(event.account_signal.map(|signal| (index, signal)));
                     result.notes = event.notes.into_iter().map(Into::into).collect();
                     if event.about.is_none() || !event.signal.identifiers.is_empty() {
                         if is_repeatable {
@@ -508,7 +510,30 @@ impl HookIntake {
 
         let first_seen = self.send_all(signals, repeatable, &mut results).await;
         self.link_and_route(records, &mut results, &first_seen).await;
+        self.send_to_accounts(account_signals, &mut results).await;
         (DeliveryResults { results, is_batch }, first_seen)
+    }
+
+    /// Sends accounts the signals of those events that have reached their own customers. That
+    /// includes duplicates, because an earlier attempt may have stopped in between.
+    async fn send_to_accounts(
+        &self,
+        mut signals: Vec<(usize, v1::Signal)>,
+        results: &mut [EventResult],
+    ) {
+        signals.retain(|(index, _)| results[*index].has_reached_customer());
+        let indexes = Vec::from_iter(signals.iter().map(|(index, _)| *index));
+        let signals = Vec::from_iter(signals.into_iter().map(|(_, signal)| signal).enumerate());
+
+        let mut sent = Vec::new();
+        for (_, signal) in &signals {
+            sent.push(EventResult::unsent(signal.identifiers.first(), String::new()));
+        }
+        self.send(signals, &mut sent).await;
+
+        for (index, result) in indexes.into_iter().zip(sent) {
+            results[index].adopt_routed_result(result, true);
+        }
     }
 
     /// Like [`HookIntake::send`], except that the `repeatable` ones among the signals, which have

@@ -89,6 +89,9 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
         if let Some(form) = &hook.form {
             api.require_feature(forms::validate::required_feature(form))?;
         }
+        if validate::reads_accounts(&hook) {
+            api.require_feature(Feature::AccountMembers)?;
+        }
         validate::check_secret(&hook, definition.as_ref())?;
         for feature in definition.iter().flat_map(|definition| &definition.features) {
             api.require_feature(*feature)?;
@@ -167,6 +170,9 @@ impl HooksService {
         }
         if let Some(form) = request.hook.as_ref().and_then(|hook| hook.form.as_ref()) {
             self.api.require_feature(forms::validate::required_feature(form))?;
+        }
+        if request.hook.as_ref().is_some_and(validate::reads_accounts) {
+            self.api.require_feature(Feature::AccountMembers)?;
         }
         self.authorize_form_effects(&call, &request)?;
         self.authorize_merges(&call, &request).await?;

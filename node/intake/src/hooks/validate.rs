@@ -7,6 +7,7 @@ use sojourn_formats::hook::segment::{
 };
 use sojourn_formats::hook::{Algorithm, Definition};
 use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::data::member_of::ACCOUNT_IDENTIFIER;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::limits::{
     MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_IDENTIFIERS, RESERVED_APPLICATIONS,
@@ -33,6 +34,11 @@ pub(super) fn needs_general_hooks_feature(hook: &v1::Hook) -> bool {
         || !hook.id_parts.is_empty()
         || hook.id_with_type
         || !hook.time_zone.is_empty()
+}
+
+/// Whether the hook is a write key that reads groups as accounts.
+pub(super) fn reads_accounts(hook: &v1::Hook) -> bool {
+    hook.write_key.as_ref().is_some_and(|key| key.accounts)
 }
 
 fn has_secret_reference(hook: &v1::Hook) -> bool {
@@ -178,6 +184,17 @@ fn check_write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
         user != anonymous,
         "hook.write_key",
         "userId and anonymousId need different identifiers",
+    )?;
+
+    ensure(
+        !(key.accounts && key.browser),
+        "hook.write_key.accounts",
+        "a browser key is public, so anyone could join any account; send groups with a server key",
+    )?;
+    ensure(
+        !(key.accounts && [user, anonymous].contains(&ACCOUNT_IDENTIFIER)),
+        "hook.write_key.accounts",
+        "groupId becomes `account_id`, so userId and anonymousId need other identifiers",
     )?;
 
     ensure(

@@ -1,0 +1,127 @@
+//! Reads memberships of accounts from the values in files and requests.
+
+use crate::mapping::Format;
+use crate::placeholders::is_placeholder;
+use crate::whole_numbers::{check_precision, float_to_integer_text};
+use crate::{RowError, cells};
+use sojourn_journey::data::member_of::MemberOf;
+use sojourn_proto::v1;
+
+/// Besides the usual placeholders, these stand for "no account". Everyone without one would
+/// otherwise share an account, and get its messages.
+const UNSET_ACCOUNT_IDS: [&str; 4] = ["", "-", "0", "false"];
+/// The values that stand for an empty role. `none` is missing, because it can be meant to end one.
+const UNSET_ROLES: [&str; 5] = ["-", "null", "undefined", "n/a", "nan"];
+
+fn is_one_of(words: &[&str], text: &str) -> bool {
+    words.iter().any(|word| word.eq_ignore_ascii_case(text.trim()))
+}
+
+/// A valid membership in normal form, or `None` if the account ID stands for no account.
+pub(crate) fn parse_membership(
+    account_id: &str,
+    role: &str,
+    left: bool,
+) -> Result<Option<v1::MemberOf>, String> {
+    if is_one_of(&UNSET_ACCOUNT_IDS, account_id) || is_placeholder(account_id.trim()) {
+        return Ok(None);
+    }
+    let role = if is_one_of(&UNSET_ROLES, role) { "" } else { role };
+    let entry = MemberOf::new(account_id, role, left)?;
+    Ok(Some(v1::MemberOf {
+        account_id: entry.account_id,
+        role: entry.role.unwrap_or_default(),
+        left: entry.left,
+    }))
+}
+
+/// Like [`parse_membership`], for an account ID that a spreadsheet or data frame may have changed.
+pub(crate) fn membership_from_cells(
+    account_id: &str,
+    role: &str,
+    left: bool,
+) -> Result<Option<v1::MemberOf>, String> {
+    cells::reject_rounded_id(account_id)?;
+    check_precision(account_id)?;
+    if account_id.starts_with('[') {
+        return Err("it is a list, expected the ID of one account".to_owned());
+    }
+    let whole = float_to_integer_text(account_id);
+    parse_membership(whole.as_deref().unwrap_or(account_id), role, left)
+}
+
+/// Says what a membership does, for a preview.
+pub(crate) fn describe_membership(entry: &v1::MemberOf) -> String {
+    let v1::MemberOf { account_id, role, left } = entry;
+    match (left, role.is_empty()) {
+        (true, _) => format!("leaves account {account_id}"),
+        (false, true) => format!("joins account {account_id}"),
+        (false, false) => format!("joins account {account_id} as {role}"),
+    }
+}
+
+/// The columns of a file of signals that say which account each row's customer belongs to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[non_exhaustive]
+pub struct MembershipColumns {
+    /// The column with the account's ID. Without it, rows have no memberships.
+    pub account: Option<String>,
+    /// The column with the customer's role in that account.
+    pub role: Option<String>,
+    /// `COLUMN=VALUE`. In the rows with that value, the customer leaves the account.
+    pub left: Option<String>,
+}
+
+impl MembershipColumns {
+    /// The keys of a mapping file.
+    pub(crate) const KEYS: [&str; 3] = ["account", "role", "left"];
+
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == MembershipColumns::default()
+    }
+
+    fn departure(&self) -> Option<(&str, &str)> {
+        self.left.as_deref()?.rsplit_once('=')
+    }
+
+    /// Each mapped column, with the option that names it.
+    pub(crate) fn mapped(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let left = self.departure().map(|(column, _)| column);
+        let columns = [self.account.as_deref(), self.role.as_deref(), left];
+        Self::KEYS.into_iter().zip(columns).filter_map(|(key, column)| Some((key, column?)))
+    }
+
+    /// `has_records` says that a JSON file is read as plain records, and not as CloudEvents.
+    pub(crate) fn check(&self, format: Format, has_records: bool) -> Result<(), String> {
+        let has_columns = format == Format::Csv || (format == Format::Cloudevents && has_records);
+        let problem = if self.is_empty() {
+            return Ok(());
+        } else if self.account.is_none() {
+            "--role and --left need --account"
+        } else if self.left.is_some() && self.departure().is_none() {
+            "--left must be COLUMN=VALUE, such as status=removed"
+        } else if !has_columns {
+            "--account applies only to tables and JSON records"
+        } else {
+            return Ok(());
+        };
+        Err(problem.to_owned())
+    }
+
+    /// Reads a row's membership. `cell` returns the text in a column, which may be empty.
+    pub(crate) fn read(
+        &self,
+        cell: impl Fn(&str) -> Result<String, RowError>,
+    ) -> Result<Option<v1::MemberOf>, RowError> {
+        let Some(account_column) = &self.account else {
+            return Ok(None);
+        };
+        let role = self.role.as_deref().map(&cell).transpose()?.unwrap_or_default();
+        let left = match self.departure() {
+            Some((column, value)) => cell(column)?.to_lowercase() == value.trim().to_lowercase(),
+            None => false,
+        };
+        membership_from_cells(&cell(account_column)?, &role, left)
+            .map_err(|why| RowError::new(account_column, why))
+    }
+}
