@@ -47,6 +47,9 @@ const BARE_PHONE_RULE: &str = r#"phone: >-
 const PROTECTION_BY_DEFAULT: &str = "- true # The default for new integrations.";
 /// The setting with which a built-in preset fills in its customers' attributes and consent.
 pub const PROFILES_SETTING: &str = "profiles";
+/// The setting with which a built-in preset treats its customers as teams rather than people. It
+/// names the field that has their account ID.
+pub const ACCOUNT_ID_KEY_SETTING: &str = "account_id_key";
 /// The default of [`PROFILES_SETTING`] in new integrations.
 const PROFILES_ON_BY_DEFAULT: &str = r#"name: profiles, default: "true""#;
 /// Its default in those that were created below feature level 12.
@@ -505,6 +508,40 @@ mod tests {
             let item =
                 preview::map_request_by_document("crm", &hook, &request).unwrap().items.remove(0);
             assert_eq!(item.event.unwrap().person.unwrap().protects_addresses, expected);
+        }
+    }
+
+    #[test]
+    fn a_billing_address_identifies_a_stripe_customer_unless_it_is_an_account() {
+        use crate::hook::{Definition, Request, preview};
+
+        let preset = built_in("stripe");
+        let identifiers_of = |key: &str, object: &str| {
+            let given = BTreeMap::from([(ACCOUNT_ID_KEY_SETTING.to_owned(), key.to_owned())]);
+            let text =
+                preset.values(&given, "").unwrap().fill_placeholders(&preset.files.hook).unwrap();
+            let hook = Definition::parse(&text).unwrap();
+
+            let body = format!(
+                r#"{{"id": "evt_1", "type": "a.updated", "created": 1700000000, "data": {{"object": {object}}}}}"#
+            );
+            let request = Request { body: body.into_bytes(), ..Request::default() };
+            let mut mapped = preview::map_request_by_document("pay", &hook, &request).unwrap();
+            let identifiers = mapped.items.remove(0).event.unwrap().signal.identifiers;
+            Vec::from_iter(identifiers.into_iter().map(|one| one.value))
+        };
+
+        let customer = r#"{"object": "customer", "id": "cus_1", "email": "a@b.test", "metadata": {"team": "acme"}}"#;
+        assert_eq!(identifiers_of("", customer), ["a@b.test", "cus_1"]);
+        assert_eq!(identifiers_of("team", customer), ["cus_1", "acme"]);
+        for object in [
+            r#"{"object": "customer", "id": "cus_1", "email": "a@b.test", "metadata": {}}"#,
+            r#"{"object": "invoice", "customer": "cus_1", "customer_email": "a@b.test"}"#,
+            r#"{"object": "charge", "customer": {"id": "cus_1", "email": "a@b.test"}}"#,
+            r#"{"object": "checkout.session", "customer": "cus_1", "customer_details": {"email": "a@b.test"}}"#,
+        ] {
+            assert_eq!(identifiers_of("", object), ["a@b.test", "cus_1"], "{object}");
+            assert_eq!(identifiers_of("team", object), ["cus_1"], "{object}");
         }
     }
 

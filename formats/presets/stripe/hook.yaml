@@ -10,10 +10,11 @@ type: '"stripe." + body.type'
 id: body.id
 customer:
   email:
-    - 'body.data.object.object == "customer" ? body.data.object.email : null'
-    - body.data.object.customer.email
-    - body.data.object.customer_email
-    - body.data.object.customer_details.email
+    # With the setting `account_id_key`, a customer is a team, so its billing address identifies nobody.
+    - '"${account_id_key}" == "" && body.data.object.object == "customer" ? body.data.object.email : null'
+    - '"${account_id_key}" != "" ? null : body.data.object.customer.email'
+    - '"${account_id_key}" != "" ? null : body.data.object.customer_email'
+    - '"${account_id_key}" != "" ? null : body.data.object.customer_details.email'
     # A receipt or card may be someone else's, so its address identifies only a payment that has no customer.
     - 'has(body.data.object.customer) && body.data.object.customer != null ? null : body.data.object.receipt_email'
     - >-
@@ -23,6 +24,7 @@ customer:
     - 'body.data.object.object == "customer" ? body.data.object.id : null'
     - body.data.object.customer.id
     - body.data.object.customer
+  # If account_id_key is set: account_id: 'body.data.object.object == "customer" ? body.data.object.metadata["${account_id_key}"] : null'
 time: body.created
 # This block needs feature level 11.
 # Within a second, a record is created, awaits payment, is settled, is cancelled and is deleted, in that order.

@@ -5,6 +5,7 @@ rate: 25
 settings:
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
   - { name: profiles, default: "true", description: "With true, events fill in the customer's name and consent to promotions" }
+  - { name: account_id_key, default: "", description: "If you bill teams, the key in a Stripe customer’s metadata that holds the team’s account ID. Billing addresses then identify nobody" }
 credentials:
   token: A secret or restricted API key
   webhook_secret: The webhook endpoint's signing secret, which starts with whsec_
