@@ -49,6 +49,10 @@ pub struct Workspace {
     pub attributes: BTreeSet<String>,
     /// Whether it has a write key for Segment's libraries.
     pub has_write_key: bool,
+    /// The names of the integrations whose customers are teams' accounts.
+    pub account_integrations: BTreeSet<String>,
+    /// Whether `account_id` is a linked identifier.
+    pub links_account_ids: bool,
     /// The live journeys that already email new subscribers.
     pub welcomes: Vec<Welcome>,
     /// The text of each saved template, by name.

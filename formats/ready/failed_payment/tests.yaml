@@ -1,6 +1,7 @@
   - test: an unpaid invoice gets three emails, however often its payment fails
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal failure id=1001 total currency link}
         expect: { receipt: started }
       - { after: 1h, expect: { sent: [${email.first}] } }
@@ -14,8 +15,9 @@
 
 #if payment
   - test: paying stops the emails, and counts towards the goal
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal failure id=1001 total currency link}
       - { after: 1h, expect: { sent: [${email.first}] } }
 #if goal.amount
@@ -31,23 +33,43 @@
 #end
 
   - test: closing another invoice stops nothing
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal failure id=1001 total currency link}
       - ${signal stop id=1002}
       - { after: 1h, expect: { sent: [${email.first}] } }
 
   - test: an invoice that closes first gets no email
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal stop id=1001}
       - after: 1m
         ${signal failure id=1001 total currency link}
       - { after: 30d, expect: { sent: [] } }
 
   - test: a customer who has unsubscribed is told too
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
+#if role
+      - { signal: email.unsubscribed, customer: { email: ada@example.com } }
+#else
       - { signal: email.unsubscribed }
+#end
       - ${signal failure id=1001}
       - { after: 1h, expect: { sent: [${email.first}] } }
+
+#if role
+  - test: only the current administrators are told
+    customer: ${test_customer}
+    steps:
+      - ${administrator_joins}
+      - { signal: team.joined, customer: { email: ben@example.com }, member_of: [{ account_id: acme, role: ${role} }] }
+      - { signal: team.joined, customer: { email: cleo@example.com }, member_of: [{ account_id: acme, role: ${role} }] }
+      - { signal: team.joined, customer: { email: dan@example.com }, member_of: [{ account_id: acme }] }
+      - ${signal failure id=1001 total currency link}
+      - { after: 30m, signal: team.left, customer: { email: cleo@example.com }, member_of: [{ account_id: acme, left: true }] }
+      - { after: 30m, expect: { sent: [ada@example.com, ben@example.com] } }
+#end

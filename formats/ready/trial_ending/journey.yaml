@@ -44,13 +44,13 @@ stages:
   - stage: reminded
     title: Reminder
     enter:
-      - email: { to: "{{ customer.email }}", template: ${email.email}, only_in_stage: true }
+      - email: { to: ${to}, template: ${email.email}, only_in_stage: true }
     # This fires only if the trial is extended after the first reminder.
     remind:
       - before: vars.trial_end
         by: 3d
         do:
-          - email: { to: "{{ customer.email }}", template: ${email.email} }
+          - email: { to: ${to}, template: ${email.email} }
     transitions:
       - { to: ended, at: vars.trial_end }
   - { stage: ended, title: Trial over, end: neutral }

@@ -1,6 +1,7 @@
   - test: the reminder comes three days before the end
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z has_payment_method}
         expect: { receipt: started }
       - { after: 263h, expect: { sent: [] } }
@@ -8,8 +9,9 @@
       - { after: 30d, expect: { sent: [] } }
 
   - test: the reminder follows an extension
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
       - after: 5d
         ${signal trial id=1001 trial_end=2026-01-26T09:00:00Z}
@@ -18,8 +20,9 @@
       - { after: 30d, expect: { sent: [] } }
 
   - test: an extension after the reminder gets another
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
       - { after: 12d, expect: { sent: [${email.email}] } }
       - ${signal trial id=1001 trial_end=2026-01-26T09:00:00Z}
@@ -27,23 +30,26 @@
       - { after: 1d, expect: { sent: [${email.email}] } }
 
   - test: a trial that is nearly over gets the reminder at once
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-06T09:00:00Z}
         expect: { sent: [${email.email}] }
       - { after: 30d, expect: { sent: [] } }
 
   - test: a trial that is already over gets nothing
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-04T09:00:00Z}
         expect: { sent: [] }
       - { after: 30d, expect: { sent: [] } }
 
 #if subscription
   - test: subscribing stops the reminder
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
       - after: 2d
         ${signal subscription id=1001}
@@ -53,8 +59,9 @@
 
 #if payment
   - test: paying stops the reminder
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
       - after: 2d
         ${signal payment subscription=1001}
@@ -63,9 +70,23 @@
 #end
 
   - test: cancelling stops the reminder, even if it is reported first
-    customer: { email: ada@example.com }
+    customer: ${test_customer}
     steps:
+      - ${administrator_joins?}
       - ${signal cancellation id=1001}
       - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
         time: -1h
       - { after: 30d, expect: { sent: [] } }
+
+#if role
+  - test: only the current administrators get the reminder
+    customer: ${test_customer}
+    steps:
+      - ${administrator_joins}
+      - { signal: team.joined, customer: { email: ben@example.com }, member_of: [{ account_id: acme, role: ${role} }] }
+      - { signal: team.joined, customer: { email: cleo@example.com }, member_of: [{ account_id: acme, role: ${role} }] }
+      - { signal: team.joined, customer: { email: dan@example.com }, member_of: [{ account_id: acme }] }
+      - ${signal trial id=1001 trial_end=2026-01-19T09:00:00Z}
+      - { after: 1d, signal: team.left, customer: { email: cleo@example.com }, member_of: [{ account_id: acme, left: true }] }
+      - { after: 10d, expect: { sent: [ada@example.com, ben@example.com] } }
+#end

@@ -1,14 +1,19 @@
 //! The ready journeys about subscriptions and invoices.
 
-use crate::ready::answers::question;
+use crate::ready::answers::{choice, question};
 use crate::ready::events::{NO_RECORD, Relation, any_of, key_of};
-use crate::ready::text::{as_clause, link_attribute};
+use crate::ready::text::{as_clause, link_attribute, yaml};
 use crate::ready::{Error, Plan};
+use sojourn_journey::data::member_of::MemberOf;
 use sojourn_proto::v1::{BusinessEvent, ReadyQuestion};
 
 /// Stripe charges a setup fee on the invoice that starts the trial, which then goes on.
 const NOT_STRIPE_SETUP_FEE: &str =
     r#"!has(signal.data.billing_reason) || signal.data.billing_reason != "subscription_create""#;
+
+const USUAL_ROLE: &str = "admin";
+/// Tells someone who runs several teams which one an email is about.
+const ACCOUNT_NOTE: &str = r#"<p>You’re getting this email as an administrator of <strong>{{ account.name | default: "your team" }}</strong>.</p>"#;
 
 pub(super) fn trial_ending(plan: &mut Plan<'_>) -> Result<(), Error> {
     let trial = plan.trigger("trial", &["trial.updated"])?;
@@ -31,6 +36,7 @@ pub(super) fn trial_ending(plan: &mut Plan<'_>) -> Result<(), Error> {
     }
     plan.run_once_per_record(&keyed);
 
+    let role = ask_administrators(plan, &trial)?;
     ask_account_link(plan)?;
     plan.warn_if_consent_is_required();
     plan.describe(format!("Starts when a customer {}.", as_clause(&trial.sentence)));
@@ -41,7 +47,12 @@ pub(super) fn trial_ending(plan: &mut Plan<'_>) -> Result<(), Error> {
         plan.omit("The email announces no charge, because the trial does not say whether there is a payment method.");
     }
     plan.describe("Stops if the customer pays or cancels.");
-    plan.describe("Goes to everyone who has not opted out.");
+    match role {
+        Some(role) => plan.describe(format!(
+            "Goes to the account’s members with the role {role}, unless they have opted out."
+        )),
+        None => plan.describe("Goes to everyone who has not opted out."),
+    }
     if let Some(success) = payment.as_ref().or(subscription.as_ref()) {
         plan.goal(success, "45 days");
     }
@@ -78,6 +89,7 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
             "Only a payment stops the emails, because nothing reports that an invoice was voided.",
         );
     }
+    let role = ask_administrators(plan, &failure)?;
     if has(plan, "link") {
         plan.set_some("account_link", link_attribute(&plan.website()).ok());
     } else {
@@ -92,7 +104,11 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
         "Tells them after 1 hour, reminds them 3 days later, and offers help after 4 more days.",
     );
     plan.describe(format!("Stops for that invoice if the customer {}.", any_of(stops)));
-    plan.describe("Goes to everyone, even if they have unsubscribed from marketing.");
+    let recipients = role.map_or_else(
+        || "everyone".to_owned(),
+        |role| format!("the account’s members with the role {role}"),
+    );
+    plan.describe(format!("Goes to {recipients}, even if they have unsubscribed from marketing."));
     if let Some(payment) = &payment {
         plan.goal(payment, "30 days");
     }
@@ -123,6 +139,72 @@ pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
     }
     plan.describe("Goes to everyone, even if they have unsubscribed from marketing. Its opens and clicks are not tracked.");
     Ok(())
+}
+
+/// Sets the emails' `to`, and the customers of the tests. Returns the administrators' role, or `None`
+/// if the emails go to the customer.
+fn ask_administrators(
+    plan: &mut Plan<'_>,
+    trigger: &BusinessEvent,
+) -> Result<Option<String>, Error> {
+    let choices = vec![
+        choice("customer", "The customer", "Each subscription belongs to one person."),
+        choice(
+            "administrators",
+            "The account’s administrators",
+            "Each subscription belongs to a team. Your application reports who its members are.",
+        ),
+    ];
+    let asked = question("send_to", "Who gets the emails?", "");
+    let default = "customer".to_owned();
+    if plan.ask_choice(ReadyQuestion { choices, default, ..asked })? == 0 {
+        plan.set("to", r#""{{ customer.email }}""#);
+        plan.set("test_customer", "{ email: ada@example.com }");
+        return Ok(None);
+    }
+
+    let help =
+        "Spell it as your application does. An account in which nobody has it gets no email.";
+    let asked = question("role", "The administrators’ role", help);
+    let asked = ReadyQuestion { default: USUAL_ROLE.to_owned(), ..asked };
+    let role = plan.ask("text", asked, parse_role)?.unwrap_or_else(|| USUAL_ROLE.to_owned());
+
+    let written = yaml(&role);
+    let membership = format!("member_of: [{{ account_id: acme, role: {written} }}]");
+    plan.set("to", format!("{{ members: [{written}] }}"));
+    plan.set("test_customer", "{ account_id: acme }");
+    plan.set(
+        "administrator_joins",
+        format!("{{ signal: team.joined, customer: {{ email: ada@example.com }}, {membership} }}"),
+    );
+    plan.set("role", written);
+    plan.set("account_note", ACCOUNT_NOTE);
+
+    warn_unless_stripe_bills_accounts(plan, trigger);
+    Ok(Some(role))
+}
+
+/// Stripe's events reach an account only through its customers' metadata.
+fn warn_unless_stripe_bills_accounts(plan: &mut Plan<'_>, trigger: &BusinessEvent) {
+    let workspace = plan.workspace;
+    let Some(stripe) = plan.source_of(trigger).filter(|source| source.preset == "stripe") else {
+        return;
+    };
+
+    if !workspace.account_integrations.contains(&stripe.name) {
+        plan.warn("Stripe’s customers count as people, not as accounts, so no administrator would get these emails. First edit the integration, and fill in Account ID key under Advanced.");
+    }
+    if !workspace.links_account_ids {
+        plan.warn("Stripe’s events cannot reach your accounts, so no administrator would get these emails. First add `account_id` to the linked identifiers in Settings.");
+    }
+}
+
+/// A role must not contain a tag, because the journey takes only fixed roles.
+fn parse_role(answer: &str) -> Result<String, String> {
+    if answer.contains(['{', ',']) {
+        return Err("enter one role, without commas or braces".to_owned());
+    }
+    MemberOf::new("acme", answer, false).map(|_| answer.to_owned())
 }
 
 fn ask_account_link(plan: &mut Plan<'_>) -> Result<(), Error> {

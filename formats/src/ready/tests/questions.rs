@@ -128,3 +128,39 @@ fn the_greeting_reads_segments_traits_before_any_have_arrived() {
     let names = "customer.first_name | default: customer.firstName | default: customer.name";
     assert!(draft.templates[0].text.contains(names), "{}", draft.templates[0].text);
 }
+
+#[test]
+fn trials_and_failed_payments_go_to_administrators_only_if_that_is_chosen() {
+    let company = workspace(&["stripe"], "");
+    for name in ["trial_ending", "failed_payment"] {
+        let usual = draft(&company, name, &[]).text;
+        assert!(usual.contains("customer.email") && !usual.contains("members"), "{usual}");
+        assert!(!asked(&company, name).contains(&"role".to_owned()));
+
+        let team = draft(&company, name, &[("send_to", "administrators"), ("role", "Team owner")]);
+        assert!(!team.text.contains("customer.email"), "{}", team.text);
+        assert!(team.tests.contains("only the current administrators"), "{}", team.tests);
+        assert_tests_pass(&team);
+
+        for role in ["{{ vars.role }}", "admin, owner", &"a".repeat(65)] {
+            let given = answers(&[("send_to", "administrators"), ("role", role)]);
+            assert_eq!(refused_question(&company, name, &given), "role");
+        }
+    }
+}
+
+#[test]
+fn writing_to_administrators_warns_until_stripes_customers_are_accounts() {
+    let mut company = workspace(&["stripe"], "");
+    let given = answers(&[("send_to", "administrators")]);
+    let warnings = |workspace: &Workspace| {
+        let all = plan(workspace, "trial_ending", "trial", &given).unwrap().summary().warnings;
+        all.iter().filter(|warning| warning.contains("no administrator")).count()
+    };
+
+    assert_eq!(warnings(&company), 2);
+    company.account_integrations.insert("stripe".to_owned());
+    assert_eq!(warnings(&company), 1);
+    company.links_account_ids = true;
+    assert_eq!(warnings(&company), 0);
+}

@@ -6,11 +6,14 @@ use prost::Message;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
+use sojourn_formats::meanings::InstalledPreset;
+use sojourn_formats::presets::ACCOUNT_ID_KEY_SETTING;
 use sojourn_formats::ready::{Welcome, Workspace};
 use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, SUBSCRIBED_SIGNAL};
 use sojourn_journey::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
 use sojourn_journey::customers::contact::permission::RequiredConsent;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::data::member_of::ACCOUNT_IDENTIFIER;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::{CompiledJourney, FactPath};
@@ -31,6 +34,7 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
     let relay = api.actions.relay_for(space);
     let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
     let templates = api.catalog.texts(TextKind::Template);
+    let view = api.catalog.newest_view();
     let state = api.catalog.state();
 
     Workspace {
@@ -46,6 +50,10 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
         attachment_hosts: settings.attachment_hosts,
         attributes: attribute_names(api, space),
         has_write_key: has_write_key(api, space),
+        account_integrations: account_integrations(api, space),
+        links_account_ids: view
+            .identity(space)
+            .is_some_and(|identity| identity.rank(ACCOUNT_IDENTIFIER).is_some()),
         welcomes: welcomes(api, space),
         templates: templates
             .in_workspace(space)
@@ -65,6 +73,18 @@ fn has_write_key(api: &ApiContext, space: &str) -> bool {
     saved.any(|saved| {
         v1::Hook::decode(saved.hook.clone()).is_ok_and(|hook| hook.write_key.is_some())
     })
+}
+
+fn account_integrations(api: &ApiContext, space: &str) -> BTreeSet<String> {
+    let integrations = api.catalog.texts(TextKind::Integration);
+    let mut names = BTreeSet::new();
+    for saved in integrations.in_workspace(space) {
+        let settings = InstalledPreset::from_record(&saved.text).unwrap_or_default().settings;
+        if settings.contains_key(ACCOUNT_ID_KEY_SETTING) {
+            names.insert(saved.name.clone());
+        }
+    }
+    names
 }
 
 fn attribute_names(api: &ApiContext, space: &str) -> BTreeSet<String> {
