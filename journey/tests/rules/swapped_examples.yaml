@@ -37,6 +37,16 @@
   outcome: converted
 
 - file: docs/guides/team-accounts.md
+  journey: course
+  signals: [{ signal: course.completed }]
+  outcome: neutral
+
+- file: docs/guides/team-accounts.md
+  journey: team_onboarding
+  signals: [{ signal: account.trial.started }, { signal: team.member.trained }]
+  outcome: converted
+
+- file: chaos-tests/tests/chaos/operations/manual/team-accounts-0.5.0.md
   journey: team_admin
   signals:
     - { signal: team.admin.added, data: { account: acme } }

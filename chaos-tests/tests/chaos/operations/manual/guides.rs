@@ -13,6 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::wait::until;
 use std::fs;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -21,7 +22,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Runs before each script. A busy test machine may need longer than the default deadline.
 const PRELUDE: &str = r#"exec 2>&1; sojourn() { command sojourn --deadline 30s "$@"; }"#;
 /// Commands that show the results of actions, which run after the command that causes them returns.
-const POLLED_COMMANDS: [&str; 4] = [
+const POLLED_COMMANDS: [&str; 6] = [
+    "sojourn customer members ",
+    "sojourn customer messages ",
     "sojourn inbox ",
     "sojourn execution timeline ",
     "sojourn execution count ",
@@ -58,7 +61,19 @@ async fn the_consultancy_guide_earns_its_revenue() -> Result<()> {
 #[tokio::test]
 async fn the_team_guide_honours_each_administrators_consent_and_erasure() -> Result<()> {
     let reader = follow("team-accounts.md", &[]).await?;
+    check_team(&reader)
+}
 
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_files_of_the_earlier_team_guide_still_work_with_their_worker() -> Result<()> {
+    let folder = binary::workspace().join("chaos-tests/tests/chaos/operations/manual");
+    let reader = follow_in(&folder, "team-accounts-0.5.0.md", &[]).await?;
+    check_team(&reader)
+}
+
+/// Checks that Cleo stays erased, that the account has no personal data, and that only Ada has mail.
+fn check_team(reader: &Reader) -> Result<()> {
     let cleo = reader.run("! sojourn customer show user_id=3")?;
     ensure!(cleo.contains("no customer"), "{cleo}");
     let account = reader.run("sojourn customer export account_id=acme")?;
@@ -93,9 +108,12 @@ fn output_matching_tolerates_only_ellipses_and_spacing() {
     assert!(!matches("a … a", "a"));
 }
 
-/// Runs a guide's commands in a new directory that contains only the files in `downloads`.
 async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
-    let guides = binary::workspace().join("docs/guides");
+    follow_in(&binary::workspace().join("docs/guides"), guide, downloads).await
+}
+
+/// Runs a guide's commands in a new directory that contains only the files in `downloads`.
+async fn follow_in(guides: &Path, guide: &str, downloads: &[&str]) -> Result<Reader> {
     let page = fs::read_to_string(guides.join(guide))?;
     let mut reader = Reader::start().await?;
     for name in downloads {
