@@ -28,9 +28,10 @@ export const findField = (groups: readonly FieldGroup[], expression: string) =>
 
 const groupPatterns = {
   Customer: /^customer\b/,
+  Account: /^account\./,
   Variables: /^vars\./,
   Signal: /^signal\./,
-  Other: /^(?!customer\b|vars\.|signal\.)/,
+  Other: /^(?!customer\b|account\.|vars\.|signal\.)/,
 };
 
 /** Divides expressions by what they read, starting with the customer. `examples` has each field's known values. */
@@ -52,7 +53,7 @@ export function fieldChoices(groups: readonly FieldGroup[]): Choice[] {
   const choices = groups.flatMap(({ name, fields }) =>
     fields.map(({ expression, title, example }) => ({
       value: expression,
-      title: title ?? pathTitle(expression.replace(/^(?:customer|vars|signal\.data)\b/, "")),
+      title: title ?? pathTitle(expression.replace(/^(?:customer|account|vars|signal\.data)\b/, "")),
       label: title && `${name}: ${title}`,
       detail: example && shorten(example),
       group: name,
@@ -75,7 +76,8 @@ export function typeInto(control: TextControl, from: number, to: number, text: s
 export function fieldPlaceholder(expression: string, groups: readonly FieldGroup[] = []): string {
   const format = findField(groups, expression)?.format;
   if (format) return `{{ ${expression} | ${format} }}`;
-  if (!/^customer\b/.test(expression) || /^customer\.(?:id|email)$/.test(expression)) return `{{ ${expression} }}`;
+  if (!/^(?:customer|account)\b/.test(expression) || /^customer\.(?:id|email)$/.test(expression))
+    return `{{ ${expression} }}`;
   return `{{ ${expression} | default: "${/^customer\.(?:first_?)?name$/i.test(expression) ? "there" : ""}" }}`;
 }
 

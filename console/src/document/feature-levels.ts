@@ -13,6 +13,7 @@ export const LIVE_ENTRIES_FEATURE_LEVEL = 12;
 export const CONSENT_RULES_FEATURE_LEVEL = 12;
 export const LONG_BROADCASTS_FEATURE_LEVEL = 12;
 export const SUBJECT_TESTS_FEATURE_LEVEL = 12;
+export const MEMBERS_FEATURE_LEVEL = 12;
 
 /** The `reorder_within` of a new journey. */
 export const DEFAULT_REORDER_PERIOD = "3d";

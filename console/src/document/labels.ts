@@ -2,6 +2,7 @@
 import { actionKinds, actionKindOf, isTagAction } from "./actions";
 import { type CustomerChange, attributeToSet, customerChangeOf, customerChanges } from "./customer-changes";
 import { humaniseId } from "./ids";
+import { describeTeamRecipient } from "./members";
 import type { Value } from "./nodes";
 import { NUDGE_CLAIMED_SIGNAL } from "./nudge";
 import { fillWithSamples } from "./samples";
@@ -56,5 +57,7 @@ export function actionLabel(action: Value | undefined): string {
     return `${humaniseId(detail)}: ${humaniseId(text("operation"))}`;
   else if (kind !== "call" && text("record") !== "" && detail !== "") detail = `${text("record")} in ${detail}`;
   const { noun, verb } = actionKinds[kind];
-  return detail === "" ? verb : `${noun}: ${fillWithSamples(detail)}`;
+  const team = (kind === "email" || kind === "signal") && describeTeamRecipient(body);
+  const recipient = team ? ` to ${team}` : "";
+  return detail === "" ? verb + recipient : `${noun}${recipient}: ${fillWithSamples(detail)}`;
 }

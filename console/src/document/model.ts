@@ -1,6 +1,7 @@
 /** A journey as the console shows it: stages with their actions and transitions. */
 import { type ActionKind, actionPaths, actionKindOf } from "./actions";
 import { actionLabel, dueLabel, periodLabel, reminderLabel, repeatLabel, humaniseId, triggerLabel } from "./labels";
+import { type TeamRecipient, teamRecipientOf } from "./members";
 import { findItem, valueToNode, nodeToValue } from "./nodes";
 import type { Branch, BranchItem, Node, Path, Span, Value } from "./nodes";
 import { actionResultName } from "./results";
@@ -55,6 +56,8 @@ export interface Action {
   timing?: string;
   /** How reports name a message: an email's template or subject, or else the action's `to`. */
   reportedAs: string;
+  /** Set if it goes to an account's members, or to a person's accounts. */
+  team?: TeamRecipient;
   /** The choices of a task. */
   outcomes: string[];
   /** The name of its result in conditions. */
@@ -257,6 +260,7 @@ function parseActions(stage: Value, stagePath: Path): Action[] {
     const timing = describeTiming(stage, path);
     const awaited = actionResultName(action);
     const text = (key: string) => textOf(valueAt(action, [kind, key]));
+    const team = (kind === "email" || kind === "signal") && teamRecipientOf(valueAt(action, [kind]));
     return [
       {
         path: [...stagePath, ...path],
@@ -264,6 +268,7 @@ function parseActions(stage: Value, stagePath: Path): Action[] {
         label: actionLabel(action),
         ...(timing && { timing }),
         ...(awaited && { awaited }),
+        ...(team && { team }),
         reportedAs: (kind === "email" && (text("template") || text("subject"))) || text("to"),
         outcomes: kind === "task" ? toStringList(valueAt(action, [kind, "outcomes"])) : [],
       },

@@ -14,6 +14,7 @@ function sampleForExpression(expression: string): string {
   const field = /^[A-Za-z_][\w.]*(?=\s*(?:\|(?!\|)|$))/.exec(expression)?.[0];
   if (field === undefined) return "…";
   if (/^customer\.(?:first_)?name$/.test(field)) return "Alex";
+  if (field === "account.name") return "Acme";
   // The builder's name for a signal's field starts with where it comes from.
   const name = field.slice(field.lastIndexOf(".") + 1).replace(/^(?:trigger_+|on_\w+?__)/, "");
   const fallback = /\|\s*default:\s*(["'])(.+?)\1/.exec(expression)?.[2];

@@ -20,6 +20,8 @@ export function journeyTitle({ name, title = "" }: { name: string; title?: strin
   if (form !== undefined) return `Sign-up form “${humaniseId(form)}”`;
   const template = templateOfJourney(name);
   if (template !== undefined) return `Transactional email “${humaniseId(template)}”`;
+  const sender = senderOfJourney(name);
+  if (sender !== undefined) return `Account email from “${humaniseId(sender)}”`;
   return title === "" || title === name ? humaniseId(name) : title;
 }
 
@@ -32,8 +34,14 @@ export const formOfJourney = (journey: string) => /^form\.(.+)/.exec(journey)?.[
 /** The template whose transactional emails a journey sends, if any. */
 export const templateOfJourney = (journey: string) => /^message\.(.+)/.exec(journey)?.[1];
 
+/** The account's journey whose emails a journey delivers to members, if any. */
+export const senderOfJourney = (journey: string) => /^members\.(.+)/.exec(journey)?.[1];
+
+/** The generated journey that delivers a journey's emails to members. */
+export const membersJourneyOf = (sender: string) => `members.${sender}`;
+
 export const isGeneratedJourney = (journey: string) =>
-  (broadcastOfJourney(journey) ?? formOfJourney(journey) ?? templateOfJourney(journey)) !== undefined;
+  [broadcastOfJourney, formOfJourney, templateOfJourney, senderOfJourney].some((of) => of(journey) !== undefined);
 
 /** `spring_sale-2027-03-01`, as the console names broadcasts, becomes "Spring sale, 2027-03-01". */
 export function broadcastTitle(name: string): string {

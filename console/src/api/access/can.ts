@@ -10,6 +10,7 @@ export const readsByPermission: Record<string, string> = {
   "signals.define": "Hooks.Get Integrations.GetChecklist",
   "executions.read":
     "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +
+    "Customers.ListAccounts Customers.ListMembers " +
     "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
     "Customers.GetConsentCounts Customers.ListMessages Customers.ListTags Executions.CountByWeek Goals.ListConversions Messages.List Messages.ListTemplates Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read":

@@ -1,4 +1,6 @@
 // Actions, described for timelines and dialogs.
+import { describeReportedTeam } from "../../document/members";
+import { MEMBER_EMAIL_SIGNAL } from "../../format/notices";
 import { humaniseId } from "../../format/states";
 import type { Action } from "../generated/sojourn/v1/types_pb";
 import { readJson } from "../core/values";
@@ -12,6 +14,8 @@ export interface ActionLabels {
   done: string;
   /** A person completes it, and the result says who, with their outcome and notes. */
   manual?: boolean;
+  /** It goes to members or accounts, and the result says to how many. */
+  isToTeam?: boolean;
 }
 
 /** The subject of an email, or the template that supplies it. */
@@ -23,9 +27,19 @@ export function subjectOf(body: Uint8Array): string {
   return typeof template === "string" ? ` “${humaniseId(template)}”` : "";
 }
 
+/** The server reports an email to members as the signal that carries it to each of them. */
+export const isMemberEmail = ({ kind, body }: Pick<Action, "kind" | "body">) =>
+  kind === "signal" && (readJson(body) as { type?: unknown } | null)?.type === MEMBER_EMAIL_SIGNAL;
+
 export function describeAction({ kind, to, body }: Pick<Action, "kind" | "to" | "body">): ActionLabels {
   const target = (word: string) => (to === "" ? "" : ` ${word} ${to}`);
   const labels = (name: string, verb: string, done: string) => ({ name, queued: `${verb} ${name}`, done });
+  const team = kind === "signal" && describeReportedTeam(to);
+  if (team) {
+    const noun = isMemberEmail({ kind, body }) ? "email" : "signal";
+    return { ...labels(`${noun} to ${team}`, "send", `${noun} sent`), isToTeam: true };
+  }
+
   switch (kind) {
     case "email":
       return labels(`email${subjectOf(body)}${target("to")}`, "send", "email sent");

@@ -285,3 +285,28 @@ test("a sent email stays in the timeline when the only loaded result belongs to 
     ]),
   ).toContain("Was sent the email “Spring sale”");
 });
+
+test("an email to members is named as one, although the server sends it as a signal", () => {
+  const action = { kind: "signal", to: "members: admin", body: encode({ type: "customer.member_email" }) };
+  const outcome = { outcome: { case: "done", value: "sent to 2 members" } } as const;
+  const [sent] = plainTimelineItems(
+    [
+      entry(0, signal("trial.started"), [{ number: 3n, what: { case: "action", value: action } }]),
+      entry(1, { case: "action", value: 3n }, [{ what: { case: "settled", value: { action: 3n, outcome } } }]),
+    ],
+    noJourney,
+  );
+  expect(sent).toMatchObject({
+    title: "Email to members with the role admin",
+    effects: [{ text: "sent to 2 members" }],
+  });
+});
+
+test("a signal's line says which accounts its customer belongs to or has left", () => {
+  const memberOf = [
+    { accountId: "acme", role: "admin" },
+    { accountId: "globex", left: true },
+  ];
+  const [item] = plainTimelineItems([entry(0, signal("team.changed", { memberOf }), [])], noJourney);
+  expect(item?.note).toBe("Member of the account acme, as admin. Left the account globex");
+});

@@ -181,12 +181,13 @@ function describeEvent(
       return toPhrase(`waiting: ${what.value.error} (next attempt ${formatTimePhrase(what.value.next)})`, "warn");
     case "settled": {
       const outcome = what.value.outcome?.outcome;
-      const { name, done, manual } = actionOf(what.value.action);
+      const { name, done, manual, isToTeam } = actionOf(what.value.action);
       const times = what.value.attempt > 1 ? ` on attempt ${what.value.attempt}` : "";
       if (outcome?.case === "failed")
         return toPhrase(`${name} failed after ${pluralise(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
       if (outcome?.case === "skipped")
         return toPhrase(`${name} skipped: ${outcome.value}`, isImportSkip(event) ? "quiet" : "warn");
+      if (isToTeam && outcome?.value) return toPhrase(outcome.value);
       if (manual && outcome?.value) return toPhrase(`${done} by ${outcome.value}`);
       return toPhrase(`${done}${times}`, "quiet");
     }
@@ -355,6 +356,15 @@ function editedAttributes({ cause }: TimelineEntry): string | undefined {
     : undefined;
 }
 
+/** What a signal says about its customer's accounts. It may only repeat a membership, so this does not say "joined". */
+function statedMemberships({ cause }: TimelineEntry): string | undefined {
+  const entries = cause?.cause.case === "signal" ? cause.cause.value.memberOf : [];
+  const phrases = entries.map(({ accountId, role, left }) =>
+    left ? `Left the account ${accountId}` : `Member of the account ${accountId}${role && `, as ${role}`}`,
+  );
+  return phrases.join(". ") || undefined;
+}
+
 /** The delay, in microseconds, beyond which an item also shows when it was processed, as after an import. */
 const NOTABLE_DELAY_MICROS = 60_000_000n;
 
@@ -395,7 +405,7 @@ export function timelineItems(
         },
       ),
     );
-    const note = editedAttributes(entry);
+    const note = editedAttributes(entry) ?? statedMemberships(entry);
     const arrival = arrivals.get(entry);
     const routine = note === undefined && arrival === undefined && effects.every((effect) => effect.tone === "quiet");
     const item: TimelineItem = {

@@ -1,5 +1,6 @@
 /** What the cards say. The journey's labels must already be sentences, from `titledJourney`. */
 import { type Action, type EntryRule, type Journey, type Stage, type Transition, humaniseId } from "../model";
+import { describeTeamRecipient, isToMembers } from "../members";
 import type { Path, Value } from "../nodes";
 import { NEUTRAL_OUTCOME } from "../outcomes";
 import { fillWithSamples } from "../samples";
@@ -101,7 +102,7 @@ function describeEmail(email: Value | undefined, subjectOf: SubjectLookup): Omit
   const text = (key: string) => textOf(valueAt(email, [key]));
   const to = text("to");
   const recipient = to === "owner" ? "the owner" : to.includes("{{") ? "someone else" : to || "a colleague";
-  const kind = isToCustomer(email) ? "Email" : `Email to ${recipient}`;
+  const kind = isToCustomer(email) ? "Email" : `Email to ${describeTeamRecipient(email) ?? recipient}`;
 
   const template = text("template");
   if (text("subject") === "" && template.includes("{")) return { kind, title: "Chosen for each customer" };
@@ -153,7 +154,7 @@ function guardsLastEmail({ stage, ways }: ChoiceStep, { root }: Wording): boolea
   const ends = next && valueAt(root, [...next, "end"]) !== undefined && !valueAt(root, [...next, "enter"]);
   const canBeWithdrawn = ({ kind, path }: Action) => {
     const email = valueAt(root, [...path, kind]);
-    return kind === "email" && isToCustomer(email) && valueAt(email, ["required"]) !== true;
+    return kind === "email" && (isToCustomer(email) || isToMembers(email)) && valueAt(email, ["required"]) !== true;
   };
   return Boolean(ends) && transitionActions(stage, only).length === 0 && entryActions(stage).some(canBeWithdrawn);
 }

@@ -187,6 +187,7 @@ export function checkJourney(root: Value): ValidationFinding[] {
         findings.push({ path: keyPath("attributes"), message: "Enter an attribute.", warning: false, blank: true });
       else require([...keyPath("attributes"), name], "Enter a value, or the attribute is cleared.", true);
     }
+    if (kind === "email" || kind === "signal") ifPresent([...keyPath("to"), "members"], "Enter a role.");
     // The server only warns about these, except for a webhook.
     for (const [name, message] of Object.entries(requiredFieldsByAction[kind] ?? {}))
       if (!(kind === "task" && name === "to" && hasValueAt(["owner"])))

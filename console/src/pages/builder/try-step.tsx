@@ -13,11 +13,13 @@ import {
 } from "../../document";
 import { actionKey, actionKinds, isActionKind } from "../../document/actions";
 import { spellOutDuration } from "../../document/duration";
+import { describeReportedTeam } from "../../document/members";
 import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../components";
 import { actionIcons } from "../../components/drawing";
 import { formatDateTime, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
 import { findStage, stageTitle } from "../../api/journeys/journey";
+import { isMemberEmail } from "../../api/executions/actions";
 import { describeEffect, timelineItems } from "../../api/executions/timeline";
 import { CommittingInput, DurationInput } from "./forms/input";
 import { PairRows, parseValue, formatValue } from "./forms/pairs";
@@ -76,7 +78,8 @@ function actionResults(
   skipReason: string | undefined,
 ): ResultLine[] {
   if (!action || !isActionKind(action.kind)) return [];
-  const { kind, to } = action;
+  const kind = isMemberEmail(action) ? "email" : action.kind;
+  const to = describeReportedTeam(action.to) ?? action.to;
   const body = readJson(action.body) as Value | undefined;
   const field = (key: string) => textOf(valueAt(body, [key]));
   const tags = toStringList(valueAt(body, ["tags"])).join(", ");

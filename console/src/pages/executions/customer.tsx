@@ -1,5 +1,5 @@
 // A customer's page, covering all journeys and applications.
-import { useCallback, useMemo, useState } from "react";
+import { Suspense, lazy, useCallback, useMemo, useState } from "react";
 import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../routing";
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
 import { pluralise } from "../../format/numbers";
@@ -7,6 +7,7 @@ import { shellQuote } from "../../format/shell";
 import {
   broadcastOfJourney,
   formOfJourney,
+  senderOfJourney,
   templateOfJourney,
   isGeneratedJourney,
   journeyTitle,
@@ -37,6 +38,9 @@ import { PersonalData } from "./privacy";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
 
+const AccountsPanel = lazy(() => import("./accounts"));
+const MembersPanel = lazy(() => import("./members"));
+
 /** The most executions that are shown in full. */
 const MAX_EXPANDED_EXECUTIONS = 3;
 
@@ -51,7 +55,7 @@ const sortExecutions = (runs: readonly CustomerRun[]) =>
 function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
   if (endedAt === undefined) return "In progress";
   if (formOfJourney(journey) !== undefined) return "Submitted";
-  if (templateOfJourney(journey) !== undefined) return "Requested";
+  if ((templateOfJourney(journey) ?? senderOfJourney(journey)) !== undefined) return "Requested";
   // A broadcast's record ends as "sent" even if its email is then skipped.
   return broadcastOfJourney(journey) === undefined
     ? humaniseId(outcome || toStatusKeyword(status))
@@ -131,6 +135,11 @@ function CustomerDetails({
               <MutedText>Not in a journey.</MutedText>
             </Panel>
           )}
+          <Suspense>
+            {known.memberCount > 0 && (
+              <MembersPanel workspace={workspace} account={key} memberCount={known.memberCount} />
+            )}
+          </Suspense>
           <MessagesPanel workspace={workspace} customer={key} />
           <TimelineView
             customer={{ name: key.name, value: key.value }}
@@ -149,6 +158,7 @@ function CustomerDetails({
           />
         </div>
         <div className={style.cards}>
+          <Suspense>{known.memberOf.length > 0 && <AccountsPanel workspace={workspace} customer={key} />}</Suspense>
           <CustomerConsent workspace={workspace} customer={key} record={known} />
           <CustomerTracking workspace={workspace} customer={key} record={known} />
           <TopicsPanel workspace={workspace} customer={key} record={known} />

@@ -116,10 +116,15 @@ export async function connectWooCommerce({ user }: Owner) {
   };
 }
 
-export async function connectStripe(owner: Owner) {
+/** `accountIdKey` is the key of a customer's metadata that makes it a team's account. */
+export async function connectStripe(owner: Owner, { accountIdKey = "" } = {}) {
   const { user } = owner;
   const secret = "whsec_Jx4Vq8mRz2LkT7nYb0cWd5Hs";
-  await connect(user, "Stripe");
+  await connect(user, "Stripe", async (dialog) => {
+    if (accountIdKey === "") return;
+    await user.click(dialog.getByText("Advanced"));
+    await enter(user, field(dialog, "Account ID key"), accountIdKey);
+  });
   const url = await copy(user, "the webhook URL");
 
   // Stripe shows the signing secret only once it has the URL.
@@ -134,8 +139,10 @@ export async function connectStripe(owner: Owner) {
   };
 }
 
-export async function connectSegment({ user }: Owner) {
-  await connect(user, "Segment");
+export async function connectSegment({ user }: Owner, { hasAccounts = false } = {}) {
+  await connect(user, "Segment", async (dialog) => {
+    if (hasAccounts) await user.click(dialog.getByLabel("Users belong to team accounts"));
+  });
   await expectPlainWords(user);
   const host = await copy(user, "the host");
   const writeKey = await copy(user, "the write key");

@@ -60,6 +60,12 @@ export function customerEvent(type: "created" | "updated", of: string, email: st
   return event(`customer.${type}`, time, customer, previous);
 }
 
+/** Creates a customer that is a team. Its metadata names the account. */
+export function teamCreatedEvent(of: string, email: string, metadata: object, time: number) {
+  const created = customerEvent("created", of, email, time);
+  return { ...created, data: { object: { ...created.data.object, metadata } } };
+}
+
 export function subscriptionEvent(
   type: "created" | "updated" | "deleted",
   { of, trialEnd, hasCard }: Subscription,

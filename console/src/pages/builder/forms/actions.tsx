@@ -18,6 +18,7 @@ import {
   newCustomerChange,
 } from "../../../document/customer-changes";
 import { actionLabel } from "../../../document/labels";
+import { teamRecipientOf } from "../../../document/members";
 import { actionResultNames, freeResultName } from "../../../document/results";
 import { fillWithSamples } from "../../../document/samples";
 import { SEND_SMS_OPERATION } from "../../../document/sms";
@@ -48,6 +49,7 @@ import {
 import style from "./forms.module.css";
 import { CommittingInput, Select } from "./input";
 import { SectionItem, ListSection } from "./list";
+import { SignalRecipientFields } from "./members";
 import { CancelOnLeavingField } from "./moved-on";
 import { OperationFields, operationTitle, useOperations } from "./operation";
 import { KeyValueFields } from "./pairs";
@@ -343,6 +345,36 @@ const TagActionFields = ({ path, kind }: ActionBodyProps & { kind: ActionKind })
   </>
 );
 
+function SignalFields({ path }: ActionBodyProps) {
+  const [body] = useValue(path);
+  const isToTeam = teamRecipientOf(body) !== undefined;
+  return (
+    <>
+      <TextValueField
+        code
+        path={[...path, "type"]}
+        label="Signal"
+        validate={(type) => (type.includes("{{") ? undefined : validateSignalType(type))}
+      />
+      <SignalRecipientFields path={path} />
+      <KeyValueFields path={[...path, "data"]} label="Properties" noun="property" />
+      <KeyValueFields path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
+      <AdvancedFields path={path} keys={isToTeam ? ["await"] : ["to", "await"]}>
+        {!isToTeam && (
+          <TextValueField
+            code
+            path={[...path, "to"]}
+            label="Send to"
+            placeholder="The same customer"
+            hint="For another customer: email={{ vars.agent }}"
+          />
+        )}
+        <ResultFields path={path} kind="signal" />
+      </AdvancedFields>
+    </>
+  );
+}
+
 const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
   email: EmailFields,
   add_tags: ({ path }) => <TagActionFields path={path} kind="add_tags" />,
@@ -369,28 +401,7 @@ const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode
     </>
   ),
   webhook: WebhookFields,
-  signal: ({ path }) => (
-    <>
-      <TextValueField
-        code
-        path={[...path, "type"]}
-        label="Signal"
-        validate={(type) => (type.includes("{{") ? undefined : validateSignalType(type))}
-      />
-      <KeyValueFields path={[...path, "data"]} label="Properties" noun="property" />
-      <KeyValueFields path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
-      <AdvancedFields path={path} keys={["to", "await"]}>
-        <TextValueField
-          code
-          path={[...path, "to"]}
-          label="Send to"
-          placeholder="The same customer"
-          hint="For another customer: email={{ vars.agent }}"
-        />
-        <ResultFields path={path} kind="signal" />
-      </AdvancedFields>
-    </>
-  ),
+  signal: SignalFields,
   call: ({ path }) => (
     <>
       <TextValueField code path={[...path, "to"]} label="Worker name" />

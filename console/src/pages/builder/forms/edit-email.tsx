@@ -5,6 +5,7 @@ import { findField } from "../../../components/field-picker";
 import { type Path, applyChanges, textOf, valueAt } from "../../../document";
 import { allActionPaths } from "../../../document/actions";
 import { firstUnusedId, slugify } from "../../../document/ids";
+import { isToMembers } from "../../../document/members";
 import { TemplateDialog } from "../../../email";
 import { draftSending } from "../../../email/sending-journey";
 import { useRoute } from "../../../routing";
@@ -13,7 +14,7 @@ import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-
 import { readOwnVariables } from "../variable-signals";
 import { useForm } from "./context";
 import { withoutFooter } from "./email-fields";
-import { useSignalFields } from "./use-fields";
+import { accountFields, useSignalFields } from "./use-fields";
 
 /** Returns a function that gives the journey's emails their fields, from their templates as they are saved now. */
 export function usePassFields() {
@@ -61,6 +62,7 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
   const variables = readOwnVariables(value)
     .map(({ name }) => ({ expression: `vars.${name}` }))
     .filter(({ expression }) => !findField(signalFields, expression));
+  const ofAccount = isToMembers(valueAt(value, path)) ? accountFields(known.fields) : [];
   const passFieldsOf = (name: string, text: string) => {
     const otherLanguages = signalData.templates.get(name)?.slice(1) ?? [];
     const templates = new Map(signalData.templates).set(name, [text, ...otherLanguages]);
@@ -101,7 +103,11 @@ export function EditEmailButton({ path, choose, writePlainText }: EditEmailButto
           isUnnamed={template === ""}
           plainMessage={{ subject: textAtKey("subject"), text: withoutFooter(textAtKey("text")) }}
           journey={(text) => draftWithTemplate(openName, text)}
-          fields={[...signalFields, { name: "Variables of this journey", fields: variables }]}
+          fields={[
+            ...signalFields,
+            { name: "Account", fields: ofAccount.map((expression) => ({ expression })) },
+            { name: "Variables of this journey", fields: variables },
+          ]}
           onSaved={onSaved}
           close={() => setOpenName(undefined)}
         />

@@ -1,6 +1,7 @@
 // The parts of the email form that decide who gets a message and whether it ends with an unsubscribe link.
 import { useState } from "react";
-import { type Path, textOf, valueAt } from "../../../document";
+import { type Path, type Value, textOf, valueAt } from "../../../document";
+import { isTeamRecipient, teamRecipientOf, teamRecipients } from "../../../document/members";
 import { Checkbox } from "../../../components";
 import { useCan } from "../../../routing/access";
 import { setOrRemove, combineEdits } from "../edits";
@@ -8,6 +9,7 @@ import { useForm, useValue } from "./context";
 import { CheckboxField, Field, PersonalisedText, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
+import { RolesField, useTeamOptions } from "./members";
 
 const CUSTOMER_ADDRESS = "{{ customer.email }}";
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
@@ -18,27 +20,40 @@ export const withoutFooter = (text: string) =>
 const withFooter = (text: string) =>
   text === "" || text.includes(UNSUBSCRIBE_LINK) ? text : text + UNSUBSCRIBE_FOOTER;
 
+const MEMBERS_HINT = "Use this in an account’s journey. Each member’s own consent, language and quiet hours apply.";
+
 const recipientHints = {
   customer: undefined,
+  roles: MEMBERS_HINT,
+  members: MEMBERS_HINT,
   colleague: "Sent even if the customer has unsubscribed, without tracking or an unsubscribe link.",
   owner: "Sent to the journey's owner, even if the customer has unsubscribed.",
   "": "Choose whose address this is, so that an unsubscribe applies to the right person.",
 };
 
 /** Classifies an email's recipient. Empty if `internal` is unset and the address does not show whose it is. */
-function classifyRecipient(to: string, internal: unknown): keyof typeof recipientHints {
+function classifyRecipient(body: Value | undefined): keyof typeof recipientHints {
+  const team = teamRecipientOf(body);
+  if (team === "roles" || team === "members") return team;
+
+  const to = textOf(valueAt(body, ["to"]));
+  const internal = valueAt(body, ["internal"]);
   if (to === "owner" && internal !== false) return "owner";
   if (typeof internal === "boolean") return internal ? "colleague" : "customer";
   if (/(?:^|<)\{\{\s*customer\.email\s*\}\}>?$/.test(to)) return "customer";
   return to === "" || to.includes("{{") ? "" : "colleague";
 }
 
+const hasAddress = (recipient: string) => recipient !== "owner" && !isTeamRecipient(recipient);
+
 function useEmailAction(path: Path) {
   const [body] = useValue(path);
-  const to = textOf(valueAt(body, ["to"]));
+  const recipient = classifyRecipient(body);
   return {
-    to,
-    recipient: classifyRecipient(to, valueAt(body, ["internal"])),
+    to: textOf(valueAt(body, ["to"])),
+    recipient,
+    /** It goes to the customer or to their members, who can unsubscribe. */
+    isToCustomers: recipient === "customer" || isTeamRecipient(recipient),
     required: valueAt(body, ["required"]) === true,
     text: textOf(valueAt(body, ["text"])),
   };
@@ -47,7 +62,7 @@ function useEmailAction(path: Path) {
 /** What the form keeps out of the way. Typing never moves or hides a field. */
 export function useFoldedEmailFields(path: Path) {
   const [body] = useValue(path);
-  const { to, recipient } = useEmailAction(path);
+  const { to, recipient, isToCustomers } = useEmailAction(path);
   const hasKey = (key: string) => valueAt(body, [key]) !== undefined;
   const mayDesign = useCan("journeys.publish");
   const [hadUsualAddress] = useState(to === CUSTOMER_ADDRESS);
@@ -55,8 +70,8 @@ export function useFoldedEmailFields(path: Path) {
   if (!isPlain && ["subject", "text", "html"].some(hasKey)) setPlain(true);
 
   return {
-    foldsAddress: hadUsualAddress && recipient !== "owner" && valueAt(body, ["internal"]) !== true,
-    foldsPlainText: mayDesign && recipient === "customer" && !isPlain && !hasKey("template"),
+    foldsAddress: hadUsualAddress && hasAddress(recipient) && valueAt(body, ["internal"]) !== true,
+    foldsPlainText: mayDesign && isToCustomers && !isPlain && !hasKey("template"),
     showPlainText: () => setPlain(true),
   };
 }
@@ -64,19 +79,24 @@ export function useFoldedEmailFields(path: Path) {
 export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddress: boolean }) {
   const { act } = useForm();
   const { to, recipient, required, text } = useEmailAction(path);
-  const set = (key: string, value: string | boolean | undefined) => setOrRemove([...path, key], value);
+  const set = (key: string, value: Value | undefined) => setOrRemove([...path, key], value);
   const hasOwner = useValue(["owner"])[0] !== undefined || recipient === "owner";
-  const choose = (next: string) => {
-    const isColleague = next !== "customer";
+  const memberOptions = useTeamOptions("roles", "members");
+  const addressTo = (next: string) => {
+    if (next === "owner") return [set("to", "owner"), set("internal", undefined)];
+    // An email to members cannot have copies.
+    if (isTeamRecipient(next))
+      return [set("to", teamRecipients[next]), ...["internal", "cc", "bcc"].map((key) => set(key, undefined))];
+
+    const isColleague = next === "colleague";
     // Keep the address if the user is only classifying a recipient of unknown kind.
-    const edits =
-      next === "owner"
-        ? [set("to", "owner"), set("internal", undefined)]
-        : recipient === "" && to !== ""
-          ? [set("internal", isColleague)]
-          : [set("to", isColleague ? "" : CUSTOMER_ADDRESS), set("internal", isColleague || undefined)];
+    if (recipient === "" && to !== "") return [set("internal", isColleague)];
+    return [set("to", isColleague ? "" : CUSTOMER_ADDRESS), set("internal", isColleague || undefined)];
+  };
+  const choose = (next: string) => {
+    const isColleague = next === "owner" || next === "colleague";
     const message = isColleague ? withoutFooter(text) : required ? text : withFooter(text);
-    act(combineEdits(...edits, ...(message === text ? [] : [set("text", message)])));
+    act(combineEdits(...addressTo(next), ...(message === text ? [] : [set("text", message)])));
   };
   return (
     <>
@@ -87,6 +107,7 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
             value={recipient}
             options={[
               ["customer", "The customer"],
+              ...memberOptions,
               ...(hasOwner ? [["owner", "The owner"] as const] : []),
               ["colleague", "A colleague"],
             ]}
@@ -94,7 +115,8 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
           />
         )}
       </Field>
-      {recipient !== "owner" && !foldsAddress && (
+      {recipient === "roles" && <RolesField path={path} />}
+      {hasAddress(recipient) && !foldsAddress && (
         <TextValueField
           path={[...path, "to"]}
           label="To"
@@ -108,10 +130,10 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
 /** Unsubscribing does not stop a transactional message, so an email's plain text loses its footer. */
 export function TransactionalField({ path }: { path: Path }) {
   const { act } = useForm();
-  const { recipient, text } = useEmailAction(path);
+  const { isToCustomers, text } = useEmailAction(path);
   const toggle = (isRequired: boolean) => {
     const message = isRequired ? withoutFooter(text) : withFooter(text);
-    const changesText = path.at(-1) === "email" && recipient === "customer" && message !== text;
+    const changesText = path.at(-1) === "email" && isToCustomers && message !== text;
     const textEdits = changesText ? [setOrRemove([...path, "text"], message)] : [];
     act(combineEdits(setOrRemove([...path, "required"], isRequired || undefined), ...textEdits));
   };

@@ -2,7 +2,8 @@
 import { Suspense, lazy } from "react";
 import type { Path } from "../../../document";
 import { EMAIL_EXTRAS_FEATURE_LEVEL } from "../../../document/feature-levels";
-import { useForm } from "./context";
+import { isToMembers } from "../../../document/members";
+import { useForm, useValue } from "./context";
 import { CheckboxField, ChipsField } from "./fields";
 
 const EmailExtras = lazy(() => import("./email-extras"));
@@ -22,17 +23,23 @@ export function AttachmentAndInvitationFields({ path }: { path: Path }) {
 const validateAddress = (text: string) => (/@|\{\{/.test(text) ? undefined : "Enter an email address.");
 
 export function CopyAndTrackingFields({ path }: { path: Path }) {
+  const [body] = useValue(path);
+  const allowsCopies = !isToMembers(body);
   if (!useHasExtras()) return null;
   return (
     <>
-      <ChipsField one path={[...path, "cc"]} label="Cc" validate={validateAddress} />
-      <ChipsField
-        one
-        path={[...path, "bcc"]}
-        label="Bcc"
-        validate={validateAddress}
-        hint="Only transactional and staff emails can have copies. An email with copies is never tracked."
-      />
+      {allowsCopies && (
+        <>
+          <ChipsField one path={[...path, "cc"]} label="Cc" validate={validateAddress} />
+          <ChipsField
+            one
+            path={[...path, "bcc"]}
+            label="Bcc"
+            validate={validateAddress}
+            hint="Only transactional and staff emails can have copies. An email with copies is never tracked."
+          />
+        </>
+      )}
       <CheckboxField
         fallback
         path={[...path, "track"]}

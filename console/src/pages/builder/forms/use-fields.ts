@@ -3,6 +3,7 @@ import { type Path, type Value, stepSignalTypes, valueAt } from "../../../docume
 import { useMemo } from "react";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
 import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
+import { isToMembers } from "../../../document/members";
 import { useRoute } from "../../../routing";
 import { type SignalFieldGroup, listOfferedFields, signalFieldGroups } from "../signal-data/offers";
 import { useForm } from "./context";
@@ -22,11 +23,29 @@ export function enclosingSignalTypes(root: Value, path: Path): string[] {
   return [];
 }
 
+/** An account is a customer, so it can have any attribute but the ones that identify a person. */
+export const accountFields = (fields: readonly string[]) =>
+  fields
+    .filter((field) => /^customer\.(?!(?:id|email|phone)$)/.test(field))
+    .map((field) => field.replace("customer", "account"));
+
+/** In an email to members, the content is written for each member, and every other key once for the account. */
+export function useAvailableFields(path: Path): string[] {
+  const { value } = useForm();
+  const fields = useExecutionFields(path);
+  const email = path.slice(0, path.indexOf("email") + 1);
+  if (!isToMembers(valueAt(value, email))) return fields;
+
+  const isContent = ["subject", "text", "html"].includes(String(path[email.length]));
+  const unreadable = isContent ? /^signal\b/ : /^customer\b/;
+  return [...fields.filter((field) => !unreadable.test(field)), ...accountFields(fields)];
+}
+
 /**
  * The fields available at a path. Timers have no signal fields, but repeats and reminders have a round number. Under a
  * trigger, only the properties of its own signals are offered.
  */
-export function useAvailableFields(path: Path): string[] {
+function useExecutionFields(path: Path): string[] {
   const { known, value } = useForm();
   const inStage = path[0] === "stages" ? path[2] : path[0];
   const hasRound = (inStage === "repeat" || inStage === "remind") && (path.includes("do") || path.at(-1) === "when");
