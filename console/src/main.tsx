@@ -3,6 +3,7 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./frame/app";
+import { installPagePreloading } from "./frame/pages";
 import { installHistoryGuard } from "./routing";
 import { applyAppearance } from "./styles/theme";
 import { installTrustedTypes } from "./trusted";
@@ -10,6 +11,7 @@ import { queryClient } from "./api";
 
 installTrustedTypes();
 installHistoryGuard();
+installPagePreloading();
 applyAppearance();
 const root = document.getElementById("root");
 if (root) {

@@ -9,8 +9,8 @@ import { AccountMenu } from "./account-menu";
 import { ExposureBanner } from "./exposure";
 import style from "./frame.module.css";
 import { Navigation } from "./navigation";
-import { prefetchPages, pageComponents } from "./pages";
 import { NoAccessPage } from "./permissions";
+import { RoutedPage } from "./routed-page";
 import { SearchBox } from "./search";
 import { PauseBanners, PauseButton } from "./sending";
 import { SaveView } from "./views";
@@ -75,7 +75,6 @@ export function AppFrame() {
   const main = useRef<HTMLElement>(null);
   const path = formatRoute({ ...place, rest: undefined }).split("#")[0];
   const before = useRef(path);
-  useEffect(prefetchPages, []);
   useEffect(() => {
     // Keyboard and screen reader users start each new page at its top.
     if (before.current !== path) {
@@ -90,9 +89,7 @@ export function AppFrame() {
     window.addEventListener("keydown", close);
     return () => window.removeEventListener("keydown", close);
   }, [open]);
-  const Shown = useCan(requiredPermission(place))
-    ? (pageComponents[place.page] ?? pageComponents.nowhere)
-    : NoAccessPage;
+  const Shown = useCan(requiredPermission(place)) ? RoutedPage : NoAccessPage;
   return (
     <div className={style.frame}>
       <a
@@ -134,7 +131,7 @@ export function AppFrame() {
           <PageErrorBoundary key={path}>
             <Suspense fallback={<LoadingSkeleton />}>
               <WorkspaceStatus>
-                <Shown place={place} />
+                <Shown key={place.page} place={place} />
               </WorkspaceStatus>
             </Suspense>
           </PageErrorBoundary>

@@ -1,11 +1,12 @@
-// Maps routes to page components, which are loaded on demand.
-import { type ComponentType, createElement, lazy, useState } from "react";
-import type { Route, WorkspaceRoute } from "../routing";
+// Maps routes to page components, which are downloaded on demand.
+import type { ComponentType } from "react";
+import { parseRoute, type Route, type WorkspaceRoute } from "../routing";
 
-type PageComponent<P extends Route["page"]> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
-export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
+type PageName = Route["page"];
+type PageComponent<P extends PageName> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
+type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 
-const pageLoaders = {
+const pageLoaders: { [P in PageName]: () => Promise<{ default: PageComponent<P> }> } = {
   home: () => import("../pages/home/home"),
   alerts: () => import("../pages/alerts/alerts"),
   paths: () => import("../pages/paths/paths"),
@@ -22,18 +23,18 @@ const pageLoaders = {
   export: () => import("../pages/export/export"),
   customer: () => import("../pages/executions/customer"),
   customers: () => import("../pages/customers/customers"),
-  orderImport: () => import("../pages/log-import/order-import"),
-  logImport: () => import("../pages/log-import/log-import"),
-  customerImport: () => import("../pages/lists/import"),
+  "order-import": () => import("../pages/log-import/order-import"),
+  "log-import": () => import("../pages/log-import/log-import"),
+  "customer-import": () => import("../pages/lists/import"),
   enrol: () => import("../pages/lists/enrol"),
   audiences: () => import("../pages/audiences/audiences"),
   audience: () => import("../pages/audiences/audience"),
-  audienceEditor: () => import("../pages/audiences/editor"),
+  "audience-editor": () => import("../pages/audiences/editor"),
   broadcasts: () => import("../pages/broadcasts/broadcasts"),
-  newBroadcast: () => import("../pages/broadcasts/new-broadcast"),
+  "new-broadcast": () => import("../pages/broadcasts/new-broadcast"),
   catalogue: () => import("../pages/signals/catalogue"),
   feed: () => import("../pages/signals/feed"),
-  newJourney: () => import("../pages/builder/ready/page"),
+  "new-journey": () => import("../pages/builder/ready/page"),
   builder: () => import("../pages/builder/builder"),
   templates: () => import("../pages/templates/list"),
   template: () => import("../pages/templates/template"),
@@ -50,73 +51,30 @@ const pageLoaders = {
   nowhere: () => import("../pages/nowhere/nowhere"),
 };
 
-const prefetchers: (() => Promise<void>)[] = [];
+/** The pages whose code has arrived. */
+export const loadedPages = new Map<PageName, AnyPage>();
 
-/**
- * Wraps a lazily loaded page. A prefetched page bypasses `React.lazy`, which would still suspend and could delay it by
- * 300 ms.
- */
-function lazyPage<P extends Route["page"]>(loads: () => Promise<{ default: PageComponent<P> }>): AnyPage {
+export async function loadPage(name: PageName) {
   // The cast is safe, because a page only ever receives its own kind of route.
-  const late = lazy(loads) as unknown as AnyPage;
-  let ready: AnyPage | undefined;
-  prefetchers.push(async () => {
-    ready = (await loads()).default as unknown as AnyPage;
-  });
-  return function Page({ place }) {
-    // Choose once per mount, because switching components would reset the page's state.
-    const [shown] = useState(() => ready ?? late);
-    return createElement(shown, { place });
-  };
+  loadedPages.set(name, (await pageLoaders[name]()).default as AnyPage);
 }
 
-export const pageComponents: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
-  home: lazyPage<"home">(pageLoaders.home),
-  alerts: lazyPage<"alerts">(pageLoaders.alerts),
-  paths: lazyPage<"paths">(pageLoaders.paths),
-  definitions: lazyPage<"definitions">(pageLoaders.definitions),
-  definition: lazyPage<"definition">(pageLoaders.definition),
-  analytics: lazyPage<"analytics">(pageLoaders.analytics),
-  dashboard: lazyPage<"dashboard">(pageLoaders.dashboard),
-  journeys: lazyPage<"journeys">(pageLoaders.journeys),
-  journey: lazyPage<"journey">(pageLoaders.journey),
-  executions: lazyPage<"executions">(pageLoaders.executions),
-  execution: lazyPage<"execution">(pageLoaders.execution),
-  batches: lazyPage<"batches">(pageLoaders.batches),
-  records: lazyPage<"records">(pageLoaders.records),
-  export: lazyPage<"export">(pageLoaders.export),
-  customer: lazyPage<"customer">(pageLoaders.customer),
-  customers: lazyPage<"customers">(pageLoaders.customers),
-  "order-import": lazyPage<"order-import">(pageLoaders.orderImport),
-  "log-import": lazyPage<"log-import">(pageLoaders.logImport),
-  "customer-import": lazyPage<"customer-import">(pageLoaders.customerImport),
-  enrol: lazyPage<"enrol">(pageLoaders.enrol),
-  audiences: lazyPage<"audiences">(pageLoaders.audiences),
-  audience: lazyPage<"audience">(pageLoaders.audience),
-  "audience-editor": lazyPage<"audience-editor">(pageLoaders.audienceEditor),
-  broadcasts: lazyPage<"broadcasts">(pageLoaders.broadcasts),
-  "new-broadcast": lazyPage<"new-broadcast">(pageLoaders.newBroadcast),
-  catalogue: lazyPage<"catalogue">(pageLoaders.catalogue),
-  feed: lazyPage<"feed">(pageLoaders.feed),
-  "new-journey": lazyPage<"new-journey">(pageLoaders.newJourney),
-  builder: lazyPage<"builder">(pageLoaders.builder),
-  templates: lazyPage<"templates">(pageLoaders.templates),
-  template: lazyPage<"template">(pageLoaders.template),
-  inbox: lazyPage<"inbox">(pageLoaders.inbox),
-  suppressions: lazyPage<"suppressions">(pageLoaders.suppressions),
-  transactional: lazyPage<"transactional">(pageLoaders.transactional),
-  tasks: lazyPage<"tasks">(pageLoaders.tasks),
-  signals: lazyPage<"signals">(pageLoaders.signals),
-  integrations: lazyPage<"integrations">(pageLoaders.integrations),
-  hooks: lazyPage<"hooks">(pageLoaders.hooks),
-  forms: lazyPage<"forms">(pageLoaders.forms),
-  cluster: lazyPage<"cluster">(pageLoaders.cluster),
-  settings: lazyPage<"settings">(pageLoaders.settings),
-  nowhere: lazyPage<"nowhere">(pageLoaders.nowhere),
-};
+function preloadPageAt({ pathname, hash }: Location | HTMLAnchorElement) {
+  // A failure is reported if the user opens the page.
+  loadPage(parseRoute(pathname, hash).page).catch(() => undefined);
+}
 
-/** Prefetches the other pages while the browser is idle, so that they open immediately. */
-export function prefetchPages() {
-  const idle = globalThis.requestIdleCallback ?? ((work: () => void) => setTimeout(work, 500));
-  for (const fetch of prefetchers) idle(() => void fetch().catch(() => undefined));
+/**
+ * Downloads the first page while the session is being checked, and any other once a link to it is pointed at or focused.
+ * Downloading them all in advance would occupy the browser's connections for seconds, and delay the first page's calls.
+ */
+export function installPagePreloading() {
+  preloadPageAt(location);
+
+  const preloadTarget = ({ target }: Event) => {
+    const link = target instanceof Element && target.closest("a[href]");
+    if (link instanceof HTMLAnchorElement && link.origin === location.origin) preloadPageAt(link);
+  };
+  document.addEventListener("pointerover", preloadTarget);
+  document.addEventListener("focusin", preloadTarget);
 }
