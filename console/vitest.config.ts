@@ -33,6 +33,15 @@ export default defineConfig({
       { extends: true, test: { name: "frames", include: ["test/tools/frames.ts"], environment: "node" } },
       {
         extends: true,
+        test: {
+          name: "benchmarks",
+          include: ["test/benchmarks/{shop,first-visit}.ts"],
+          environment: "node",
+          testTimeout: 0,
+        },
+      },
+      {
+        extends: true,
         test: { name: "pictures", include: ["test/tools/pictures.ts"], environment: "node", hookTimeout: 120_000 },
       },
       {

@@ -52,6 +52,7 @@ export interface Sojourn {
   /** The console's URL. */
   page: string;
   api: Api;
+  pid: number | undefined;
   /** The processes of `--nodes N`, in order. */
   nodes: number[];
   stop: () => Promise<void>;
@@ -149,6 +150,7 @@ async function start(
   return {
     ...addresses,
     api: apiOf(addresses.url),
+    pid: child.pid,
     nodes: [...printed.matchAll(/, process (\d+)/g)].map((match) => Number(match[1])),
     stop: async () => {
       child.kill("SIGINT");
