@@ -1,5 +1,6 @@
 //! Customer records, identifiers, merges and audiences.
 
+mod account_lists;
 mod attributes;
 mod audience_entries;
 mod audiences;

@@ -33,6 +33,7 @@ mod linking;
 mod liquid;
 mod local_waits;
 mod membership;
+mod memberships_of_accounts;
 mod message_counts;
 mod messages;
 mod migrating;
