@@ -85,7 +85,7 @@ pub async fn read_customer(
 
 /// Sends a step to the customer that a key leads to, and repeats it until it gets an answer. A step
 /// that causes a decision is repeated too, because only the repetition tells the result.
-async fn ask_customer(
+pub(crate) async fn ask_customer(
     records: &dyn Records,
     workspace: &str,
     key: Identifier,

@@ -19,6 +19,7 @@ pub mod endpoint_limiter;
 pub mod endpoints;
 mod erased;
 pub mod gate;
+pub(crate) mod group;
 mod http_clients;
 mod log;
 mod outage_log;

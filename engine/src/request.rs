@@ -149,6 +149,8 @@ pub enum CustomerInput {
     MembershipNotice(Box<stored::MembershipNotice>),
     /// Records accounts' answers in the record that owed them notices.
     MembershipAnswers(stored::MembershipAnswers),
+    /// Asks an account whether it still wants an email to a member. Holds the email's sender as JSON.
+    CheckSender(String),
 
     // Housekeeping by the shard's owner.
     /// Evicts a customer who has long been idle, or expires the history of one who is already
@@ -228,6 +230,7 @@ impl CustomerInput {
             | CustomerInput::ReadPast(_)
             | CustomerInput::MembershipNotice(_)
             | CustomerInput::MembershipAnswers(_)
+            | CustomerInput::CheckSender(_)
             | CustomerInput::FindFirstCopy(_)
             | CustomerInput::Expire(_)
             | CustomerInput::Evict
@@ -248,6 +251,7 @@ impl CustomerInput {
             | CustomerInput::ReadPast(_)
             | CustomerInput::MembershipNotice(_)
             | CustomerInput::MembershipAnswers(_)
+            | CustomerInput::CheckSender(_)
             | CustomerInput::FindFirstCopy(_) => true,
             // Other merge steps need no leadership check, because their answers can never become
             // stale.

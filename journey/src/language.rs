@@ -15,6 +15,7 @@ pub(crate) mod lint;
 pub mod outline;
 pub mod place;
 pub(crate) mod reads;
+pub mod recipient_group;
 pub mod schema;
 pub mod seen;
 pub mod template;

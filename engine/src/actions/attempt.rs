@@ -8,7 +8,7 @@ use super::endpoints::Endpoints;
 use super::gate::{self, AuthoritativeState};
 use super::priority::Priority;
 use super::signal::SignalSender;
-use super::{email, erased, log, record, sandbox, signal, span, webhook};
+use super::{email, erased, group, log, record, sandbox, signal, span, webhook};
 use crate::catalog::View;
 use crate::clock;
 use crate::erasure::old_rows;
@@ -411,7 +411,10 @@ async fn run_action(
             email::run(context, attempt, |class| context.relays.choose(workspace, class)).await
         }
         ActionKind::Signal | ActionKind::AddTags | ActionKind::RemoveTags => {
-            signal::run(context, attempt).await
+            match attempt.action.recipient_group() {
+                Some(recipients) => Box::pin(group::run(context, attempt, &recipients)).await,
+                None => signal::run(context, attempt).await,
+            }
         }
         // Workers and people carry these out; see `ActionKind::is_done_externally`.
         ActionKind::Task | ActionKind::Call => {

@@ -54,6 +54,7 @@ use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
+use sojourn_journey::customers::member_email::reporting_journey;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::customers::transactional::template_of_journey;
 use sojourn_journey::data::reason::SkipReason;
@@ -281,7 +282,7 @@ fn to_inbox_message(attempt: &Attempt, message: &ComposedEmail) -> InboxMessage 
     let key = &attempt.key;
     InboxMessage {
         customer: Some(identifier_to_proto(&customer.key)),
-        journey: key.journey.clone(),
+        journey: reporting_journey(&key.journey).to_owned(),
         execution: attempt.execution().to_string(),
         ..inbox::message(&message.id, message.email.clone())
     }
@@ -497,7 +498,7 @@ async fn notify_journeys(
 fn signal_data(attempt: &Attempt) -> BTreeMap<String, Value> {
     let text = |text: &str| Value::String(text.to_owned());
     let mut about = BTreeMap::from([
-        ("journey".to_owned(), text(&attempt.key.journey)),
+        ("journey".to_owned(), text(reporting_journey(&attempt.key.journey))),
         ("instance".to_owned(), attempt.key.instance.as_deref().map_or(Value::Null, text)),
         ("run".to_owned(), Value::Int(attempt.execution().run.into())),
         ("place".to_owned(), text(&attempt.action.place)),

@@ -7,6 +7,7 @@
 //! even if this node has just lost the shard. Reviews make the same checks through [`Forecast`].
 
 mod forecast;
+mod member_email;
 pub(super) mod request;
 
 pub use forecast::{Forecast, Prediction, Refusal};
@@ -115,7 +116,7 @@ pub fn screen_pending_action(
 
     // Pause outgoing actions until this node's catalog view has the journey. A view that old may
     // not know that the workspace is a sandbox, and would send for real.
-    let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
+    let is_known = space.is_some_and(|space| space.journey(&execution.journey).is_some());
     if owed.action.kind.is_outgoing() && !is_known {
         let paused = SendStatus::Paused("paused: this node does not have the journey yet");
         return ScreeningResult::new(RecipientKind::System, paused);
@@ -299,6 +300,7 @@ async fn admit_and_confirm_if(
         Default::default()
     };
     check_resend(attempt, &customer).await?;
+    member_email::check_sender(context, attempt).await?;
     if must_confirm(&customer, audience) {
         confirm_admission(context, attempt).await?;
     }

@@ -41,7 +41,11 @@ pub trait SignalSender: Send + Sync {
 
 /// An action's signal. It is refused if its recipient was erased at or after `known_since`.
 pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
-    let to = recipient(attempt)?;
+    Ok(for_recipient(attempt, recipient(attempt)?, known_since))
+}
+
+/// Like [`from_attempt`], for one of the customers in the action's group.
+pub(crate) fn for_recipient(attempt: &Attempt, to: Identifier, known_since: Time) -> v1::Signal {
     let mut body = attempt.action.fields();
     if let Some(attributes) = attempt.action.tag_edit_signal_attributes() {
         body.insert("type".to_owned(), Value::String(TAGGED.to_owned()));
@@ -49,7 +53,7 @@ pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::S
     }
 
     let json = |value: Option<Value>| value.map_or_else(Vec::new, |v| v.to_json().into_bytes());
-    Ok(v1::Signal {
+    v1::Signal {
         id: attempt.idempotency_key(),
         source: SOURCE.to_owned(),
         r#type: body.remove("type").map_or_else(String::new, |t| t.to_text()),
@@ -60,7 +64,7 @@ pub(crate) fn from_attempt(attempt: &Attempt, known_since: Time) -> Result<v1::S
         traceparent: crate::convert::signal::format_traceparent(attempt.action.trace.as_deref()),
         unless_erased_since: Some(known_since.0),
         ..v1::Signal::default()
-    })
+    }
 }
 
 /// Sends the signal, unless its recipient has been erased since the execution learned of them.
@@ -160,7 +164,7 @@ fn recipient(attempt: &Attempt) -> Result<Identifier, String> {
     Identifier::new(name.trim(), value.trim()).map_err(|why| format!("{}: {why}", expected()))
 }
 
-fn describe_violations(wrong: &[Violation]) -> String {
+pub(super) fn describe_violations(wrong: &[Violation]) -> String {
     wrong.iter().map(|v| format!("{}: {}", v.field, v.description)).collect::<Vec<_>>().join("; ")
 }
 

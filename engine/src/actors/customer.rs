@@ -20,6 +20,7 @@ mod eviction;
 mod fetch;
 mod history;
 mod linking;
+mod member_email;
 mod migration;
 mod part;
 mod past;

@@ -5,6 +5,7 @@ mod audiences;
 mod broadcasts;
 mod forms;
 mod journeys;
+mod member_emails;
 mod transactional;
 mod workspace;
 
@@ -241,7 +242,7 @@ impl View {
         workspace: &str,
         execution: &sojourn_journey::executions::execution::Execution,
     ) -> Option<&CompiledJourney> {
-        let journey = self.workspace(workspace)?.journeys.get(&execution.journey)?;
+        let journey = self.workspace(workspace)?.journey(&execution.journey)?;
         journey.versions.get(&execution.version)?.compiled.as_deref().ok()
     }
 

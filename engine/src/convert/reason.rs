@@ -18,6 +18,7 @@ pub fn skip_code_to_proto(code: Option<&SkipCode>) -> i32 {
         Some(SkipCode::TooLate) => v1::SkipCode::TooLate,
         Some(SkipCode::TimePassed) => v1::SkipCode::TimePassed,
         Some(SkipCode::Cancelled) => v1::SkipCode::Cancelled,
+        Some(SkipCode::NoMembers) => v1::SkipCode::NoMembers,
     };
     code.into()
 }
@@ -30,6 +31,7 @@ pub fn skip_reason_from_proto(code: v1::SkipCode, text: impl Into<Box<str>>) -> 
         v1::SkipCode::TooLate => Some(SkipCode::TooLate),
         v1::SkipCode::TimePassed => Some(SkipCode::TimePassed),
         v1::SkipCode::Cancelled => Some(SkipCode::Cancelled),
+        v1::SkipCode::NoMembers => Some(SkipCode::NoMembers),
     };
     SkipReason::decode(code, text)
 }

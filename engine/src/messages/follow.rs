@@ -20,6 +20,7 @@ use bytes::Bytes;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::member_email::reporting_journey;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::reason::{SkipCode, changed_recipient};
 use sojourn_journey::data::signal::{FEEDBACK, REPLIED};
@@ -185,7 +186,7 @@ impl<'a> MessageTracker<'a> {
         for (number, key, action, lacks_address) in owed.chain(failed) {
             if let Some(mut message) = self.describe_action(workspace, action, lacks_address) {
                 set_message_id(&mut message, idempotency_key(id, key, action));
-                message.journey.clone_from(&execution.journey);
+                reporting_journey(&execution.journey).clone_into(&mut message.journey);
                 message.instance.clone_from(&execution.instance);
                 message.version = execution.version_of(action);
                 self.unsent.insert((id, number), (unsent_action(action, lacks_address), message));
@@ -253,7 +254,7 @@ impl<'a> MessageTracker<'a> {
                 let mut message =
                     self.describe_action(&decision.workspace, action, lacks_address)?;
                 set_message_id(&mut message, idempotency_key(id, event.number, action));
-                message.journey.clone_from(&part.journey);
+                reporting_journey(&part.journey).clone_into(&mut message.journey);
                 message.instance.clone_from(&part.instance);
                 message.version = self.versions.get(&id).copied().unwrap_or_default();
                 self.events.push(match &event.what {
@@ -521,7 +522,8 @@ pub(crate) fn may_affect_messages(
 
     let is_followed_part = |part: &[u8]| -> Result<bool, Unreadable> {
         let journey = wire::field(part, PART_JOURNEY_FIELD)?.bytes;
-        let is_wanted = journeys.is_empty() || journeys.iter().any(|one| one.as_bytes() == journey);
+        let journey = std::str::from_utf8(journey).map_or("", reporting_journey);
+        let is_wanted = journeys.is_empty() || journeys.iter().any(|one| one == journey);
         Ok(is_wanted && any_field_at(part, &[PART_EVENTS_FIELD], &is_followed)?)
     };
 

@@ -48,6 +48,7 @@ impl From<Step> for CustomerInput {
             Step::Erase(request) => CustomerInput::Erase(Box::new(request)),
             Step::ForgetConflicts(request) => CustomerInput::ForgetConflicts(Box::new(request)),
             Step::Past(request) => CustomerInput::ReadPast(Box::new(request)),
+            Step::CheckSender(sender) => CustomerInput::CheckSender(sender),
             Step::FirstCopy(request) => CustomerInput::FindFirstCopy(request),
             Step::MembershipNotice(notice) => CustomerInput::MembershipNotice(Box::new(notice)),
             Step::MembershipAnswers(answers) => CustomerInput::MembershipAnswers(answers),
@@ -66,6 +67,7 @@ impl CustomerInput {
                 | CustomerInput::Erase(_)
                 | CustomerInput::ForgetConflicts(_)
                 | CustomerInput::ReadPast(_)
+                | CustomerInput::CheckSender(_)
                 | CustomerInput::FindFirstCopy(_)
                 | CustomerInput::MembershipNotice(_)
                 | CustomerInput::MembershipAnswers(_)
@@ -90,6 +92,7 @@ impl CustomerInput {
             CustomerInput::Erase(request) => Step::Erase(*request),
             CustomerInput::ForgetConflicts(request) => Step::ForgetConflicts(*request),
             CustomerInput::ReadPast(request) => Step::Past(*request),
+            CustomerInput::CheckSender(sender) => Step::CheckSender(sender),
             CustomerInput::FindFirstCopy(request) => Step::FirstCopy(request),
             CustomerInput::MembershipNotice(notice) => Step::MembershipNotice(*notice),
             CustomerInput::MembershipAnswers(answers) => Step::MembershipAnswers(answers),

@@ -26,6 +26,7 @@ mod enrol;
 mod entry;
 mod instance;
 pub(crate) mod late;
+mod member_email;
 mod runs;
 mod sender;
 
@@ -258,6 +259,10 @@ pub fn plan_with_entry_caps(
             }
             runs => planning.plan_for_journey(&customer, journey, runs),
         }
+    }
+
+    if exists && !signal.history {
+        planning.parts.extend(member_email::entry(catalog, &customer, signal));
     }
 
     if changes

@@ -3,7 +3,8 @@
 use crate::data::id_text::IdText;
 use crate::data::signal::{
     CONFIRMATION_REQUESTED, FEEDBACK, FEEDBACK_SOURCE, IMPORT_SOURCE, IMPORTED, Identifier,
-    MESSAGE_REQUESTED, MESSAGE_SOURCE, Signal, TAGGED, TAGGED_SOURCE,
+    MEMBER_EMAIL, MEMBER_EMAIL_SOURCE, MESSAGE_REQUESTED, MESSAGE_SOURCE, Signal, TAGGED,
+    TAGGED_SOURCE,
 };
 use crate::limits;
 use crate::problem::shorten;
@@ -262,6 +263,7 @@ impl Signal {
                 | (FEEDBACK, FEEDBACK_SOURCE)
                 | (TAGGED, TAGGED_SOURCE)
                 | (MESSAGE_REQUESTED, MESSAGE_SOURCE)
+                | (MEMBER_EMAIL, MEMBER_EMAIL_SOURCE)
         );
         if limits::RESERVED_APPLICATIONS.contains(&application) && !is_own {
             wrong.push((

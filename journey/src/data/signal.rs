@@ -96,6 +96,11 @@ pub const REPLIED: &str = "email.replied";
 pub const MESSAGE_REQUESTED: &str = "customer.message_requested";
 /// The only source that may use [`MESSAGE_REQUESTED`].
 pub const MESSAGE_SOURCE: &str = "messages-api";
+/// The type of the signal that hands an account's email to one of its members. Only the journey that
+/// is generated for the sending journey receives it.
+pub const MEMBER_EMAIL: &str = "customer.member_email";
+/// The only source that may use [`MEMBER_EMAIL`].
+pub const MEMBER_EMAIL_SOURCE: &str = "account-members";
 
 /// The start of the ID that an import derives from the content of a row that has none.
 pub const DERIVED_ID_PREFIX: &str = "row-";

@@ -13,6 +13,7 @@ mod goal;
 mod history;
 mod idle;
 mod incident;
+mod member_email;
 mod membership;
 pub(crate) mod merged;
 mod migrate;

@@ -10,6 +10,7 @@ mod goal;
 mod idle;
 mod message;
 mod owner;
+mod recipient_group;
 mod remind;
 mod rules;
 mod split;
@@ -345,6 +346,7 @@ impl<'k> JourneyCompiler<'k> {
             features: std::mem::take(&mut self.features),
             wakes_on_customer: false,
             has_literal_tags: self.texts.has_literal_tags,
+            member_journey: None,
             base,
         };
 
@@ -357,6 +359,8 @@ impl<'k> JourneyCompiler<'k> {
         let needed: Vec<Feature> =
             compiled.actions().map(|action| action.kind).filter_map(ActionKind::feature).collect();
         compiled.features.extend(needed);
+        compiled.member_journey =
+            recipient_group::generate_member_journey(&compiled, self.known.syntax).map(Into::into);
         Some(compiled)
     }
 

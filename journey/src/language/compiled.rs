@@ -8,8 +8,9 @@ use crate::data::time::{Span, Time};
 use crate::executions::reminder::Reminder;
 use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
-use crate::language::action_kind::ActionKind;
+use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::expr::Expression;
+use crate::language::recipient_group::RecipientGroup;
 use crate::language::template::Template;
 use crate::language::wait::{DateOptions, Wait};
 use crate::reports::goal::SignalGoal;
@@ -77,6 +78,9 @@ pub struct CompiledJourney {
     /// Whether the journey contains Liquid tags but was compiled without Liquid, so that the tags
     /// are sent as plain text.
     pub has_literal_tags: bool,
+    /// The journey that runs on an account's members, if this version
+    /// [emails them](crate::customers::member_email).
+    pub member_journey: Option<Arc<CompiledJourney>>,
     /// The settings shared by all the journey's expressions.
     pub base: crate::language::expr::EvalSettings,
 }
@@ -474,6 +478,8 @@ pub struct Action {
     pub kind: ActionKind,
     /// The recipient or endpoint.
     pub to: Option<Template>,
+    /// Set if the action goes to members or accounts. `to` then only describes them.
+    pub group: Option<RecipientGroup>,
     /// The action's other keys, with strings compiled as templates.
     pub body: Body,
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
@@ -483,6 +489,11 @@ pub struct Action {
 }
 
 impl Action {
+    /// Whether the action is an email that goes to the account's members, and not to the customer.
+    pub fn is_email_to_members(&self) -> bool {
+        self.group.is_some() && self.kind.has_destination(Destination::Relay)
+    }
+
     /// The values that an email passes to its template.
     pub fn with(&self) -> Option<&Body> {
         match &self.body {

@@ -66,6 +66,7 @@ mod wanted;
 pub use batch::{EvaluationBatch, LimitExceeded};
 pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
+pub(crate) use lookup::customer_fields;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::ObservedValues;
 pub(crate) use reads::is_fact_root;

@@ -126,7 +126,7 @@ pub fn period_end(within: Option<&(Span, String)>, start: Time) -> Time {
 pub fn is_customer_message(action: &Action, is_channel: &dyn Fn(&str) -> bool) -> bool {
     if action.kind.has_destination(Destination::Relay) {
         let anyone = Customer::new(Identifier { name: String::new(), value: String::new() });
-        return !is_staff_email(action, &anyone);
+        return !is_staff_email(action, &anyone) && !action.is_email_to_members();
     }
     action.kind.can_be_message() && action.to.as_ref().is_some_and(|to| is_channel(&to.source))
 }

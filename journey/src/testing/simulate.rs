@@ -3,7 +3,7 @@
 //! Actions are recorded and settled as skipped instead of being run, except for awaited actions,
 //! which wait for [`Simulation::supply_result`], and for messages if there is an
 //! [outbox](Simulation::use_outbox). Changes of the customer's own tags, attributes and consent
-//! are carried out.
+//! are carried out, and so are actions for an account's members or a person's accounts.
 
 use crate::customers::contact::statement::SignalWithConsentStatement;
 use crate::customers::customer::Customer;
@@ -26,6 +26,7 @@ mod customer_changes;
 mod groups;
 mod journeys;
 mod linking;
+mod members;
 mod outbox;
 mod outcome;
 mod pause;
@@ -38,6 +39,7 @@ mod versions;
 mod watch;
 
 use journeys::Journeys;
+use members::GroupTraffic;
 pub use outbox::Message;
 use outbox::Outbox;
 pub use outcome::{Key, Notice, PartOutcome, RecordedAction, SignalOutcome};
@@ -81,6 +83,7 @@ pub struct Simulation<'w> {
     level: u32,
     outbox: Option<Outbox>,
     timelines: Option<Timelines>,
+    group_traffic: GroupTraffic,
 }
 
 impl<'w> Simulation<'w> {
@@ -111,6 +114,7 @@ impl<'w> Simulation<'w> {
             level: NEWEST_LEVEL,
             outbox: None,
             timelines: None,
+            group_traffic: GroupTraffic::default(),
         }
     }
 
@@ -149,6 +153,7 @@ impl<'w> Simulation<'w> {
         self.fired.clear();
         self.problems.clear();
         self.entries.clear();
+        self.group_traffic = GroupTraffic::default();
         self.outbox.iter_mut().for_each(Outbox::clear);
         self.share_topics_with_audiences();
         self.timelines.iter_mut().for_each(Timelines::clear);

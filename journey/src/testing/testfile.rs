@@ -8,7 +8,7 @@
 //!     customer: { application_id: a-1 }      # the first is the customer key
 //!     groups: { offer: control }             # the customer's group in each split; otherwise drawn
 //!     steps:
-//!       # optional keys: id, source, time, data, attributes, edit_lists, customer
+//!       # optional keys: id, source, time, data, attributes, edit_lists, member_of, customer
 //!       - signal: web.form.submitted
 //!         data: { form: loan }
 //!         expect:
@@ -34,11 +34,13 @@
 
 use crate::customers::audience::Audience;
 use crate::customers::contact::ContactPolicy;
+use crate::customers::member_email::sender_of_journey;
+use crate::data::member_of::MemberOf;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::executions::decide::{Command, CommandKind};
-use crate::executions::event::EventKind;
+use crate::executions::event::{Action, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
@@ -374,11 +376,12 @@ impl<'c> TestRun<'c> {
         } else if step.data.is_some()
             || step.attributes.is_some()
             || step.edit_lists
+            || step.member_of.is_some()
             || step.id.is_some()
             || step.source.is_some()
         {
             return Err(
-                "`data`, `attributes`, `edit_lists`, `id` and `source` belong to a signal: expected `signal`"
+                "`data`, `attributes`, `edit_lists`, `member_of`, `id` and `source` belong to a signal: expected `signal`"
                     .to_owned(),
             );
         }
@@ -421,6 +424,7 @@ impl<'c> TestRun<'c> {
             attributes: parse_object("attributes", step.attributes.as_ref(), self.text)?,
             history,
             edit_lists: step.edit_lists,
+            member_of: parse_memberships(step)?,
             ..Signal::new(source, id, kind)
         };
         if let Err(wrong) = signal.check() {
@@ -484,6 +488,14 @@ impl<'c> TestRun<'c> {
         Ok(self.simulation.command(&key, &command).err().map(|refusal| refusal.text))
     }
 
+    /// The actions that the journey has created since the one at index `from`. An email to members
+    /// is one action, however many members there are.
+    fn written_actions(&self, from: usize) -> Vec<&Action> {
+        let made = self.simulation.actions()[from..].iter();
+        let own = made.filter(|made| sender_of_journey(&made.execution.journey).is_none());
+        own.map(|made| &made.action).collect()
+    }
+
     /// The version that an execution is on.
     fn version_of(&self, state: &Execution) -> Arc<CompiledJourney> {
         let version = self.simulation.version(&state.journey, state.version);
@@ -508,6 +520,7 @@ impl<'c> TestRun<'c> {
         let customer = self.customer(step)?;
         let instance = step.expect.as_ref().and_then(|e| e.instance.as_deref());
         let all = self.simulation.executions_of(&customer);
+        let all = all.filter(|e| sender_of_journey(&e.journey).is_none());
         let mine = all.filter(|e| instance.is_none() || e.instance.as_deref() == instance);
         let is_merged = |e: &Execution| {
             e.outcome.as_deref() == Some(MERGED_OUTCOME) && e.status == Status::Stopped
@@ -569,6 +582,15 @@ fn parse_identifiers(
     };
     found.sort_by_key(|i| (rank(i), identity.and_then(|s| s.rank(&i.name)).unwrap_or(usize::MAX)));
     Ok(found)
+}
+
+fn parse_memberships(step: &Step) -> Result<Vec<MemberOf>, String> {
+    let parse = |written: &form::Membership| {
+        let role = written.role.as_deref().unwrap_or_default();
+        MemberOf::new(&written.account_id, role, written.left)
+            .map_err(|why| format!("`member_of`: {why}"))
+    };
+    step.member_of.iter().flatten().map(parse).collect()
 }
 
 fn parse_object(

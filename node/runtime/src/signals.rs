@@ -14,7 +14,7 @@ use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
 };
 use sojourn_journey::customers::contact::consent::opts_out;
-use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, MESSAGE_REQUESTED, TAGGED};
+use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, MEMBER_EMAIL, MESSAGE_REQUESTED, TAGGED};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
@@ -43,6 +43,10 @@ pub fn validate_and_authorize(
     }
     if signal.r#type == MESSAGE_REQUESTED && !access.is_forwarded() {
         let why = "only Sojourn can use this type; to send an email, call Messages.Send";
+        return Err(errors::invalid_field("signal.type", why));
+    }
+    if signal.r#type == MEMBER_EMAIL && !access.is_forwarded() {
+        let why = "only Sojourn can use this type; to email members, use an `email` action";
         return Err(errors::invalid_field("signal.type", why));
     }
     if signal.r#type == IMPORTED {

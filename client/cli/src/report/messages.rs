@@ -14,6 +14,7 @@ pub(super) fn message_json(m: &MessageCounts) -> Value {
         "place": m.place, "stage": m.stage, "kind": m.kind, "label": m.label,
         "sent": m.sent, "opened": m.opened, "clicked": m.clicked, "skipped": m.skipped, "failed": m.failed,
         "skipped_no_relay": m.skipped_no_relay, "skipped_no_address": m.skipped_no_address,
+        "skipped_no_members": m.skipped_no_members,
         "untracked": m.untracked, "sent_untracked": m.sent_untracked,
     })
 }
@@ -70,9 +71,11 @@ pub(super) fn message_results_table(messages: &[MessageCounts]) -> Option<String
 
     let no_relay: u64 = messages.iter().map(|m| m.skipped_no_relay).sum();
     let no_address: u64 = messages.iter().map(|m| m.skipped_no_address).sum();
+    let no_members: u64 = messages.iter().map(|m| m.skipped_no_members).sum();
     let reasons = [
         ("no email relay was configured", no_relay),
         ("the customer had no email address or phone number", no_address),
+        ("there were no such members or accounts", no_members),
     ];
     let notes = reasons.into_iter().filter(|(_, count)| *count > 0);
     let notes = notes.map(|(why, count)| format!("Skipped because {why}: {}", show::count(count)));

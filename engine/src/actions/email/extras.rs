@@ -8,6 +8,7 @@ use crate::clock;
 use lettre::message::header::{ContentTransferEncoding, ContentType};
 use lettre::message::{Mailbox, SinglePart};
 use sojourn_email::address::parse_mailbox;
+use sojourn_journey::customers::member_email::Sender;
 use sojourn_journey::language::email_extras::{CalendarEntry, EmailExtras};
 use sojourn_proto::v1::{Email, SuppressionReason};
 
@@ -108,12 +109,21 @@ fn invitation<'a>(
     email: &Email,
 ) -> Result<Invitation<'a>, String> {
     let visible = std::iter::once(&email.to).chain(&email.cc);
-    let identity = format!("{} {} {}", attempt.customer.workspace, attempt.execution(), entry.id);
+
+    // Each of a member's emails has an execution of its own, so the entry belongs to the account's.
+    let workspace = &*attempt.customer.workspace;
+    let sender = attempt.snapshot().and_then(|known| Sender::of_execution(&known.execution));
+    let (execution, sequence) = match sender {
+        Some(sender) => (sender.execution_id(workspace), sender.action),
+        None => (attempt.execution(), attempt.number),
+    };
+
+    let identity = format!("{workspace} {execution} {}", entry.id);
     Ok(Invitation {
         entry,
         uid: message_id(&identity),
         // An execution numbers its actions in the order in which it creates them.
-        sequence: attempt.number,
+        sequence,
         organiser: parse_mailbox("from", &email.from)?,
         attendees: visible.map(|to| parse_mailbox("to", to)).collect::<Result<_, _>>()?,
         now: clock::wall(),

@@ -218,7 +218,8 @@ impl Forecast<'_> {
 
     fn is_message(&self, defined: &compiled::Action, action: Option<&Action>) -> bool {
         if defined.kind.has_destination(Destination::Relay) {
-            return !message::is_staff_email(defined, self.customer);
+            return !message::is_staff_email(defined, self.customer)
+                && !defined.is_email_to_members();
         }
         let declared =
             |action| recipients::declared_recipient(&self.shard.view(), self.workspace, action);

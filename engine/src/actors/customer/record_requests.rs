@@ -8,7 +8,7 @@ use super::linking::Linker;
 use super::state::LoadStatus;
 use super::time_repair::TimeRepair;
 use super::turn::to_turn_input;
-use super::{AwakeCustomer, accounts, repeated_rows};
+use super::{AwakeCustomer, accounts, member_email, repeated_rows};
 use crate::convert::linking::result_from_proto;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, ExecutionKey, MergeStep, Reply};
@@ -54,6 +54,9 @@ impl AwakeCustomer {
                 Box::pin(self.state.past_signal_reader().read_page(request))
                     .await
                     .map(Response::from)
+            }
+            CustomerInput::CheckSender(sender) => {
+                Box::pin(member_email::check_sender(&self.state, sender)).await
             }
             CustomerInput::FindFirstCopy(request) => {
                 Box::pin(repeated_rows::find_first_copy(&self.state, request))

@@ -14,7 +14,9 @@ use crate::convert::state::execution_to_proto;
 use crate::messages::{UNKNOWN_JOURNEY_CAUSE, delivery};
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
+use sojourn_journey::customers::member_email::requested_version;
 use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::customers::transactional::requested_journey;
 use sojourn_journey::customers::turn::{
     self, Changes, ExecutionCursor, FetchedData, MissingData, OverdueReplay, PreparedTurn,
@@ -371,6 +373,12 @@ fn reject_if_message_journey_unknown(
     let CustomerInput::Signal { signal, .. } = input else { return Ok(()) };
     if requested_journey(signal).is_some_and(|name| workspace.journey(&name).is_none()) {
         let why = "the template is being prepared for its first message; try again".to_owned();
+        return Err(Reply::unavailable(UNKNOWN_JOURNEY_CAUSE, why, 100));
+    }
+    if let Some((journey, version)) = requested_version(signal)
+        && Catalog::version(workspace, &journey, version).is_none()
+    {
+        let why = "the member's shard does not have the journey's version yet".to_owned();
         return Err(Reply::unavailable(UNKNOWN_JOURNEY_CAUSE, why, 100));
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! One workspace's part of a view, which answers the planner's questions about its journeys.
 
 use super::journeys::JourneyView;
+use super::member_emails::member_journey_of;
 use crate::hashing::{HashMap, HashSet};
 use crate::quota::Allowance;
 use sojourn_journey::customers::activity::ActivityWatchers;
@@ -22,7 +23,7 @@ use std::sync::Arc;
 pub struct WorkspaceView {
     /// Journeys by name.
     pub journeys: BTreeMap<String, Arc<JourneyView>>,
-    /// A hash index of `journeys`.
+    /// A hash index of `journeys`. It also has the journeys that email members, which nothing lists.
     by_name: HashMap<String, Arc<JourneyView>>,
     /// Broadcasts by name. Their journeys are in `journeys`, marked as deleted.
     pub broadcasts: BTreeMap<String, Arc<stored::CatalogBroadcast>>,
@@ -120,6 +121,9 @@ impl WorkspaceView {
             self.entry_types.extend(types.cloned());
         }
         self.by_name.insert(name.clone(), journey.clone());
+        if let Some(generated) = member_journey_of(&journey) {
+            self.by_name.insert(generated.name.clone(), Arc::new(generated));
+        }
         let has_parallel_runs = journey
             .versions
             .values()
@@ -171,7 +175,7 @@ impl Catalog for WorkspaceView {
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<CompiledJourney>> {
-        let version = self.journeys.get(journey)?.versions.get(&version)?;
+        let version = self.journey(journey)?.versions.get(&version)?;
         version.compiled.as_ref().ok().cloned()
     }
 

@@ -90,6 +90,7 @@ fn reworded_events_keep_their_codes() {
         skipped(SkipCode::HistoryImport),
         skipped(SkipCode::NoRelay),
         skipped(SkipCode::TooLate),
+        skipped(SkipCode::NoMembers),
         skipped(SkipCode::TimePassed),
         skipped(SkipCode::Cancelled),
         EventKind::Incident { place: "facts".to_owned(), message, action: None },

@@ -2,9 +2,12 @@
 
 use super::MergedRuns;
 use crate::customers::customer::Customer;
+use crate::customers::member_email::Sender;
 use crate::customers::plan::{Catalog, JourneyState};
 use crate::executions::decide::merged::{MergeContext, Predecessor};
-use crate::executions::decide::{JourneyGate, Moment};
+use crate::executions::decide::{
+    AttemptResult, ExecutionInput, JourneyGate, Moment, decide_and_evolve,
+};
 use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
@@ -73,5 +76,41 @@ pub fn decide_merge_events(
         }
     }
 
+    changed.extend(skip_repeated_member_emails(catalog, customer, executions, moment));
+    changed
+}
+
+/// If both customers were waiting for the same email from their account, skips one of the two.
+fn skip_repeated_member_emails(
+    catalog: &dyn Catalog,
+    customer: &Customer,
+    executions: &[Arc<Execution>],
+    moment: Moment,
+) -> Vec<(Execution, Vec<Event>)> {
+    let mut kept: Vec<Sender> = Vec::new();
+    let mut changed = Vec::new();
+    for execution in executions {
+        let Some(email) = execution.owed.first() else { continue };
+        let Some(sender) = Sender::of_execution(execution) else { continue };
+        if !kept.iter().any(|other| other.is_same_action(&sender)) {
+            kept.push(sender);
+            continue;
+        }
+
+        let Some(compiled) = catalog.version(&execution.journey, execution.version) else {
+            continue;
+        };
+        let reason = "withdrawn: the member was merged with another, who gets the same email";
+        let skip = ExecutionInput::ActionResult {
+            action: email.number,
+            attempt: email.attempts.saturating_add(1),
+            result: AttemptResult::Skipped { reason: reason.into() },
+        };
+        if let Ok((events, after)) = decide_and_evolve(&compiled, execution, customer, skip, moment)
+            && !events.is_empty()
+        {
+            changed.push((after, events));
+        }
+    }
     changed
 }

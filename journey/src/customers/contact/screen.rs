@@ -9,6 +9,7 @@ use super::{EMAIL_CHANNEL, consent, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
 use crate::customers::form::form_of_journey;
+use crate::customers::member_email;
 use crate::customers::plan::Catalog;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -121,6 +122,9 @@ impl SendScreen<'_> {
                     return ScreeningResult::new(RecipientKind::Record, SendStatus::Wanted);
                 }
             }
+            Destination::Journeys if action.is_email_to_members() => {
+                return ScreeningResult::new(RecipientKind::System, self.status_for_members(owed));
+            }
             Destination::Endpoint
             | Destination::Worker
             | Destination::Person
@@ -142,6 +146,23 @@ impl SendScreen<'_> {
             result.send_status = SendStatus::Queued;
         }
         result
+    }
+
+    /// Whether the account's execution still wants its email to members. This is asked before the
+    /// email is handed to them, and again before it is sent to each.
+    pub fn status_for_members(&self, owed: &PendingAction) -> SendStatus {
+        let version = self.version_of(owed);
+        let defined = version.as_deref().and_then(|v| message::action_at(v, &owed.action.place));
+        let (Some(version), Some(defined)) = (&version, defined) else {
+            return SendStatus::Paused("paused: this node cannot read the journey's version");
+        };
+        match self.send_status(version, defined, owed, None) {
+            // On a member's timeline, "the customer" would mean the member.
+            SendStatus::Withdrawn(why) => {
+                SendStatus::Withdrawn(why.text().replace("the customer", "the account").into())
+            }
+            status => status,
+        }
     }
 
     /// Screens a pending message of this version, which a review need not have published.
@@ -241,6 +262,7 @@ impl SendScreen<'_> {
                     .is_replaced_by_later_round(defined, owed)
                     .then_some("a later round has replaced it"))
                 .or(withdrawal.map(MessageWithdrawalReason::reason))
+                .or(member_email::lost_membership_reason(self.customer, self.execution))
                 .or(misaddressed)
         };
         match (standing == SendStatus::Wanted).then(obsolete).flatten() {

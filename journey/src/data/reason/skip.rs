@@ -18,6 +18,8 @@ pub enum SkipCode {
     TimePassed,
     /// The journey itself cancelled a task.
     Cancelled,
+    /// An action was for members or accounts, and there were none.
+    NoMembers,
 }
 
 impl SkipReason {

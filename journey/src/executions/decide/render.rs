@@ -12,11 +12,12 @@ use crate::executions::execution::ROUND_VARIABLE;
 use crate::executions::notes;
 use crate::executions::unaddressed::AddressKind;
 use crate::feature::Feature;
-use crate::language::action_kind::Destination;
+use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::compiled::{Action, Body, FactPath};
 use crate::language::email_extras;
 use crate::language::expr::{EvalFailure, EvalSettings, Scope};
 use crate::language::outline::MOVE_KEY;
+use crate::language::recipient_group::{GROUP_KEY, RecipientGroup};
 use crate::language::template::{Budget, Template, TextWithValueMarkers};
 use crate::language::wait;
 use crate::limits;
@@ -133,11 +134,15 @@ impl DecisionBuilder<'_> {
     ) -> Result<event::Action, EvalFailure> {
         let base = &self.compiled.base;
         let scope = self.scope(signal);
+        // Earlier releases read `to: accounts` as an invalid recipient.
+        let group = action.group.as_ref().filter(|_| self.has_feature(Feature::AccountMembers));
         let (to, body) = if self.replay.is_some() {
             // Actions are skipped during a history import, so no body is needed and a missing value
             // is not an incident.
             let to = action.to.as_ref().and_then(|to| to.render(base, &scope).ok());
             (to.unwrap_or_default(), b"{}".to_vec())
+        } else if let Some(group) = group {
+            (group.to_string(), self.render_for_group(action, group, signal)?)
         } else {
             let round = self
                 .state
@@ -162,13 +167,32 @@ impl DecisionBuilder<'_> {
 
         Ok(event::Action {
             place: action.place.clone(),
-            kind: action.kind,
+            kind: if group.is_some() { ActionKind::Signal } else { action.kind },
             to,
             body,
             awaited: action.awaited.clone(),
             fingerprint,
             trace: trace.map(Box::new),
         })
+    }
+
+    /// Renders the signal that each member or account gets.
+    fn render_for_group(
+        &self,
+        action: &Action,
+        group: &RecipientGroup,
+        signal: Option<&Signal>,
+    ) -> Result<Vec<u8>, EvalFailure> {
+        let mut body = if action.is_email_to_members() {
+            self.render_email_to_members(action, group, signal)?
+        } else {
+            let base = self.compiled.base.clone().for_staff();
+            render_body(&action.body, &base, &self.scope(signal), &Budget::default())?
+        };
+        if let Value::Map(fields) = &mut body {
+            fields.insert(GROUP_KEY.to_owned(), group.to_value());
+        }
+        encode_body(&body)
     }
 
     pub(super) fn pending_limit_error(&self, more: usize) -> Option<String> {
@@ -261,6 +285,10 @@ fn render(
         email_extras::finish_rendering(action, fields, base).map_err(EvalFailure::Error)?;
     }
 
+    Ok((to, encode_body(&body)?))
+}
+
+fn encode_body(body: &Value) -> Result<Vec<u8>, EvalFailure> {
     if body.depth() > MAX_JSON_DEPTH {
         let text = format!("its body nests more than {MAX_JSON_DEPTH} levels");
         return Err(EvalFailure::Error(text));
@@ -275,7 +303,7 @@ fn render(
         );
         return Err(EvalFailure::Error(text));
     }
-    Ok((to, body))
+    Ok(body)
 }
 
 /// The formatting settings for an action. The customer's time zone and language apply only if it

@@ -160,6 +160,9 @@ impl DecisionBuilder<'_> {
     /// automatic transitions.
     pub(crate) fn handle_entry_signal(&mut self, signal: &Signal) {
         self.ignores_quiet_changes = true;
+        if crate::customers::member_email::is_member_email(signal) {
+            return self.start_member_email(signal);
+        }
         if self.waited {
             // The entry signal was queued while the journey was paused, so it was recorded before
             // this execution began. Copy it into the timeline, where a later migration may need to

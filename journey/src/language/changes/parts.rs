@@ -401,7 +401,7 @@ fn options_field(action: &Action) -> Field {
     let only_in_stage = only_in_stage.or(lapses_if_overtaken.then_some(true));
     let flags = [
         required.then(|| "`required: true`".to_owned()),
-        internal.map(|value| format!("`internal: {value}`")),
+        internal.filter(|_| action.group.is_none()).map(|value| format!("`internal: {value}`")),
         only_in_stage.map(|value| format!("`only_in_stage: {value}`")),
     ];
     plain_field(Vec::from_iter(flags.into_iter().flatten()).join(", "))

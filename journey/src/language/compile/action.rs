@@ -41,6 +41,7 @@ impl JourneyCompiler<'_> {
                 let compiled =
                     self.compile_action(place.with_item(Item::Action(i)).to_string(), action);
                 self.texts.has_receiver = false;
+                self.texts.reads_account = false;
                 let mut compiled = compiled?;
                 if action.kind.changes_tags() {
                     self.expand_and_check_tag_action(&mut compiled, &action.place);
@@ -126,6 +127,7 @@ impl JourneyCompiler<'_> {
                     place,
                     kind,
                     to: None,
+                    group: None,
                     body,
                     awaited: None,
                     options: MessageOptions::default(),
@@ -137,7 +139,7 @@ impl JourneyCompiler<'_> {
             Some((node, at)) => self.parse_await_name(kind, node, at)?,
             None => None,
         };
-        let options = self.message_options(kind, &place, &entries);
+        let mut options = self.message_options(kind, &place, &entries);
         if kind.has_destination(Destination::Person) {
             self.check_task_options(&entries);
         }
@@ -145,9 +147,19 @@ impl JourneyCompiler<'_> {
             return self.compile_webhook(place, action, &entries, awaited, options);
         }
 
-        let to = match entries.get("to") {
-            Some((node, at)) => Some(self.compile_text(node, at, "`to`")?),
-            None => None,
+        let group = self.parse_recipient_group(kind, &entries)?;
+        if group.is_some() && kind.has_destination(Destination::Relay) {
+            // A fixed `to` would otherwise mean that the email goes to staff.
+            options.internal = Some(false);
+            self.texts.reads_account = true;
+        }
+        let to = match (entries.get("to"), &group) {
+            (Some((_, at)), Some(group)) => {
+                let description = Prose { text: group.to_string(), place: at.clone() };
+                Some(self.compile_template(&description)?)
+            }
+            (Some((node, at)), None) => Some(self.compile_text(node, at, "`to`")?),
+            (None, _) => None,
         };
         self.check_destination(action, to.as_ref().map(|to| to.source.as_str()), &entries);
 
@@ -169,7 +181,7 @@ impl JourneyCompiler<'_> {
                 None => whole = false,
             }
         }
-        whole.then(|| Action { place, kind, to, body: Body::Map(rest), awaited, options })
+        whole.then(|| Action { place, kind, to, group, body: Body::Map(rest), awaited, options })
     }
 
     /// Warns if the action needs an endpoint, relay or template that does not exist.
@@ -259,6 +271,7 @@ impl JourneyCompiler<'_> {
             place,
             kind: ActionKind::Webhook,
             to: Some(to),
+            group: None,
             body: body?,
             awaited,
             options,

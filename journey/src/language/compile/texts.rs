@@ -2,6 +2,7 @@
 //! locates their problems in the document.
 
 use super::{JourneyCompiler, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
+use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::value::Value;
 use crate::feature::Feature;
 use crate::language::compiled::FactPath;
@@ -26,6 +27,9 @@ pub(super) struct ExpressionUsage {
     pub(super) has_literal_tags: bool,
     /// Whether the action being compiled is an email.
     pub(super) in_email: bool,
+    /// Whether the action being compiled is an email to members, in which `account` is not the name
+    /// of an application.
+    pub(super) reads_account: bool,
     /// Whether the action being compiled goes to an endpoint or worker, which may process `{% … %}`
     /// tags itself.
     pub(super) has_receiver: bool,
@@ -226,10 +230,14 @@ impl JourneyCompiler<'_> {
     }
 
     fn record_mentions(&mut self, expression: &Expression, place: &Location) {
+        let reads_account = self.texts.reads_account;
+        let is_fact = |path: &&FactPath| !(reads_account && path.0[0] == ACCOUNT_FACT);
+
         if self.known.seen.is_some() {
             let paths = expression
                 .mentioned_facts()
                 .iter()
+                .filter(is_fact)
                 .chain(expression.builtins())
                 .map(|path| (path.clone(), place.clone()));
             self.texts.uses.paths.extend(paths);
@@ -245,7 +253,7 @@ impl JourneyCompiler<'_> {
                 .extend(searched.map(|name| (name.to_owned(), place.clone())));
         }
 
-        self.texts.facts.extend(expression.mentioned_facts().iter().cloned());
+        self.texts.facts.extend(expression.mentioned_facts().iter().filter(is_fact).cloned());
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
             self.texts.uses.happened.push((kind.clone(), place.clone()));

@@ -412,6 +412,29 @@ const EMAIL_EXTRAS: [(&str, &str); 5] = [
     ("track", "With `false`, opens and clicks are not tracked, and links are not rewritten."),
 ];
 
+/// The `to` of an action that can go to an account's members.
+fn recipient_schema(kind: ActionKind) -> serde_json::Value {
+    let description = if kind.sends_named_signal() {
+        "A customer as `NAME=VALUE`, the account's members, or `accounts` for the person's accounts."
+    } else {
+        "An address, or the account's members."
+    };
+    serde_json::json!({
+        "description": description,
+        "type": ["string", "object"],
+        "properties": {
+            "members": {
+                "description": "`all`, or the roles of the members to reach.",
+                "type": ["string", "integer", "array"],
+                "items": { "type": ["string", "integer"] },
+                "minItems": 1
+            }
+        },
+        "required": ["members"],
+        "additionalProperties": false
+    })
+}
+
 impl JsonSchema for Action {
     fn schema_name() -> Cow<'static, str> {
         "Action".into()
@@ -455,6 +478,9 @@ impl JsonSchema for Action {
                     for (key, description) in EMAIL_EXTRAS {
                         schema["properties"][key] = serde_json::json!({ "description": description });
                     }
+                }
+                if kind.has_destination(Destination::Relay) || kind.sends_named_signal() {
+                    schema["properties"]["to"] = recipient_schema(*kind);
                 }
                 if kind.has_body_key() {
                     schema["properties"]["operation"] = serde_json::json!({

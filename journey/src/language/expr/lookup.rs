@@ -2,6 +2,7 @@
 
 use super::tree::{Path, Root};
 use super::{EvalSettings, Scope};
+use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::reading::{self, ParsingRules, ZONE_ATTRIBUTES};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
@@ -67,7 +68,11 @@ pub(super) fn resolve_path<'a>(
             nested_value(&given.value, fields.get(2..)?).map(Cow::Borrowed)
         }
         Root::Action | Root::Fact => {
-            scope.execution?.facts.get(&path.text).map(|f| Cow::Borrowed(&f.value))
+            let facts = &scope.execution?.facts;
+            // Only the execution of a member's email has the account's fields.
+            let account = (path.name == ACCOUNT_FACT).then(|| facts.get(ACCOUNT_FACT)).flatten();
+            let field = account.and_then(|account| nested_value(&account.value, fields));
+            field.or_else(|| facts.get(&path.text).map(|f| &f.value)).map(Cow::Borrowed)
         }
     }
 }
@@ -121,27 +126,35 @@ fn resolve_signal_path<'a>(
 ///
 /// [`Customer::field`]: crate::customers::customer::Customer::field
 fn resolve_customer_path<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {
-    let customer = scope.customer;
-    let origin = scope.execution.and_then(|e| e.origin.as_deref());
-    let id = || Value::String(origin.map_or(&customer.key, |o| &o.key).value.clone());
     let Some((name, rest)) = fields.split_first() else {
-        let identifiers = customer.identifiers.iter().map(|i| &i.name);
-        let mut all: BTreeMap<String, Value> = customer
-            .attributes
-            .keys()
-            .chain(identifiers)
-            .filter_map(|name| Some((name.clone(), customer.field(name)?.into_owned())))
-            .collect();
-        all.insert("id".to_owned(), id());
-        return Some(Cow::Owned(Value::Map(all)));
+        return Some(Cow::Owned(Value::Map(customer_fields(scope))));
     };
     if name == "id" {
-        return rest.is_empty().then(|| Cow::Owned(id()));
+        return rest.is_empty().then(|| Cow::Owned(customer_id(scope)));
     }
-    match customer.field(name)? {
+    match scope.customer.field(name)? {
         Cow::Borrowed(value) => nested_value(value, rest).map(Cow::Borrowed),
         identifier => rest.is_empty().then_some(identifier),
     }
+}
+
+/// Every field of `customer`.
+pub(crate) fn customer_fields(scope: &Scope<'_>) -> BTreeMap<String, Value> {
+    let customer = scope.customer;
+    let identifiers = customer.identifiers.iter().map(|i| &i.name);
+    let mut all: BTreeMap<String, Value> = customer
+        .attributes
+        .keys()
+        .chain(identifiers)
+        .filter_map(|name| Some((name.clone(), customer.field(name)?.into_owned())))
+        .collect();
+    all.insert("id".to_owned(), customer_id(scope));
+    all
+}
+
+fn customer_id(scope: &Scope<'_>) -> Value {
+    let origin = scope.execution.and_then(|e| e.origin.as_deref());
+    Value::String(origin.map_or(&scope.customer.key, |o| &o.key).value.clone())
 }
 
 fn resolve_execution_path<'a>(

@@ -24,6 +24,10 @@ pub(super) fn lint(
         compiled.actions().filter(|action| action.kind.has_destination(Destination::Relay));
     let tracks_nothing = emails.all(|email| email.options.is_untracked);
 
+    let mut emails =
+        compiled.actions().filter(|action| action.kind.has_destination(Destination::Relay));
+    let emails_only_members = emails.all(|email| email.is_email_to_members());
+
     let mut check = |place: &Location,
                      kinds: &[String],
                      tests: [&Option<Expression>; 2],
@@ -34,7 +38,14 @@ pub(super) fn lint(
         });
         let needs_tracking =
             |kind: &&String| ["email.opened", "email.clicked"].contains(&kind.as_str());
-        if let Some(kind) = kinds.iter().find(needs_tracking).filter(|_| tracks_nothing) {
+        let reaction = kinds.iter().find(|kind| SIGNALS.contains(&kind.as_str()));
+        if let Some(kind) = reaction.filter(|_| emails_only_members) {
+            problems.warning(
+                place,
+                format!("this journey's emails go to members, so `{kind}` reaches the member and not the account"),
+                "pass it on from a journey for people, with `signal: { type: …, to: accounts }`",
+            );
+        } else if let Some(kind) = kinds.iter().find(needs_tracking).filter(|_| tracks_nothing) {
             problems.warning(
                 place,
                 format!("this journey's emails are not tracked, so they never cause `{kind}`"),

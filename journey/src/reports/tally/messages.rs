@@ -4,6 +4,7 @@ use super::{CountedState, Distribution, Tally};
 use crate::customers::activity::Activity;
 use crate::customers::broadcast;
 use crate::customers::contact::message::action_at;
+use crate::customers::member_email::reporting_journey;
 use crate::customers::plan::Catalog;
 use crate::data::reason::SkipCode;
 use crate::data::signal::{FEEDBACK, Signal};
@@ -37,6 +38,8 @@ pub struct MessageTally {
     pub skipped_no_relay: u64,
     /// Broadcast emails in `skipped` that were too late to send.
     pub skipped_late: u64,
+    /// Actions in `skipped` that were for members or accounts, and found none.
+    pub skipped_no_members: u64,
     /// Messages that were skipped because the customer had no address.
     pub unaddressed: u64,
     /// Messages in `unaddressed` whose address arrived in time. After a merge or migration, another
@@ -62,6 +65,7 @@ impl MessageTally {
         self.retried_after_merge += other.retried_after_merge;
         self.skipped_no_relay += other.skipped_no_relay;
         self.skipped_late += other.skipped_late;
+        self.skipped_no_members += other.skipped_no_members;
         self.unaddressed += other.unaddressed;
         self.addressed_later += other.addressed_later;
         self.opted_out += other.opted_out;
@@ -97,6 +101,7 @@ impl MessageTally {
                 self.skipped += u64::from(!reason.is(SkipCode::HistoryImport));
                 self.skipped_no_relay += u64::from(reason.is(SkipCode::NoRelay));
                 self.skipped_late += u64::from(reason.is(SkipCode::TooLate));
+                self.skipped_no_members += u64::from(reason.is(SkipCode::NoMembers));
             }
         }
     }
@@ -214,7 +219,11 @@ impl<D: Distribution> Tally<D> {
                 && let Some(standing) = standing
                 && action.kind.can_be_message()
             {
-                let journey = self.version_mut(workspace, standing.journey, standing.version);
+                let journey = self.version_mut(
+                    workspace,
+                    reporting_journey(standing.journey),
+                    standing.version,
+                );
                 let counts = journey.messages.entry(action.place.clone()).or_default();
                 counts.unaddressed += u64::from(context.lacks_address);
                 counts.failed += u64::from(!context.lacks_address);
@@ -225,16 +234,26 @@ impl<D: Distribution> Tally<D> {
             else {
                 continue;
             };
-            let action = find_action_by_number(*number, before, events)
-                .filter(|action| action.kind.can_be_message());
+            let action = find_action_by_number(*number, before, events).filter(|action| {
+                action.kind.can_be_message() || action.recipient_group().is_some()
+            });
             let Some(action) = action else { continue };
             let Some(standing) = standing else { continue };
+
+            // Each member counts their own email, once the account has handed it over.
+            let is_done = matches!(
+                event.what,
+                EventKind::Settled { outcome: ActionOutcome::Done { .. }, .. }
+            );
+            if is_done && action.is_email_to_members() {
+                continue;
+            }
 
             // After a migration, the action's place still refers to the version that created it.
             let version = before
                 .filter(|execution| *number < execution.next)
                 .map_or(standing.version, |e| e.version_of(action));
-            let journey = self.version_mut(workspace, standing.journey, version);
+            let journey = self.version_mut(workspace, reporting_journey(standing.journey), version);
             let counts = journey.messages.entry(action.place.clone()).or_default();
             if let EventKind::Settled { outcome, attempt, .. } = &event.what {
                 counts.count_outcome(
@@ -268,7 +287,8 @@ impl<D: Distribution> Tally<D> {
         });
         if was_sent && let Some(action) = find_action_by_number(action_number, Some(before), events)
         {
-            let journey = self.version_mut(workspace, &before.journey, before.version_of(action));
+            let name = reporting_journey(&before.journey);
+            let journey = self.version_mut(workspace, name, before.version_of(action));
             journey.messages.entry(action.place.clone()).or_default().sent_untracked += 1;
         }
     }

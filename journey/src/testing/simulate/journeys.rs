@@ -3,6 +3,7 @@
 use super::topics::SimulatedSubscriptions;
 use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::{self, Audience, Audiences, DateEntries, SavedAudience};
+use crate::customers::member_email::sender_of_journey;
 use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
 use crate::customers::waiting::JourneyPause;
 use crate::data::time::Time;
@@ -37,6 +38,9 @@ impl Catalog for Journeys {
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<CompiledJourney>> {
+        if let Some(sender) = sender_of_journey(journey) {
+            return self.version(sender, version)?.member_journey.clone();
+        }
         let index = usize::try_from(version.checked_sub(1)?).ok()?;
         self.by_name.get(journey)?.get(index).cloned()
     }

@@ -190,6 +190,13 @@ impl Simulation<'_> {
         }
     }
 
+    /// Adds a message that never entered the outbox to its list, if there is an outbox.
+    pub(super) fn list_message(&mut self, message: Message) {
+        if let Some(outbox) = &mut self.outbox {
+            outbox.messages.push(message);
+        }
+    }
+
     /// Schedules a check of the customer's pending messages for the current time.
     pub(super) fn check_messages(&mut self, customer: &Identifier) {
         let now = self.now();
@@ -294,6 +301,13 @@ impl Simulation<'_> {
                     screen.check_action(owed);
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.has_destination(Destination::Relay);
+                // Like a server, ask the account only when a member's email is otherwise due.
+                let standing = match standing {
+                    SendStatus::Wanted if owed.next <= Some(now) => {
+                        self.status_at_sender(execution)
+                    }
+                    standing => standing,
+                };
                 let verdict = match standing {
                     SendStatus::Withdrawn(why) => ContactVerdict::Skip { why: why.to_string() },
                     SendStatus::Paused(_) | SendStatus::Queued => continue,

@@ -79,6 +79,7 @@ impl Simulation<'_> {
 
         self.schedule_audience_wake(&customer);
         self.check_messages(&customer);
+        self.check_messages_of_members(&customer);
     }
 
     /// Stores an execution and queues its next timer. Returns its previous state.
@@ -117,6 +118,7 @@ impl Simulation<'_> {
             }
         }
         self.run_ready_tag_actions(customer);
+        self.run_ready_group_actions(customer);
     }
 
     /// Applies the immediate result of each new action, including actions created by those results.
@@ -176,6 +178,7 @@ impl Simulation<'_> {
         let skipped = || AttemptResult::Skipped { reason: SIMULATED_SKIP_REASON.into() };
         let waits = recorded.action.awaited.is_some()
             || recorded.action.kind.changes_tags()
+            || recorded.action.recipient_group().is_some()
             || self.is_for_outbox(&recorded.action);
         (!waits).then(skipped)
     }

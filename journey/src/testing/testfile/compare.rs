@@ -111,14 +111,14 @@ impl TestRun<'_> {
     }
 
     fn compare_actions(&self, expected: &[String], from: usize) -> Option<String> {
-        let made = &self.simulation.actions()[from..];
+        let made = self.written_actions(from);
         let same = expected.len() == made.len()
             && expected
                 .iter()
-                .zip(made)
-                .all(|(e, m)| *e == m.action.kind.word() || *e == m.action.place);
+                .zip(&made)
+                .all(|(e, m)| *e == m.written_kind().word() || *e == m.place);
         let found: Vec<String> =
-            made.iter().map(|m| format!("{} ({})", m.action.kind, m.action.place)).collect();
+            made.iter().map(|m| format!("{} ({})", m.written_kind(), m.place)).collect();
         (!same).then(|| {
             format!("actions: expected [{}], found [{}]", expected.join(", "), found.join(", "))
         })

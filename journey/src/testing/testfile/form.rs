@@ -132,6 +132,8 @@ pub(super) struct Step {
     /// Whether `$add` and `$remove` in an attribute change a list.
     #[serde(default)]
     pub(super) edit_lists: bool,
+    /// The accounts that the signal's customer belongs to, or has left.
+    pub(super) member_of: Option<Vec<Membership>>,
     /// Replaces the test's customer for this step.
     #[schemars(with = "Option<BTreeMap<String, TextOrNumber>>")]
     pub(super) customer: Option<BTreeMap<String, String>>,
@@ -192,6 +194,21 @@ impl Step {
         ];
         kinds.into_iter().filter(|does| *does).count()
     }
+}
+
+/// A customer's membership of one account.
+#[derive(Deserialize, JsonSchema, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Membership {
+    /// The value of the account's identifier `account_id`.
+    #[schemars(with = "TextOrNumber")]
+    pub(super) account_id: String,
+    /// The member's role. Without one, a member keeps the role that they have.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) role: Option<String>,
+    /// Whether the customer has left the account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) left: bool,
 }
 
 /// Reads a bare `migrate:` as a migration with the defaults, not as no migration.

@@ -45,7 +45,7 @@ impl TestRun<'_> {
         }
 
         let made: Vec<Json> =
-            self.simulation.actions()[from..].iter().map(|m| m.action.kind.word().into()).collect();
+            self.written_actions(from).iter().map(|m| m.written_kind().word().into()).collect();
         found.push(("actions", made.into()));
         found.extend(expected.into_iter().flat_map(|e| self.found_messages(e, did)));
         let waits = self.awaited_types(state);

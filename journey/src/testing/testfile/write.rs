@@ -91,6 +91,7 @@ fn step_fields(step: &Step, text: &str) -> Fields {
     }
 
     fields.extend(step.customer.as_ref().map(|c| ("customer", string_map(c))));
+    fields.extend(step.member_of.as_ref().map(|all| ("member_of", serde_json::json!(all))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
         // The step has already run, so its value is valid.
         let json = written

@@ -239,6 +239,10 @@ impl NewCluster {
             ..Default::default()
         };
 
+        let sent = std::mem::take(&mut self.sent);
+        self.sent = repeats::name_members(&self.history, self.shards.len() as u16, sent)
+            .map_err(BackupError::Damaged)?;
+
         // The source may itself be a restored cluster that has not resent these yet.
         self.sent.extend(catalog.repeats);
         self.sent.retain(|sent| !super::erasures::targets_erased_record(sent, &self.erased));

@@ -77,7 +77,7 @@ fn message_actions(journey: &JourneyView, version: u32) -> Vec<MessageAction> {
     compiled_version(journey, version)
         .into_iter()
         .flat_map(CompiledJourney::actions)
-        .filter(|action| action.kind.can_be_message())
+        .filter(|action| action.kind.can_be_message() || action.group.is_some())
         .map(MessageAction::from_action)
         .collect()
 }
@@ -162,6 +162,7 @@ pub(super) fn message_counts(
         skipped_no_address: counts.unaddressed_count(),
         failed: counts.unretried_failure_count(),
         skipped_no_relay: counts.skipped_no_relay,
+        skipped_no_members: counts.skipped_no_members,
         sent_untracked: counts.sent_untracked,
     };
     rows.into_iter().map(to_proto).collect()

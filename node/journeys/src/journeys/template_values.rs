@@ -51,13 +51,13 @@ impl MissingValue {
 /// `with` provides it.
 fn missing_value_name(
     journey: &CompiledJourney,
-    with: Option<&Body>,
+    email: &Action,
     path: &FactPath,
 ) -> Option<String> {
     let [root, name, ..] = path.0.as_slice() else {
         return None;
     };
-    let is_passed = match with {
+    let is_passed = match email.with() {
         None => false,
         Some(Body::Map(with)) => with.contains_key(name),
         Some(Body::Plain(with)) => matches!(with, Value::Map(with) if with.contains_key(name)),
@@ -70,6 +70,7 @@ fn missing_value_name(
         }
         "action" => journey.actions().any(|action| action.awaited.as_ref() == Some(name)),
         "customer" | "execution" | "now" | "signal" => true,
+        "account" if email.is_email_to_members() => true,
         _ => {
             let overlaps = |kept: &FactPath| kept.0.iter().zip(&path.0).all(|(a, b)| a == b);
             return (!journey.facts.paths.iter().any(overlaps)).then(|| path.to_string());
@@ -117,7 +118,7 @@ fn for_each_sent_text(
 fn missing_values(journey: &CompiledJourney, library: &Library) -> BTreeSet<MissingValue> {
     let mut found = BTreeSet::new();
     for_each_sent_text(journey, library, |text| {
-        let lacking = |path: &FactPath| missing_value_name(journey, text.action.with(), path);
+        let lacking = |path: &FactPath| missing_value_name(journey, text.action, path);
         let values = text.parts.iter().flat_map(|part| part.missing_required_values(&lacking));
         found.extend(values.map(|value| text.lacking(value)));
     });

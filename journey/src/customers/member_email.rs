@@ -1,0 +1,80 @@
+//! Emails that an account's journey sends to its members.
+//!
+//! The account's action is a signal to each member. It starts an execution of a generated journey,
+//! *members.NAME*, which has the same versions as the sending journey, and whose only action is the
+//! email. So the email is the member's own, and passes the same checks as any other.
+
+mod sender;
+mod values;
+
+pub use sender::Sender;
+pub(crate) use values::SenderValues;
+
+use crate::customers::customer::Customer;
+use crate::data::signal::{MEMBER_EMAIL, Signal};
+use crate::data::value::Value;
+use crate::executions::event::Action;
+use crate::executions::execution::Execution;
+use std::collections::BTreeMap;
+
+/// The start of a generated journey's name. The sending journey's name follows it.
+const JOURNEY_NAME_PREFIX: &str = "members.";
+/// The name under which a member's email reads the account, and the fact that holds its fields. The
+/// path of a real fact has at least two segments, so it cannot clash with one.
+pub const ACCOUNT_FACT: &str = "account";
+/// The keys of the signal's data.
+pub(crate) const SENDER_KEY: &str = "sender";
+pub(crate) const VALUES_KEY: &str = "values";
+
+/// The name of the journey that sends members the emails of `sending_journey`.
+pub fn journey_name(sending_journey: &str) -> String {
+    format!("{JOURNEY_NAME_PREFIX}{sending_journey}")
+}
+
+/// The journey that a journey was generated for, if it sends emails to members.
+pub fn sender_of_journey(journey: &str) -> Option<&str> {
+    journey.strip_prefix(JOURNEY_NAME_PREFIX)
+}
+
+/// The journey under which an execution's messages are counted and recorded.
+pub fn reporting_journey(journey: &str) -> &str {
+    sender_of_journey(journey).unwrap_or(journey)
+}
+
+/// The generated journey and the version that a signal must start, if it is an email for a member.
+pub fn requested_version(signal: &Signal) -> Option<(String, u32)> {
+    let sender = Sender::from_signal(signal)?;
+    Some((journey_name(&sender.journey), sender.version))
+}
+
+/// The data of the signal that hands the email of action `number` to one member, who joined under
+/// the account ID `joined_as`. It is the same for every attempt.
+pub fn signal_data(
+    action: &Action,
+    number: u64,
+    joined_as: &str,
+) -> Option<BTreeMap<String, Value>> {
+    let Value::Map(mut data) = action.fields().remove("data")? else { return None };
+    let mut sender = Sender::from_value(data.get(SENDER_KEY)?)?;
+    sender.action = number;
+    joined_as.clone_into(&mut sender.joined_as);
+    data.insert(SENDER_KEY.to_owned(), sender.to_value());
+    Some(data)
+}
+
+/// Why a member's email must not be sent, if they have left the account or lost the role.
+pub(crate) fn lost_membership_reason(
+    customer: &Customer,
+    execution: &Execution,
+) -> Option<&'static str> {
+    let sender = Sender::of_execution(execution)?;
+    match customer.current_membership(&sender.joined_as) {
+        None => Some("the member has left the account"),
+        Some(membership) if sender.group.includes_role(&membership.role) => None,
+        Some(_) => Some("the member no longer has the role"),
+    }
+}
+
+pub(crate) fn is_member_email(signal: &Signal) -> bool {
+    signal.kind == MEMBER_EMAIL
+}
