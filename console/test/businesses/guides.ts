@@ -59,8 +59,8 @@ async function followShopGuide(showPicture: ShowPicture, browser?: Browser) {
   await calendar.advanceBy(1.25 * HOUR);
   await send("orders/create", orderBody({ number: 1002, buyer: eve, lines, placedAt: calendar.now() }, calendar.now()));
   expectLedger(shop, { eve: [[0, "checkout1"]] });
-  await expectRevenue(shop, "£25.00", { "Abandoned checkout": "£25.00" });
-  await user.sees("Revenue from journeys");
+  await expectRevenue(shop, "£25.00", {});
+  await user.page.getByRole("row", { name: /Abandoned checkout.*£25\.00/ }).waitFor();
   await showPicture(user, "shop-revenue.png");
   expect(user.errors).toEqual([]);
 }
@@ -120,8 +120,10 @@ async function followConsultancyGuide(showPicture: ShowPicture, browser?: Browse
   expectMessages(business, { welcome: /^Welcome aboard/ }, [[0, "ada", "welcome"]]);
   expect(await revenueOnPage(business, "onboarding")).toMatch(/^€4,800(\.00)? from 1 conversion/);
 
-  await user.page.clock.setSystemTime(calendar.now());
+  // The browser's clock is a script, which logs errors in the sandboxed email previews of a journey's page.
   await user.open(`/w/${workspace}/customers#email=${ada.email}`);
+  await user.page.clock.setSystemTime(calendar.now());
+  await user.page.reload();
   await user.sees(/Invoice paid/);
   await user.page.setViewportSize({ width: 1280, height: 1100 });
   await showPicture(user, "consultancy-client.png", [panel(user, /^Record in Onboarding/), panel(user, "Timeline")]);
