@@ -5,6 +5,7 @@ import { type MessageRecord, MessageStatus, listMessages, statusTitle } from "..
 import { type Column, ReadResult, usePager } from "../components";
 import { MessageTable } from "../components/message-table";
 import { parsePlace } from "../document/place";
+import { membersJourneyOf } from "../format/states";
 import { Link, useRoute } from "../routing";
 import { PeopleDialog } from "./people-dialog";
 import type { JourneyResults, MessageCounts, MessageResult } from "./results";
@@ -25,6 +26,7 @@ interface RecipientsProps {
   results: JourneyResults;
   counts: MessageCounts;
   result: MessageResult;
+  isToMembers: boolean;
   title: string;
   close: () => void;
 }
@@ -40,12 +42,16 @@ function isCountedIn(counts: MessageCounts, all: readonly MessageCounts[], messa
 
 async function readPage(
   workspace: string,
-  { results, counts, result }: RecipientsProps,
+  { results, counts, result, isToMembers }: RecipientsProps,
   from: string,
   signal: AbortSignal,
 ) {
   // A message counts in the version that sent it, even if its execution has been migrated since.
-  const filter = toApiFilter({ journey: [results.journey], visited: [counts.stage] });
+  const filter = toApiFilter(
+    isToMembers
+      ? { journey: [membersJourneyOf(results.journey)] }
+      : { journey: [results.journey], visited: [counts.stage] },
+  );
   const isListed = (message: MessageRecord) =>
     (results.version ?? message.version) === message.version && isCountedIn(counts, results.report.messages, message);
   const readMessages = async ({ id, customer }: Execution) => {

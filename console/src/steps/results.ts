@@ -7,6 +7,7 @@ import { useJourneys } from "../api/journeys/journey";
 import { trackedCount } from "../api/messaging/tracking";
 import { diagramMetrics, findMessageCounts, transitionCount } from "../components/drawing/figures";
 import type { DiagramMetrics } from "../components/drawing/types";
+import { describeEmptyTeam } from "../document/members";
 import type { ActionStep, ChoiceStep, Move } from "../document/steps/flow";
 import { formatRevenue } from "../format/money";
 import { formatNumber, formatPercent } from "../format/numbers";
@@ -73,7 +74,7 @@ export interface Figure {
   words: string;
   isWarning?: boolean;
   to?: Route;
-  messages?: { counts: MessageCounts; result: MessageResult };
+  messages?: { counts: MessageCounts; result: MessageResult; isToMembers: boolean };
   conversions?: ConversionSelection;
 }
 
@@ -123,8 +124,15 @@ export function messageFigures(results: JourneyResults, { stage, action }: Actio
   const counts = findMessageCounts(results.report.messages, results.isDraft, stage.name, action);
   if (!counts) return [];
 
+  // A step that found nobody has no message to list, and neither has a signal.
+  const { skippedNoMembers } = counts;
+  const listed = { ...counts, skipped: counts.skipped - skippedNoMembers };
+  const isToMembers = action.team !== undefined;
   const figure = (result: MessageResult, rest?: Partial<Figure>) =>
-    countFigure(counts[result], result, { messages: { counts, result }, ...rest });
+    countFigure(listed[result], result, {
+      ...(action.kind !== "signal" && { messages: { counts, result, isToMembers } }),
+      ...rest,
+    });
   const revenue = results.goal ? findEmailResults(results.goal, counts).revenue : [];
   const email = { place: counts.place, stage: counts.stage, label: counts.label };
   return [
@@ -132,6 +140,7 @@ export function messageFigures(results: JourneyResults, { stage, action }: Actio
     ...figure("clicked", { value: formatPercent(counts.clicked, trackedCount(counts)) }),
     ...(revenue.length > 0 ? [{ value: formatRevenue(revenue), words: "", conversions: { email } }] : []),
     ...figure("skipped", { isWarning: true }),
+    ...countFigure(skippedNoMembers, describeEmptyTeam(action.team), { isWarning: true }),
     ...figure("failed", { isWarning: true }),
   ];
 }

@@ -1,7 +1,8 @@
 // The counts of each message that a stage sends, and of those that every move sends.
 import { Fragment } from "react";
 import { actionKey } from "../../document/actions";
-import type { Stage } from "../../document/model";
+import { describeEmptyTeam } from "../../document/members";
+import type { Action, Stage } from "../../document/model";
 import { fillWithSamples } from "../../document/samples";
 import { MutedText } from "../../components";
 import { formatRevenue } from "../../format/money";
@@ -13,15 +14,19 @@ import { trackedCount } from "../../api/messaging/tracking";
 import { type MessageCounts, findEmailResults } from "../../steps/results";
 import style from "./stage-panel.module.css";
 
-function skipReasons({ kind, skippedNoRelay, skippedNoAddress }: MessageCounts): string {
+function skipReasons(
+  { kind, skippedNoRelay, skippedNoAddress, skippedNoMembers }: MessageCounts,
+  action?: Action,
+): string {
   const address = kind === "email" ? "an email address" : "a number or address";
   return [
     ...(skippedNoAddress > 0n ? [`${formatNumber(skippedNoAddress)} without ${address}`] : []),
+    ...(skippedNoMembers > 0n ? [`${formatNumber(skippedNoMembers)} ${describeEmptyTeam(action?.team)}`] : []),
     ...(skippedNoRelay > 0n ? [`${formatNumber(skippedNoRelay)} without an email provider`] : []),
   ].join(", ");
 }
 
-function countLines(counts: MessageCounts) {
+function countLines(counts: MessageCounts, action: Action | undefined) {
   const { kind, sent, opened, clicked, skipped, failed, untracked } = counts;
   const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(trackedCount(counts)));
   return [
@@ -32,7 +37,7 @@ function countLines(counts: MessageCounts) {
           { name: "Clicked", count: untracked ? undefined : clicked, note: share(clicked) },
         ]
       : []),
-    { name: "Skipped", count: skipped, note: skipReasons(counts) },
+    { name: "Skipped", count: skipped, note: skipReasons(counts, action) },
     { name: "Failed", count: failed },
   ];
 }
@@ -77,7 +82,7 @@ export function StageMessages({ stage, report, goalResults }: StageMessagesProps
           {label} <MutedText>{action ? action.timing : otherwise}</MutedText>
         </h3>
         <dl>
-          {countLines(counts).map(({ name, count, note }) => (
+          {countLines(counts, action).map(({ name, count, note }) => (
             <Fragment key={name}>
               <dt>{name}</dt>
               <dd>
