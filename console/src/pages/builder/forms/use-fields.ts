@@ -29,16 +29,12 @@ export const accountFields = (fields: readonly string[]) =>
     .filter((field) => /^customer\.(?!(?:id|email|phone)$)/.test(field))
     .map((field) => field.replace("customer", "account"));
 
-/** In an email to members, the content is written for each member, and every other key once for the account. */
+/** In an email to members, `customer` is the member, and the account's own fields are under `account`. */
 export function useAvailableFields(path: Path): string[] {
   const { value } = useForm();
   const fields = useExecutionFields(path);
   const email = path.slice(0, path.indexOf("email") + 1);
-  if (!isToMembers(valueAt(value, email))) return fields;
-
-  const isContent = ["subject", "text", "html"].includes(String(path[email.length]));
-  const unreadable = isContent ? /^signal\b/ : /^customer\b/;
-  return [...fields.filter((field) => !unreadable.test(field)), ...accountFields(fields)];
+  return isToMembers(valueAt(value, email)) ? [...fields, ...accountFields(fields)] : fields;
 }
 
 /**
