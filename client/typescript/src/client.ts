@@ -1,3 +1,5 @@
+import { toAccount, toMember } from "./accounts.js";
+import type { Account, Member } from "./accounts.js";
 import { variable } from "./credentials.js";
 import type { CredentialOptions } from "./credentials.js";
 import { BatchError, RefusedError, SojournError, warn } from "./errors.js";
@@ -15,6 +17,7 @@ import { work } from "./worker.js";
 import type { Handler, WorkOptions } from "./worker.js";
 
 const DEFAULT_URL = "http://127.0.0.1:7411";
+const MEMBERS_PER_PAGE = 1000;
 
 export interface ClientOptions extends CredentialOptions {
   /** The HTTP addresses of the nodes, in order of preference. The default is `SOJOURN_URL`, or else the local server. */
@@ -47,6 +50,11 @@ export interface ExecutionFilter extends RequestOptions {
   customer?: Customer | undefined;
   /** An expression such as `vars.amount > 1000`. */
   where?: string | undefined;
+}
+
+export interface MemberFilter extends RequestOptions {
+  /** Only the members with one of these roles. */
+  roles?: string | readonly string[] | undefined;
 }
 
 /** A client for a Sojourn cluster. `Signals` maps each signal type to its data; `sojourn-types` generates it. */
@@ -121,13 +129,9 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
 
   /** Returns the record of a message from `sendMessage`, or null if there is none. */
   async message(messageId: string, { signal }: RequestOptions = {}): Promise<Message | null> {
-    const request = { workspace: this.#workspace, message_id: messageId };
-    try {
-      return toMessage((await this.#read<{ message: wire.MessageRecord }>("messages/get", request, signal)).message);
-    } catch (error) {
-      if (error instanceof RefusedError && error.reason === "not_found") return null;
-      throw error;
-    }
+    const request = { message_id: messageId };
+    const found = await this.#readIfExists<{ message: wire.MessageRecord }>("messages/get", request, signal);
+    return found && toMessage(found.message);
   }
 
   /** Returns a customer's latest execution of a journey, or null if there is none. */
@@ -162,6 +166,31 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
     } while (request.page_token);
   }
 
+  /** Returns the accounts that a customer belongs to, sorted by ID. `customer` has exactly one identifier. */
+  async accounts(customer: Customer, { signal }: RequestOptions = {}): Promise<Account[]> {
+    const [key, ...others] = toIdentifiers(customer);
+    if (others.length > 0) throw new TypeError("customer must have exactly one identifier");
+    type Response = { accounts: wire.CustomerAccount[] };
+    const found = await this.#readIfExists<Response>("customers/list-accounts", { customer: key }, signal);
+    return found?.accounts.map(toAccount) ?? [];
+  }
+
+  /** Returns an account's members. A new member appears after a moment. */
+  async members(accountId: string | number | bigint, { roles = [], signal }: MemberFilter = {}): Promise<Member[]> {
+    const account = { name: "account_id", value: toText(accountId, "accountId") };
+    const request = { account, roles: [roles].flat(), page_size: MEMBERS_PER_PAGE, page_token: "" };
+    const members: Member[] = [];
+    let page: wire.ListAccountMembersResponse | null;
+    do {
+      page = await this.#readIfExists<wire.ListAccountMembersResponse>("customers/list-members", request, signal);
+      members.push(...(page?.members.map(toMember) ?? []));
+      request.page_token = page?.next_page_token ?? "";
+    } while (request.page_token);
+
+    if (page?.unlisted) warn(`account ${account.value} is full, so ${page.unlisted} more members are not listed`);
+    return members;
+  }
+
   /**
    * Calls any operation of the JSON API, such as `executions/timeline`. The body must name its own workspace. The
    * request is retried only while it is certain that nothing has changed.
@@ -194,6 +223,19 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
   #read<Response>(operation: string, body: object, signal: AbortSignal | undefined): Promise<Response> {
     const policy = { timeoutMs: this.#timeoutMs, signal, changes: false, repeatable: true };
     return this.#transport.request(operation, toJson(body), policy);
+  }
+
+  async #readIfExists<Response>(
+    operation: string,
+    body: object,
+    signal: AbortSignal | undefined,
+  ): Promise<Response | null> {
+    try {
+      return await this.#read<Response>(operation, { workspace: this.#workspace, ...body }, signal);
+    } catch (error) {
+      if (error instanceof RefusedError && error.reason === "not_found") return null;
+      throw error;
+    }
   }
 
   /** Reads from the server. `request` builds the body around the fields that select the customer. */

@@ -1,5 +1,6 @@
+export type { Account, Member } from "./accounts.js";
 export { Sojourn } from "./client.js";
-export type { ClientOptions, ExecutionFilter, ExecutionQuery, RequestOptions } from "./client.js";
+export type { ClientOptions, ExecutionFilter, ExecutionQuery, MemberFilter, RequestOptions } from "./client.js";
 export {
   BatchError,
   PermanentError,
@@ -12,7 +13,7 @@ export {
 export type { Message, MessageFields, MessageReceipt, MessageStatus } from "./message.js";
 export { parseTime } from "./models.js";
 export type { Call, Execution, Explanation, Fate, Position, Receipt, ReceiptPart, Status } from "./models.js";
-export type { AnySignals, Customer, Signal, SignalFields } from "./signal.js";
+export type { AnySignals, Customer, MemberOf, Signal, SignalFields } from "./signal.js";
 export * as webhooks from "./webhooks.js";
 export type { Webhook } from "./webhooks.js";
 export type { Handler, WorkOptions } from "./worker.js";

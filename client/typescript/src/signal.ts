@@ -6,6 +6,14 @@ import type { Identifier } from "./wire.js";
 /** A customer's identifiers by name. The first is the customer key; any other is left out if it is null, undefined or blank. */
 export type Customer = Readonly<Record<string, string | number | bigint | null | undefined>>;
 
+/** States that a signal's customer belongs to an account, or has left it. */
+export interface MemberOf {
+  accountId: string | number | bigint;
+  /** Without one, a member keeps the role that they have. */
+  role?: string | undefined;
+  left?: boolean | undefined;
+}
+
 /** Any signal type, with any data. To check both, give the client your own map from each type to its data. */
 export type AnySignals = Record<string, object>;
 
@@ -16,6 +24,8 @@ export type SignalFields<Data = object> = {
   attributes?: object | undefined;
   /** Whether `$add` and `$remove` in an attribute change a list, such as the customer's tags. */
   editLists?: boolean | undefined;
+  /** The accounts that the customer belongs to or has left. Those that are not named stay as they are. */
+  memberOf?: readonly MemberOf[] | undefined;
   /** A signal with the same source and ID takes effect only once. The default is a random ID. */
   id?: string | number | bigint | undefined;
   /** When the event happened. The default is when it arrives. */
@@ -39,8 +49,9 @@ export interface EncodedSignal {
 
 export function encodeSignal(signal: Signal, defaultSource: string | undefined): EncodedSignal {
   const { type, time, data, attributes, traceparent } = signal;
-  // Earlier servers do not know this field.
+  // Earlier servers do not know these fields.
   const editLists = signal.editLists || undefined;
+  const memberOf = signal.memberOf?.length ? signal.memberOf.map(encodeMembership) : undefined;
   const source = signal.source || defaultSource;
   if (!source) throw new TypeError("a signal needs a source; pass one to the client or to the signal");
   if (time !== undefined && !(time instanceof Date)) throw new TypeError(`time must be a Date, not ${typeof time}`);
@@ -51,9 +62,13 @@ export function encodeSignal(signal: Signal, defaultSource: string | undefined):
     `${name}:${value.replace(/\p{White_Space}/gu, "").toLowerCase()}`.normalize("NFC"),
   );
   // Only the content is repaired, because replacing a character could make two IDs or identifiers equal.
-  const keys = toJson({ id, source, identifiers });
+  const keys = toJson({ id, source, identifiers, memberOf });
   const content = wellFormed(toJson({ type: type ?? null, time, data, attributes, editLists, traceparent }));
   return { id, lanes, json: `${keys.slice(0, -1)},${content.slice(1)}` };
+}
+
+function encodeMembership({ accountId, role, left }: MemberOf) {
+  return { account_id: toText(accountId, "accountId"), role, left };
 }
 
 export function toIdentifiers(customer: Customer): Identifier[] {

@@ -101,3 +101,24 @@ export interface MessageRecord {
   created_at: Int64;
   sent_at?: Int64;
 }
+
+export interface CustomerAccount {
+  account_id: string;
+  name: string;
+  role: string;
+  listing: string;
+  member_count: number;
+}
+
+export interface AccountMember {
+  identifiers: Identifier[];
+  name: string;
+  email: string;
+  role: string;
+}
+
+export interface ListAccountMembersResponse {
+  members: AccountMember[];
+  next_page_token: string;
+  unlisted: number;
+}

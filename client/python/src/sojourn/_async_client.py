@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import os
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from datetime import datetime, timedelta
@@ -13,11 +13,12 @@ from typing import Any, Self, TypeVar
 from uuid import UUID
 
 from . import _sending
+from ._accounts import Account, Member
 from ._base import BaseClient
 from ._errors import UnavailableError
 from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
-from ._signal import Customer, Key, Signal, encode_signal, new_id
+from ._signal import Customer, Key, MemberOf, Signal, encode_signal, new_id
 from ._transport import Steps
 from ._worker import in_thread, run_workers, stop_on_signals
 
@@ -87,6 +88,7 @@ class AsyncSojourn(BaseClient):
         source: str | None = None,
         traceparent: str | None = None,
         edit_lists: bool = False,
+        member_of: Sequence[MemberOf] = (),
     ) -> Receipt:
         """Sends a signal, like `Sojourn.send`. Concurrent sends for one customer take effect in the order in which they started.
 
@@ -103,6 +105,7 @@ class AsyncSojourn(BaseClient):
             source=source,
             traceparent=traceparent,
             edit_lists=edit_lists,
+            member_of=member_of,
         )
         return _sending.only_receipt(await self._send([signal]))
 
@@ -191,6 +194,14 @@ class AsyncSojourn(BaseClient):
                 yield execution
             if not token:
                 return
+
+    async def accounts(self, *, customer: Customer) -> list[Account]:
+        """Returns the accounts that a customer belongs to, like `Sojourn.accounts`."""
+        return await self._run(self._accounts(customer))
+
+    async def members(self, account_id: Key, *, roles: str | Iterable[str] = ()) -> list[Member]:
+        """Returns an account's members, like `Sojourn.members`."""
+        return await self._run(self._members(account_id, roles))
 
     async def request(self, operation: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Calls any operation of the JSON API, like `Sojourn.request`."""

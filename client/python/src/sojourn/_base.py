@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from . import webhooks
+from ._accounts import Account, Member
 from ._credentials import FilePath, Token, variable
 from ._errors import RefusedError, SojournError, log
 from ._message import Message, MessageReceipt
@@ -13,6 +14,7 @@ from ._transport import Steps, Transport
 from ._worker import Start, Worker
 
 DEFAULT_URL = "http://127.0.0.1:7411"
+MEMBERS_PER_PAGE = 1000
 
 
 def _names_workspace(body: object) -> bool:
@@ -123,14 +125,41 @@ class BaseClient:
             raise
         return MessageReceipt._parse(response)
 
-    def _message(self, message_id: str) -> Steps[Message | None]:
+    def _read_if_exists(self, operation: str, body: Json) -> Steps[Json | None]:
         try:
-            found = yield from self._read("messages/get", {"workspace": self._workspace, "message_id": message_id})
+            return (yield from self._read(operation, {"workspace": self._workspace, **body}))
         except RefusedError as error:
             if error.reason == "not_found":
                 return None
             raise
-        return Message._parse(found["message"])
+
+    def _message(self, message_id: str) -> Steps[Message | None]:
+        found = yield from self._read_if_exists("messages/get", {"message_id": message_id})
+        return Message._parse(found["message"]) if found else None
+
+    def _accounts(self, customer: Customer) -> Steps[list[Account]]:
+        key, *others = identifiers(customer)
+        if others:
+            raise ValueError("customer must have exactly one identifier")
+        found = yield from self._read_if_exists("customers/list-accounts", {"customer": key})
+        return [Account._parse(account) for account in found["accounts"]] if found else []
+
+    def _members(self, account_id: Key, roles: str | Iterable[str]) -> Steps[list[Member]]:
+        request = {
+            "account": {"name": "account_id", "value": to_text(account_id, "account_id")},
+            "roles": [roles] if isinstance(roles, str) else list(roles),
+            "page_size": MEMBERS_PER_PAGE,
+            "page_token": "",
+        }
+        members: list[Member] = []
+        while page := (yield from self._read_if_exists("customers/list-members", request)):
+            members += [Member._parse(member) for member in page["members"]]
+            request["page_token"] = page["next_page_token"]
+            if not page["next_page_token"]:
+                if page["unlisted"]:
+                    log.warning("account %s is full, so %d more members are not listed", account_id, page["unlisted"])
+                break
+        return members
 
     def _list_request(
         self, journey: str | None, stage: str | None, status: Status | Iterable[Status] | None, where: str | None

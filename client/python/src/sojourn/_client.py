@@ -2,17 +2,18 @@
 
 import inspect
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from datetime import datetime, timedelta
 from typing import Any, Self, TypeVar
 from uuid import UUID
 
 from . import _sending
+from ._accounts import Account, Member
 from ._base import BaseClient
 from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
-from ._signal import Customer, Key, Signal, encode_signal, new_id
+from ._signal import Customer, Key, MemberOf, Signal, encode_signal, new_id
 from ._transport import run
 from ._worker import in_thread, run_workers, stop_on_signals
 
@@ -34,6 +35,7 @@ class Sojourn(BaseClient):
         source: str | None = None,
         traceparent: str | None = None,
         edit_lists: bool = False,
+        member_of: Sequence[MemberOf] = (),
     ) -> Receipt:
         """Sends a signal, and returns its receipt once it is durable. The arguments are those of `Signal`.
 
@@ -52,6 +54,7 @@ class Sojourn(BaseClient):
             source=source,
             traceparent=traceparent,
             edit_lists=edit_lists,
+            member_of=member_of,
         )
         return _sending.only_receipt(self._send([signal]))
 
@@ -132,6 +135,14 @@ class Sojourn(BaseClient):
             yield from executions
             if not token:
                 return
+
+    def accounts(self, *, customer: Customer) -> list[Account]:
+        """Returns the accounts that a customer belongs to, sorted by ID. `customer` has exactly one identifier."""
+        return run(self._accounts(customer))
+
+    def members(self, account_id: Key, *, roles: str | Iterable[str] = ()) -> list[Member]:
+        """Returns an account's members, or only those with one of these roles. A new member appears after a moment."""
+        return run(self._members(account_id, roles))
 
     def request(self, operation: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Calls any operation of the JSON API, such as `executions/timeline`. The body must name its own workspace.

@@ -2,7 +2,7 @@
 
 import json
 import unicodedata
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
@@ -17,6 +17,17 @@ Customer = Mapping[str, Key | None]
 
 def new_id() -> str:
     return str(uuid4())
+
+
+@dataclass(frozen=True)
+class MemberOf:
+    """States that a signal's customer belongs to an account, or has left it."""
+
+    account_id: Key
+    _: KW_ONLY
+    role: str | Enum | None = None
+    """Without one, a member keeps the role that they have."""
+    left: bool = False
 
 
 @dataclass(frozen=True)
@@ -37,6 +48,8 @@ class Signal:
     traceparent: str | None = None
     edit_lists: bool = False
     """Whether `$add` and `$remove` in an attribute change a list, such as the customer's tags."""
+    member_of: Sequence[MemberOf] = ()
+    """The accounts that the customer belongs to or has left. Those that are not named stay as they are."""
 
 
 @dataclass(frozen=True)
@@ -63,12 +76,18 @@ def encode_signal(signal: Signal, default_source: str | None) -> EncodedSignal:
         "data": signal.data,
         "attributes": signal.attributes,
         "traceparent": signal.traceparent,
-        # Earlier servers do not know this field.
+        # Earlier servers do not know these fields.
         "edit_lists": signal.edit_lists or None,
+        "member_of": [_encode_membership(entry) for entry in signal.member_of] or None,
     }
     # This folds at least as much as the server does, so two spellings of one identifier always share a lane.
     lanes = (unicodedata.normalize("NFC", f"{i['name']}:{i['value'].strip().lower()}") for i in names)
     return EncodedSignal(signal_id, to_json({k: v for k, v in fields.items() if v is not None}), frozenset(lanes))
+
+
+def _encode_membership(entry: MemberOf) -> dict[str, object]:
+    role = "" if entry.role is None else to_text(entry.role, "role")
+    return {"account_id": to_text(entry.account_id, "account_id"), "role": role, "left": entry.left}
 
 
 def identifiers(customer: Customer) -> list[dict[str, str]]:
