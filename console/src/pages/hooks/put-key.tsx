@@ -6,6 +6,7 @@ import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
+import { GroupAccountsField } from "./group-accounts";
 import style from "./hooks.module.css";
 
 const writeKeyKinds = [
@@ -29,6 +30,7 @@ export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
   const [userId, setUserId] = useState(hook?.writeKey?.userId ?? "");
   const [anonymousId, setAnonymousId] = useState(hook?.writeKey?.anonymousId ?? "");
   const [traits, setTraits] = useState(hook?.writeKey?.traits.join(", ") ?? "");
+  const [accounts, setAccounts] = useState(hook?.writeKey?.accounts ?? false);
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
   const browser = kind === "browser";
   const submit = async () => {
@@ -37,6 +39,7 @@ export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
       userId: userId.trim(),
       anonymousId: anonymousId.trim(),
       traits: browser ? splitCommaList(traits) : [],
+      accounts: accounts && !browser,
     };
     const next = { name: name.trim(), type: prefix.trim(), writeKey, rate: Number(rate || 0) };
     await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
@@ -88,6 +91,7 @@ export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
           {...bindInput(anonymousId, setAnonymousId)}
         />
       </div>
+      {!browser && <GroupAccountsField checked={accounts} set={setAccounts} />}
       {browser && (
         <TextField
           label="Traits that become attributes"

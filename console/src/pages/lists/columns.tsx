@@ -4,6 +4,7 @@ import { formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
+import { supportsAccounts } from "../../api/customers/accounts";
 import { supportsTags } from "../../api/customers/tags";
 import { SuppressionReason } from "../../api/messaging/suppressions";
 import { supportsTrackingChoice, TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
@@ -21,6 +22,8 @@ const columnRoles = [
   [ColumnRole.IDENTIFIER, "Other identifier"],
   [ColumnRole.ATTRIBUTE, "Attribute"],
   [ColumnRole.TOPIC, "Topic"],
+  [ColumnRole.ACCOUNT, "Account ID"],
+  [ColumnRole.ACCOUNT_ROLE, "Role in the account"],
   [ColumnRole.DATA, "Signal data"],
   [ColumnRole.UNSPECIFIED, "Don’t import"],
 ] as const;
@@ -38,6 +41,13 @@ const listFormats = [
   [ColumnFormat.LIST, "List, add items"],
   [ColumnFormat.LIST_REPLACE, "List, replace items"],
 ] as const;
+
+const accountFormats = [
+  [ColumnFormat.UNSPECIFIED, "One account"],
+  [ColumnFormat.LIST, "List of accounts"],
+] as const;
+
+const isMembershipRole = (role: ColumnRole) => role === ColumnRole.ACCOUNT || role === ColumnRole.ACCOUNT_ROLE;
 
 const topicAnswerLabels = {
   [ImportedAnswer.UNSPECIFIED]: "not asked",
@@ -88,7 +98,7 @@ interface ColumnNameProps extends Pick<ColumnMappingProps, "topics"> {
 }
 
 function ColumnName({ column: { heading, role, name }, topics, set }: ColumnNameProps) {
-  if (role === ColumnRole.UNSPECIFIED) return null;
+  if (role === ColumnRole.UNSPECIFIED || isMembershipRole(role)) return null;
   if (role === ColumnRole.TOPIC) {
     const options = Object.entries(topics).toSorted((a, b) => a[1].localeCompare(b[1]));
     if (!Object.hasOwn(topics, name)) options.unshift([name, "Choose a topic"]);
@@ -110,9 +120,12 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
   const formats: SelectProps<ColumnFormat>["options"] = [...columnFormats, ...(supportsTags() ? listFormats : [])];
   const hasTopics =
     (supportsTags() && Object.keys(topics).length > 0) || columns.some(({ role }) => role === ColumnRole.TOPIC);
+  // Only an import records memberships, and only an enrolment has signal data.
+  const hasAccounts = !hasData && supportsAccounts();
   const roleOptionsFor = (heading: string) =>
     columnRoles
       .filter(([role]) => (hasData || role !== ColumnRole.DATA) && (hasTopics || role !== ColumnRole.TOPIC))
+      .filter(([role]) => hasAccounts || !isMembershipRole(role))
       .map(
         ([role, label]) =>
           [role, role === ColumnRole.UNSPECIFIED && consent.includes(heading) ? "Consent only" : label] as const,
@@ -145,6 +158,7 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
           value={isShownAsTracking(column) ? TRACKING_ROLE : column.role}
           set={(role) => {
             if (role === TRACKING_ROLE) change(column.index, trackingColumn);
+            else if (isMembershipRole(role)) change(column.index, { role, format: ColumnFormat.UNSPECIFIED });
             else change(column.index, { role, ...(isShownAsTracking(column) && { name: "" }) });
           }}
         />
@@ -162,11 +176,11 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
       key: "format",
       title: "Format",
       render: (column) =>
-        (column.role === ColumnRole.ATTRIBUTE || column.role === ColumnRole.DATA) &&
+        [ColumnRole.ATTRIBUTE, ColumnRole.DATA, ColumnRole.ACCOUNT].includes(column.role) &&
         !isShownAsTracking(column) && (
           <Select
             label={`Format of ${column.heading}`}
-            options={formats}
+            options={column.role === ColumnRole.ACCOUNT ? accountFormats : formats}
             value={column.format}
             set={(to) => change(column.index, { format: to })}
           />
@@ -217,6 +231,11 @@ function RowValues({ row: { member, customer, error, combined } }: { row: Audien
           </span>
         ),
       )}
+      {customer?.memberOf.map(({ accountId, role }) => (
+        <span key={accountId}>
+          <MutedText>member of</MutedText> {role === "" ? accountId : `${accountId} (${role})`}
+        </span>
+      ))}
       {person?.topics.map(({ topic, answer }) => (
         <Tag key={topic} tone={answer === ImportedAnswer.YES ? "good" : "warn"}>
           {topic}: {topicAnswerLabels[answer]}

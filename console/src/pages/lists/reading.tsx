@@ -41,12 +41,14 @@ async function readUpload(file: File): Promise<Upload> {
   }
 }
 
-/** The `--column` value for a list, a topic, tracking or a personal detail, which the command does not propose. */
+/** The `--column` value for the uses of a column that the command does not propose. */
 function unproposedColumnFlag(column: AudienceColumn) {
   const { heading, role, name, format } = column;
   if (isTrackingColumn(column)) return [`${heading}=tracking`];
   if (isRenamedDetail(column)) return [`${heading}=attribute:${name}:text`];
   if (role === ColumnRole.TOPIC) return [`${heading}=topic:${name}`];
+  if (role === ColumnRole.ACCOUNT) return [`${heading}=account${format === ColumnFormat.LIST ? "::list" : ""}`];
+  if (role === ColumnRole.ACCOUNT_ROLE) return [`${heading}=role`];
   if (role !== ColumnRole.ATTRIBUTE && role !== ColumnRole.DATA) return [];
   const target = `${heading}=${role === ColumnRole.DATA ? "data" : "attribute"}:${name}`;
   if (format === ColumnFormat.LIST) return [`${target}:list`];

@@ -5,6 +5,7 @@ import { Hooks } from "../../../api/integrations/hooks";
 import { ConfirmDialog, TextField, useActorFields } from "../../../components";
 import { bindInput } from "../../../components/submit";
 import { Link } from "../../../routing";
+import { GroupAccountsField } from "../../hooks/group-accounts";
 import { freeName, nameProblem } from "../integration-form";
 import { useIdentityOffer } from "./identity-offer";
 import { type SaveOutcome, warningsOfStep } from "./outcome";
@@ -22,12 +23,13 @@ export function ConnectSegmentDialog({ workspace, taken: currentlyTaken, close, 
   // Saving adds the new name to the list while the dialog is still open.
   const [taken] = useState(currentlyTaken);
   const [name, setName] = useState(freeName("segment", taken));
+  const [accounts, setAccounts] = useState(false);
   const identity = useIdentityOffer(workspace, { name: "segment", preset: true }, true);
   const problem = nameProblem(name, taken);
 
   const save = async () => {
     const actor = who.actor();
-    await callWrite(Hooks.method.put, { workspace, hook: { name, writeKey: {} }, actor });
+    await callWrite(Hooks.method.put, { workspace, hook: { name, writeKey: { accounts } }, actor });
     return { name, warnings: await warningsOfStep(identity.linkIfAccepted(actor)) };
   };
   return (
@@ -47,6 +49,7 @@ export function ConnectSegmentDialog({ workspace, taken: currentlyTaken, close, 
       </p>
       {who.fields}
       {identity.fields}
+      <GroupAccountsField checked={accounts} set={setAccounts} />
       <details>
         <summary>Advanced</summary>
         <TextField

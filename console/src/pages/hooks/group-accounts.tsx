@@ -1,0 +1,13 @@
+// The choice to read Segment's groups as accounts, for a server's write key.
+import { supportsAccounts } from "../../api/customers/accounts";
+import { Checkbox } from "../../components";
+
+export const GroupAccountsField = ({ checked, set }: { checked: boolean; set: (checked: boolean) => void }) =>
+  supportsAccounts() && (
+    <Checkbox
+      label="Users belong to team accounts"
+      hint="Each Segment group becomes an account with members. Events with a group ID also reach that account."
+      checked={checked}
+      onChange={({ target }) => set(target.checked)}
+    />
+  );
