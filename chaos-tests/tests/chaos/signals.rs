@@ -17,6 +17,7 @@ mod hostile_signals;
 mod json_api;
 mod loan;
 mod meanings;
+mod memberships;
 mod order;
 mod oversized;
 mod past_orders;
