@@ -2,11 +2,12 @@
 import { useState } from "react";
 import { navigate } from "../../routing";
 import { ChoiceGroup, ConfirmDialog, MutedText, TextField, useActorFields } from "../../components";
+import { GroupAccountsField } from "../../components/group-accounts";
 import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll } from "../../api";
+import { supportsAccounts } from "../../api/customers/accounts";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
-import { GroupAccountsField } from "./group-accounts";
 import style from "./hooks.module.css";
 
 const writeKeyKinds = [
@@ -91,7 +92,7 @@ export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
           {...bindInput(anonymousId, setAnonymousId)}
         />
       </div>
-      {!browser && <GroupAccountsField checked={accounts} set={setAccounts} />}
+      {!browser && supportsAccounts() && <GroupAccountsField checked={accounts} set={setAccounts} />}
       {browser && (
         <TextField
           label="Traits that become attributes"

@@ -1,11 +1,12 @@
 // Connects an application that uses Segment's libraries, by creating a write key for its servers.
 import { useState } from "react";
 import { callWrite, refreshAll } from "../../../api";
+import { supportsAccounts } from "../../../api/customers/accounts";
 import { Hooks } from "../../../api/integrations/hooks";
 import { ConfirmDialog, TextField, useActorFields } from "../../../components";
+import { GroupAccountsField } from "../../../components/group-accounts";
 import { bindInput } from "../../../components/submit";
 import { Link } from "../../../routing";
-import { GroupAccountsField } from "../../hooks/group-accounts";
 import { freeName, nameProblem } from "../integration-form";
 import { useIdentityOffer } from "./identity-offer";
 import { type SaveOutcome, warningsOfStep } from "./outcome";
@@ -49,7 +50,7 @@ export function ConnectSegmentDialog({ workspace, taken: currentlyTaken, close, 
       </p>
       {who.fields}
       {identity.fields}
-      <GroupAccountsField checked={accounts} set={setAccounts} />
+      {supportsAccounts() && <GroupAccountsField checked={accounts} set={setAccounts} />}
       <details>
         <summary>Advanced</summary>
         <TextField
