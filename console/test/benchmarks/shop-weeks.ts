@@ -8,7 +8,6 @@ import { BroadcastState } from "../../src/api/generated/sojourn/v1/broadcasts_pb
 import { Hooks } from "../../src/api/generated/sojourn/v1/hooks_pb";
 import { DAY, HOUR, MINUTE } from "../businesses/support/calendar";
 import { post } from "../businesses/support/connection";
-import { readEmail } from "../businesses/support/inbox";
 import {
   checkoutBody,
   consentBody,
@@ -17,6 +16,7 @@ import {
   orderBody,
   refundBody,
 } from "../businesses/support/shopify";
+import { htmlPartOf } from "../support/relay";
 import { workspace } from "../support/world";
 import { type ShopNode, waitUntil } from "./shop-node";
 import { buyer, isImportedSubscriber, product, SIGNING_KEY } from "./shop-setup";
@@ -188,7 +188,7 @@ export class Week {
     const arrived = node.relay.received.splice(0);
     const opened = arrived.filter(({ to }) => this.happens("opens", to));
     await forEachInParallel(opened, async (mail) => {
-      const { html } = readEmail(mail);
+      const html = htmlPartOf(mail);
       const pixel = html.match(/\/mail\/o\/[^"]+/)?.[0];
       const links = html.match(/\/mail\/c\/[^"]+/g) ?? [];
       const link = this.happens("clicks", mail.to) ? links[opened.indexOf(mail) % links.length] : undefined;
@@ -196,7 +196,7 @@ export class Week {
         const headers = { "user-agent": "Mozilla/5.0" };
         const response = await fetch(`${node.server.page}${path}`, { headers, redirect: "manual" });
         await response.arrayBuffer();
-        if (response.status >= 400) throw new Error(`a tracking link returned ${response.status}`);
+        if (response.status >= 400) throw new Error(`the tracking link ${path} returned ${response.status}`);
       }
     });
     return arrived.length;
