@@ -24,6 +24,49 @@ const initialChunk: Rolldown.CodeSplittingGroup = {
   includeDependenciesRecursively: false,
 };
 
+/**
+ * Modules that many pages share, in one file. The bundler would give each a tiny file of its own, and over HTTP/1.1 a
+ * browser fetches only six at a time. The group includes whatever they import, so it cannot be part of a cycle.
+ */
+const sharedChunk = (name: string, paths: string[]): Rolldown.CodeSplittingGroup => ({
+  name,
+  test: (id) => paths.some((path) => id.includes(`/console/src/${path}`)),
+});
+
+const helpersChunk = sharedChunk("helpers", [
+  "format/",
+  "api/analytics/long-reports.ts",
+  "api/audiences/audience-list.ts",
+  "api/core/legacy.ts",
+  "api/customers/customer-fields.ts",
+  "api/customers/start-download.ts",
+  "api/customers/tags.ts",
+  "api/journeys/journey-ids.ts",
+  "api/journeys/titles.ts",
+  "api/messaging/tracking.ts",
+  "api/signals/signal-titles.ts",
+  "api/workspaces/brand.ts",
+  "components/inline-code.tsx",
+  "components/submit.ts",
+  "document/duration.ts",
+  "document/group-by.ts",
+  "document/ids.ts",
+  "document/minor-units.ts",
+  "document/outcomes.ts",
+  "document/values.ts",
+]);
+
+const modelChunk = sharedChunk("model", ["document/model.ts", "api/signals/wording.ts"]);
+
+const pickersChunk = sharedChunk("pickers", [
+  "api/signals/meanings.ts",
+  "api/signals/signal-choices.ts",
+  "components/combobox",
+  "components/conditions/controls.tsx",
+  "components/field-picker.tsx",
+  "document/condition-edit.ts",
+]);
+
 // Each part that loads on demand would otherwise split the workbench's code further, and small files compress badly.
 const workbenchChunk: Rolldown.CodeSplittingGroup = {
   name: (id, context) => (isInWorkbench(id, context) ? "workbench" : null),
@@ -37,7 +80,9 @@ export default defineConfig({
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 2000,
     modulePreload: { polyfill: false },
-    rolldownOptions: { output: { codeSplitting: { groups: [initialChunk, workbenchChunk] } } },
+    rolldownOptions: {
+      output: { codeSplitting: { groups: [initialChunk, helpersChunk, modelChunk, pickersChunk, workbenchChunk] } },
+    },
   },
   worker: { format: "es" },
   server: { host: "127.0.0.1", port: 7480, proxy },

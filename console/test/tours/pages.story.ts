@@ -1,9 +1,11 @@
 // Checks every page for accessibility violations, text under 12 px, errors and overflow on narrow screens. Also limits
 // bundle sizes.
 import { gzipSync } from "node:zlib";
-import { afterEach, describe, expect, inject, test } from "vitest";
+import type { Request } from "playwright-core";
+import { afterEach, describe, expect, inject, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { builtResponse } from "../support/built";
+import { saveScreenshot } from "../support/screens";
 import { startSojourn } from "../support/server";
 import { findSmallText } from "../support/small-text";
 import { releaseAllUsers, User } from "../support/user";
@@ -205,6 +207,51 @@ test("Home, the diagram and the builder stay within their download budgets", asy
   expect(await load(page("journey"))).toBeLessThan(152_000);
   expect(await load(page("paths"))).toBeLessThan(35_000);
   expect(await load(page("builder"))).toBeLessThan(250_000);
+});
+
+/** The files that a user's browser requests from now on. */
+function recordFiles({ page }: User): string[] {
+  const files: string[] = [];
+  const record = (request: Request) => request.url().includes("/assets/") && files.push(request.url());
+  page.on("request", record);
+  onTestFinished(() => void page.off("request", record));
+  return files;
+}
+
+// A browser fetches six files at a time over HTTP/1.1, so every six more cost a round trip.
+test.each([
+  ["Home", "/", "main table", 32],
+  ["a journey", "/journeys/loan", "[data-stage], [data-step]", 50],
+  ["the builder", "/journeys/welcome/edit", "[data-stage], [data-step]", 64],
+])("a first visit to %s stays within its budget of files", async (_, path, content, budget) => {
+  const user = await User.create(browser, inject("console"));
+  const files = recordFiles(user);
+  await user.open(`${basePath}${path}`);
+  await user.page.locator(content).first().waitFor();
+  await user.page.evaluate(() => new Promise((resolve) => requestIdleCallback(resolve)));
+  expect(new Set(files).size).toBeLessThanOrEqual(budget);
+});
+
+test("a page is downloaded when its link gets the focus, and a failed download offers to reload", async () => {
+  const user = await User.create(browser, inject("console"));
+  const { page } = user;
+  const files = recordFiles(user);
+  const hasClusterPage = () => files.some((url) => url.includes("/assets/cluster-"));
+  await user.open(`${basePath}/tasks`);
+  await page.getByRole("heading", { level: 1, name: "Tasks" }).waitFor();
+  expect(hasClusterPage()).toBe(false);
+
+  // After an upgrade, the server no longer has the files that an open console knows.
+  await page.route("**/assets/cluster-*.js", (route) => route.fulfill({ status: 404 }));
+  await user.link(/^Cluster/).focus();
+  await expect.poll(hasClusterPage).toBe(true);
+  await user.press("Enter");
+  await user.sees("This page could not be downloaded");
+  await saveScreenshot(user, "page-not-downloaded");
+
+  await page.unrouteAll();
+  await user.button("Reload the console").click();
+  await page.getByRole("heading", { level: 1, name: "Cluster" }).waitFor();
 });
 
 test(
