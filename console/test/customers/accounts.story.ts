@@ -111,6 +111,13 @@ test("the builder addresses an email and a signal to an account's members", { ta
   await saveScreenshot(user, "builder-members-signal");
   expect(await user.accessibilityViolations()).toEqual([]);
 
+  await button(page, "Test").click();
+  await button(page, "Add a member with the role owner").click();
+  await page.getByRole("button", { name: /^Send .*trial.started/ }).click();
+  await user.sees("member1@example.com joins test-1 as owner");
+  await user.sees(/Send email.*\(members with the role admin or owner\)$/);
+  await saveScreenshot(user, "builder-members-test");
+
   await button(page, "Publish…").click();
   await button(page.getByRole("dialog"), "Publish").click();
   await user.sees("Version 2 is live");

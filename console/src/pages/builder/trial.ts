@@ -12,6 +12,7 @@ import {
   removeKey,
   valueAt,
 } from "../../document";
+import { writesToMembers } from "./team-steps";
 
 export type JourneyTestStep = { [key: string]: Value };
 
@@ -56,7 +57,8 @@ export function withJourneyTest(text: string, journey: Value, start = new Date()
   const taken = new Set(trials.map(({ name }) => name));
   const name = customerNames.find((one) => !taken.has(one)) ?? `customer ${trials.length + 1}`;
   const wanted = isMap(journey) ? journey["identify_by"] : undefined;
-  const key = Array.isArray(wanted) && typeof wanted[0] === "string" ? wanted[0] : "email";
+  const usualKey = writesToMembers(journey) ? "account_id" : "email";
+  const key = Array.isArray(wanted) && typeof wanted[0] === "string" ? wanted[0] : usualKey;
   const number = trials.length + 1;
   const email = `${name.replaceAll(" ", "")}@example.com`;
   const customer = key === "email" ? { email } : { [key]: `test-${number}`, email };

@@ -36,12 +36,24 @@ interface NextStepsProps {
   choices: readonly Choice[];
   /** What later branches ask about emails. No transition waits for these signals, so `next` lacks them. */
   activities: readonly EmailActivity[];
+  /** The steps that give the customer members or an account, with their labels. */
+  team: readonly [string, JourneyTestStep][];
   signalTitle: (type: string) => string;
   complete: CompleteData;
   add: (step: JourneyTestStep) => void;
 }
 
-export function NextSteps({ next, clock, journey, choices, activities, signalTitle, complete, add }: NextStepsProps) {
+export function NextSteps({
+  next,
+  clock,
+  journey,
+  choices,
+  activities,
+  team,
+  signalTitle,
+  complete,
+  add,
+}: NextStepsProps) {
   const [other, setOther] = useState("");
   const [custom, setCustom] = useState(false);
   const option = (icon: IconName, words: string, step: JourneyTestStep) => (
@@ -67,6 +79,7 @@ export function NextSteps({ next, clock, journey, choices, activities, signalTit
       {activities.map(({ signal, template }) =>
         option("signal", `${emailVerbs.get(signal)?.[0]} “${humaniseId(template)}”`, { signal, data: { template } }),
       )}
+      {team.map(([words, step]) => option("plus", words, step))}
       {wait !== undefined && option("clock", `Skip ahead ${spellOutDuration(wait)}`, { after: wait })}
       {next?.results.flatMap(({ action }) => {
         const name = action?.awaited ?? action?.place ?? "";

@@ -26,6 +26,7 @@ import { PairRows, parseValue, formatValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
 import { readEmailActivities } from "../../document/email-activity";
 import { readKeptFields } from "./signal-data/kept-fields";
+import { describeMemberships } from "./team-steps";
 import type { JourneyTestStep } from "./trial";
 import { parsePlace } from "../../document/place";
 import { decodeActionError } from "../../api/core/legacy";
@@ -53,6 +54,7 @@ function describeStepCauses(
     ["stop", "stop", `Stop: ${text("stop")}`],
   ];
   const causes = all.filter(([key]) => text(key) !== "").map(([, icon, words]) => ({ icon, words }));
+  causes.push(...describeMemberships(step).map((words) => ({ icon: "plus" as const, words })));
   return causes.length > 0 ? causes : [{ icon: "question", words: "Check" }];
 }
 

@@ -26,6 +26,7 @@ import {
 import { type TestRun, countFailures } from "./tried";
 import type { FieldsBySignal } from "./signal-data/received";
 import { withSampleData } from "./signal-data/sample-data";
+import { teamSteps } from "./team-steps";
 import { NextSteps } from "./try-next";
 import { TestSetupFields } from "./try-setup";
 import { StepLine } from "./try-step";
@@ -236,6 +237,7 @@ export default function TestPanel({
           journey={journey}
           choices={onlyTypes(choices)}
           activities={stage === undefined ? [] : [...readEmailActivities(value).values()]}
+          team={teamSteps(value, trial)}
           signalTitle={titleOf}
           complete={(type, data) => withSampleData({ journey, value, stage }, received, type, data, wording.vocabulary)}
           add={(step) => change(withStep(tests, index, step))}
