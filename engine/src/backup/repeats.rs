@@ -114,11 +114,11 @@ fn signals_of(bucket: &Bucket, attempt: &Attempt, at: Time) -> Result<Vec<v1::Si
         return Ok(Vec::new());
     };
 
-    // A membership's version is the time of its last change, so these leave out whoever joined later.
+    // Memberships that began after the action are left out.
     match group {
         RecipientGroup::Members(_) => signals_to_members(&sender.customer, &group, attempt, at),
         RecipientGroup::Accounts => {
-            let accounts = sender.customer.accounts().filter(|account| account.version <= at.0);
+            let accounts = sender.customer.accounts().filter(|account| account.occurred <= at);
             let signals =
                 accounts.map(|one| signal::for_recipient(attempt, one.account_key(), one.occurred));
             Ok(signals.collect())
