@@ -114,6 +114,11 @@ impl Sender {
         self.action().is_some_and(|action| action.options.required)
     }
 
+    /// Whether the journey sends the template to an account's members.
+    pub(super) fn is_for_members(&self) -> bool {
+        self.action().is_some_and(Action::is_email_to_members)
+    }
+
     /// Warnings about the fields that a text reads, but that the journey's signals never had.
     pub(super) fn field_warnings(&self, source: &Source, seen: &SeenNames) -> Vec<String> {
         let fields = seen.unreceived_fields(&self.journey, self.action(), source.parts());

@@ -15,6 +15,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::{Attribute, Customer};
+use sojourn_journey::customers::member_email::add_preview_account;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
@@ -270,8 +271,11 @@ impl Preview {
         }
         let blank = blank_execution(&customer, now);
         let is_required = !senders.is_empty() && senders.iter().all(Sender::is_required);
-        let to = Recipient::new(&customer, execution.unwrap_or(&blank), base, now)
+        let mut to = Recipient::new(&customer, execution.unwrap_or(&blank), base, now)
             .with_required_email(is_required);
+        if senders.iter().any(Sender::is_for_members) {
+            add_preview_account(&mut to.execution, &customer, now);
+        }
 
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();
