@@ -10,6 +10,7 @@ mod email_links;
 mod email_opens;
 mod email_setup;
 mod emails;
+mod members;
 mod mjml;
 mod named_relays;
 mod pausing;

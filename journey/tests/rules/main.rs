@@ -15,6 +15,7 @@ mod early;
 mod edges;
 mod email_extras;
 mod emails;
+mod emails_to_members;
 mod entry;
 mod entry_options;
 mod event_order;

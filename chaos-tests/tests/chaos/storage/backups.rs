@@ -1,6 +1,7 @@
 //! Backing up a running cluster, and restoring from a backup or from one node's data directory.
 
 use crate::support::load::{check_all_applied_once, start_load, wait_for_more_receipts};
+use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{
     customer, ensure_contains, execution, publish, send, signal, until_execution,
 };
@@ -190,6 +191,63 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
         &old.commands().expect_exit(1, &["cluster", "begin-restored"]).await?,
         "was not restored",
     )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_restore_repeats_an_accounts_email_only_for_members_whose_shards_missed_it() -> Result<()>
+{
+    const TRIAL_JOURNEY: &str = "
+journey: trial
+entry: [{ on: app.ending }]
+stages:
+  - { stage: told, end: told, enter: [{ email: { to: { members: all }, subject: Soon, text: x } }] }
+";
+    let old = Shop::open(Setup::default()).await?;
+    let place = backup_location(&old.server);
+    publish(&old.client, TRIAL_JOURNEY).await?;
+
+    let mut shards = Vec::new();
+    for number in 0..12 {
+        let joining = signal("app.joined", &customer(&number.to_string()), "1").member_of("acme");
+        let address = serde_json::json!({ "email": format!("{number}@example.org") });
+        let receipt = send(&old.client, joining.attributes(&address)?).await?;
+        shards.push(receipt.position.context("a position")?.shard);
+    }
+    let acme = sojourn_client::Identifier::new("account_id", "acme");
+    until("the account lists its members", HEALTHY_TIMEOUT, async || {
+        let list = old.client.account_members(&acme, &[]).await.unwrap_or_default();
+        Ok((list.members.len() == shards.len()).then_some(()))
+    })
+    .await?;
+
+    let early = backup(&old.server.commands(), &place).await?;
+    let receipt = send(&old.client, signal("app.ending", &acme, "1")).await?;
+    until("the emails are recorded", HEALTHY_TIMEOUT, async || {
+        let sent = old.client.report("trial", None).await?.messages[0].sent;
+        Ok((sent == shards.len() as u64).then_some(()))
+    })
+    .await?;
+    until_execution(&old.client, &acme, "trial", "has sent", |e| e.owed.is_empty()).await?;
+    let late = backup(&old.server.commands(), &place).await?;
+
+    // Edit the manifest as if one shard had been backed up just before the email reached it.
+    let own_shard = receipt.position.context("a position")?.shard;
+    let missed = *shards.iter().find(|shard| **shard != own_shard).context("another shard")?;
+    let (file, mut mixed) = manifest(&place, id(&late))?;
+    let index = missed as usize;
+    mixed["shards"][index] = manifest(&place, id(&early))?.1["shards"][index].take();
+    std::fs::write(file, mixed.to_string())?;
+
+    let (new, _) = restore_server(&place, with_relay(Setup::default(), &old.relay.url())).await?;
+    let expected = shards.iter().filter(|shard| **shard == missed).count();
+    ensure!(new.client()?.cluster_begin_restored("story").await?.repeated as usize == expected);
+    eventually("the emails arrive", || old.relay.count() == shards.len() + expected).await?;
+    for (number, shard) in shards.iter().enumerate() {
+        let received = old.subjects(&format!("{number}@example.org")).len();
+        ensure!(received == 1 + usize::from(*shard == missed), "member {number} got {received}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,0 +1,114 @@
+//! Emails and signals to an account's members, and signals to a person's accounts. The journeys and
+//! their tests are in the folder of the same name.
+
+use crate::helper::{compile, problems};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::testing::testfile;
+
+fn assert_tests_pass(journey: &str, tests: &str) {
+    let report = testfile::run(tests, &compile(journey)).expect("a test file");
+    assert!(report.passed(), "{report:#?}");
+}
+
+fn journey_with(action: &str) -> String {
+    format!(
+        "journey: j\nentry: [{{ on: a.start }}]\nstages: [{{ stage: one, end: done, enter: [{action}] }}]"
+    )
+}
+
+fn email_to(to: &str) -> String {
+    journey_with(&format!("{{ email: {{ to: {to}, subject: Hi, text: Hi, required: true }} }}"))
+}
+
+#[test]
+fn an_email_goes_to_each_current_member_while_the_account_wants_it() {
+    assert_tests_pass(
+        include_str!("emails_to_members/trial.yaml"),
+        include_str!("emails_to_members/trial.test.yaml"),
+    );
+}
+
+#[test]
+fn signals_pass_between_a_person_and_their_accounts() {
+    assert_tests_pass(
+        include_str!("emails_to_members/relay.yaml"),
+        include_str!("emails_to_members/relay.test.yaml"),
+    );
+}
+
+#[test]
+fn members_and_an_account_that_answer_each_other_forever_stop_the_test() {
+    let journey = "
+journey: echo
+entry: [{ on: a.ping }]
+stages:
+  - stage: one
+    end: done
+    enter:
+      - signal: { type: a.ping, to: accounts }
+      - signal: { type: a.ping, to: { members: all } }
+";
+    let tests = "tests: [{ test: t, customer: { user: ann }, steps: \
+        [{ signal: a.ping, member_of: [{ account_id: acme }] }] }]";
+    let problem = testfile::run(tests, &compile(journey)).expect_err("a loop");
+    assert!(problem.message.contains("without end"), "{problem}");
+}
+
+#[test]
+fn a_group_is_described_by_its_roles_and_needs_its_feature() {
+    for (journey, description) in [
+        (email_to("{ members: all }"), "members: all"),
+        (email_to("{ members: admin }"), "members: admin"),
+        (email_to("{ members: [admin, Admin, Team lead, 2] }"), "members: admin, Team lead, 2"),
+        (journey_with("{ signal: { type: a.b, to: accounts } }"), "accounts"),
+    ] {
+        let checked = Journey::compile(&journey, &CompileContext::default()).expect(&journey);
+        assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
+        assert!(checked.compiled.features.contains(&Feature::AccountMembers), "{journey}");
+
+        let action = checked.compiled.actions().next().expect("an action");
+        assert_eq!(action.to.as_ref().map(|to| to.source.as_str()), Some(description));
+    }
+}
+
+#[test]
+fn a_mistake_in_addressing_members_is_reported() {
+    let with_key = |key: &str| email_to(&format!("{{ members: all }}, {key}"));
+    for (journey, expected) in [
+        (email_to("{ member: all }"), "the single key `members`"),
+        (email_to("{ members: all, except: bob }"), "the single key `members`"),
+        (email_to("{ members: [] }"), "names no role"),
+        (email_to("{ members: }"), "a role must be text, found nothing"),
+        (email_to("{ members: [' '] }"), "a role cannot be empty"),
+        (email_to("{ members: [all] }"), "`all` is not a role"),
+        (email_to("{ members: '{{ vars.role }}' }"), "a fixed name"),
+        (email_to(&format!("{{ members: {} }}", "x".repeat(65))), "at most 64 bytes"),
+        (email_to("members"), "does not address the account's members"),
+        (email_to("accounts"), "an email cannot go to `accounts`"),
+        (with_key("cc: a@x.test"), "cannot have `cc`"),
+        (with_key("internal: true"), "cannot have `internal`"),
+        (journey_with("{ task: { to: { members: all }, title: x } }"), "`to` must be text"),
+        (
+            journey_with("{ signal: { type: customer.member_email, to: { members: all } } }"),
+            "only Sojourn can send",
+        ),
+    ] {
+        let found = problems(&journey);
+        assert!(found.contains(expected), "{journey}: {found}");
+    }
+}
+
+#[test]
+fn waiting_in_the_account_for_a_members_click_is_a_warning() {
+    let journey = "
+journey: j
+entry: [{ on: a.start }]
+stages:
+  - stage: one
+    enter: [{ email: { to: { members: all }, subject: Hi, text: Hi, required: true } }]
+    transitions: [{ to: two, on: email.clicked, where: signal.data.journey == 'j' }]
+  - { stage: two, end: done }
+";
+    assert!(problems(journey).contains("reaches the member and not the account"));
+}
