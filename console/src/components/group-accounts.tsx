@@ -1,5 +1,5 @@
 // The choice to read Segment's groups as accounts, for a server's write key.
-import { Checkbox } from "./checkbox-group";
+import { Checkbox } from "./field";
 
 export const GroupAccountsField = ({ checked, set }: { checked: boolean; set: (checked: boolean) => void }) => (
   <Checkbox
