@@ -84,7 +84,14 @@ class Book:
         self.sources: set[Path] = set()
 
     def write(self, generated: dict[Path, Generated]) -> None:
-        sidebar = [entry for line in SUMMARY.read_text("utf-8").splitlines() for entry in self.read_entry(line, generated)]
+        lines = SUMMARY.read_text("utf-8").splitlines()
+        end = lines.index("---") if "---" in lines else len(lines)
+        sidebar = [entry for line in lines[:end] for entry in self.read_entry(line, generated)]
+        manual = set(self.pages)
+        sidebar += [entry for line in lines[end:] for entry in self.read_entry(line, generated)]
+        # Browsers download the whole search index, so it covers only the user's manual.
+        self.unsearched += [page for path, page in self.pages.items() if path not in manual and page not in self.unsearched]
+
         for path in sorted(set(DOCS.rglob("*.md")) - set(self.pages) - {SUMMARY}):
             self.problems.append(f"{name(path)}: missing from the sidebar; add it to {name(SUMMARY)}")
         self.pages[SUMMARY] = "contents.md"
