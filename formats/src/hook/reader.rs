@@ -42,7 +42,7 @@ pub(super) struct Evaluator<'a> {
 }
 
 impl Evaluator<'_> {
-    /// Returns a reader that also binds `name` to `value`.
+    /// Returns a reader that also binds `name` to `value`, instead of any earlier value.
     pub(super) fn with_binding<'b>(
         &'b self,
         base: EvalSettings,
@@ -50,6 +50,7 @@ impl Evaluator<'_> {
         value: &'b Value,
     ) -> Evaluator<'b> {
         let mut bindings: Vec<(&'b str, &'b Value)> = self.bindings.clone();
+        bindings.retain(|(bound, _)| *bound != name);
         bindings.push((name, value));
         Evaluator { base, bindings, budget: self.budget }
     }

@@ -50,14 +50,16 @@ fn a_hook_document_maps_an_account_a_role_and_a_departure() {
 }
 
 #[test]
-fn a_hook_document_maps_a_list_of_accounts_up_to_the_limit() {
+fn a_hook_document_maps_a_list_of_accounts_even_if_some_lack_a_field() {
     let definition =
-        document(r#"'body.teams.map(t, {"account_id": t, "role": "admin"})'"#).unwrap();
-    let repeated = map_request(&definition, &json!({ "teams": ["a", "b", "a"] }));
-    assert_eq!(repeated, "joins account a as admin, joins account b as admin");
-    assert_eq!(map_request(&definition, &json!({})), "");
+        document("{ each: item.teams, account_id: item.id, role: item.role }").unwrap();
+    let teams = json!([{ "id": "a", "role": "admin" }, { "id": "b" }, {}, { "id": "a" }]);
+    let mapped = map_request(&definition, &json!({ "id": "event", "teams": teams }));
+    assert_eq!(mapped, "joins account a as admin, joins account b");
+    assert_eq!(map_request(&definition, &json!({ "id": "event" })), "");
 
-    let too_many = map_request(&definition, &json!({ "teams": Vec::from_iter(1..=101) }));
+    let teams = Vec::from_iter((1..=101).map(|id| json!({ "id": id })));
+    let too_many = map_request(&definition, &json!({ "teams": teams }));
     assert_eq!(too_many, "member_of: expected at most 100 accounts");
 }
 
