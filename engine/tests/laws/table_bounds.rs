@@ -174,7 +174,7 @@ fn a_customer_who_orders_in_the_period_gets_the_earlier_orders_of_all_their_reco
 
 fn send_to_shoppers(engine: &mut Engine, id: &str, kind: &str) {
     for number in 0..SHOPPER_COUNT {
-        let shopper = Identifier::new("user", &number.to_string()).expect("an identifier");
+        let shopper = Identifier::new("user", &format!("shopper-{number}")).expect("an identifier");
         let attributes = object(json!({ "email": format!("{number}@example.org") }));
         let signal = Signal { attributes, ..script::signal(id, kind, &shopper) };
         perform(engine, &Step::Send(signal));
