@@ -10,7 +10,9 @@ use crate::shard::decision::Decision;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::{ContactPolicy, message};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::member_email::sender_of_journey;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::data::signal::MEMBER_EMAIL;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Action, EventKind};
 use sojourn_journey::language::action_kind::Destination;
@@ -75,7 +77,10 @@ impl<'a> AddressBook<'a> {
         for (name, attribute) in &decision.change.attributes {
             self.add_fields(fields::flatten_value(name, &attribute.value));
         }
+        // An email from an account carries the account's values. Its `owner_email` may well be this
+        // member's own address, so these must not mark an address as someone else's.
         if let Cause::Signal(signal) = &decision.cause
+            && signal.r#type != MEMBER_EMAIL
             && let Ok(data) = Value::from_json(&signal.data)
         {
             self.classify_addresses_in_value("", &data);
@@ -83,6 +88,7 @@ impl<'a> AddressBook<'a> {
 
         for part in &decision.parts {
             let run = (part.journey.clone(), part.instance.clone(), part.run);
+            let is_from_account = sender_of_journey(&part.journey).is_some();
             for event in &part.events {
                 match &event.what {
                     EventKind::Started { version, .. } => {
@@ -91,7 +97,7 @@ impl<'a> AddressBook<'a> {
                     EventKind::Migrated(migrated) => {
                         self.versions.insert(run.clone(), migrated.version);
                     }
-                    EventKind::Variable { name, value, .. } => {
+                    EventKind::Variable { name, value, .. } if !is_from_account => {
                         self.classify_addresses_in_value(name, value)
                     }
                     EventKind::CaughtUp(early) => {
