@@ -21,6 +21,7 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::reason::has_note;
 use sojourn_engine::request::{ReceiptObserver, SignalWithReceipt};
 use sojourn_journey::data::reason::NoteCode;
+use sojourn_journey::data::signal::MEMBER_EMAIL;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::language::seen::{Fields, SeenNames};
 use sojourn_proto::{stored, v1};
@@ -56,6 +57,10 @@ impl ReceiptObserver for SignalTypes {
         let signal = receipted.signal;
         let sent = receipted.sent;
         if matches!(sent.history(), v1::History::End | v1::History::Wake) {
+            return;
+        }
+        // This only carries an email from an account to a member, and no journey can use it.
+        if signal.kind == MEMBER_EMAIL {
             return;
         }
 

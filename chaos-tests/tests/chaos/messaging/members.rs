@@ -146,6 +146,8 @@ async fn each_member_gets_their_own_email_and_the_sending_action_counts_it() -> 
         shop.run(&["template", "preview", "ending", "--customer", "account_id=acme"]).await?;
     ensure_contains(&preview, "acme has until 10 March")?;
 
+    ensure!(!shop.run(&["signal", "types"]).await?.contains("member_email"));
+
     // A signal could otherwise send a member an email that the account never decided on.
     let forged = signal("customer.member_email", &customer("ann"), "1").source("account-members");
     ensure!(send(&shop.client, forged).await.is_err());

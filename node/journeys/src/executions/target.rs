@@ -300,8 +300,8 @@ pub(super) fn unknown_journey_message(
     workspace: &str,
     journey: &str,
 ) -> Option<String> {
-    let known = &view.workspace_or_empty(workspace).journeys;
-    (!journey.is_empty() && !known.contains_key(journey)).then(|| {
+    let is_known = view.workspace_or_empty(workspace).journey(journey).is_some();
+    (!journey.is_empty() && !is_known).then(|| {
         format!("there is no journey {journey:.128} in workspace {workspace}; see `sojourn journey list`")
     })
 }

@@ -282,7 +282,7 @@ pub fn find_published(
     })
 }
 
-/// Fails for the journey of a broadcast, a form or transactional messages, which Sojourn controls.
+/// Fails for a journey that Sojourn has generated, and controls.
 pub(crate) fn reject_generated_journey(name: &str) -> Result<(), Status> {
     if let Some(form) = sojourn_journey::customers::form::form_of_journey(name) {
         let text = format!(
@@ -296,6 +296,13 @@ pub(crate) fn reject_generated_journey(name: &str) -> Result<(), Status> {
         let text = format!(
             "{name} is generated for transactional messages, and cannot be changed or migrated; edit the template \
              {template}, or use `sojourn sending pause`"
+        );
+        return Err(with_reason(Code::FailedPrecondition, "generated", text));
+    }
+
+    if let Some(sender) = sojourn_journey::customers::member_email::sender_of_journey(name) {
+        let text = format!(
+            "{name} is generated for emails to members, and cannot be changed or migrated; use the journey {sender}"
         );
         return Err(with_reason(Code::FailedPrecondition, "generated", text));
     }
