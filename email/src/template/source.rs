@@ -7,6 +7,7 @@ use super::markdown::{Format, is_only_html};
 use super::mjml::{MjmlLayout, MjmlTemplate, is_mjml, uncompiled_mjml_warning};
 use super::sender::Addresses;
 use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
+use sojourn_journey::customers::member_email::ACCOUNT_FACT;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::allowance;
@@ -262,7 +263,11 @@ fn unavailable_value_warnings(part: &template::Template) -> Vec<String> {
         if expression.reads_builtin("signal") {
             warnings.push("`signal` is always missing in a template: pass the value in the action's `with`, and read `vars.NAME`".to_owned());
         }
-        warnings.extend(expression.mentioned_facts().iter().map(|fact| {
+
+        // An email to members has its account's fields, whether or not the journey uses them.
+        let facts = expression.mentioned_facts().iter();
+        let others = facts.filter(|fact| fact.0.first().is_none_or(|root| root != ACCOUNT_FACT));
+        warnings.extend(others.map(|fact| {
             format!("`{fact}` is missing unless the journey also uses this fact: pass the value in the action's `with`, and read `vars.NAME`")
         }));
     }
