@@ -30,33 +30,38 @@ async function waitForMembers(workspace: string, count: number) {
   await expect.poll(async () => (await listed())?.total, { timeout: 60_000 }).toBe(count);
 }
 
-test("an account's page lists its members by page and role, and a member's page their accounts", async () => {
-  const workspace = `members-${runId}`;
-  await addMembers(workspace, 0, 12);
-  await waitForMembers(workspace, 12);
-  const user = await User.create(await sharedBrowser(), inject("console"));
-  const { page } = user;
-  await user.open(`/w/${workspace}/customers#account_id=acme`);
+test(
+  "an account's page lists its members by page and role, and a member's page their accounts",
+  { tags: ["slow"] },
+  async () => {
+    const workspace = `members-${runId}`;
+    await addMembers(workspace, 0, 12);
+    await waitForMembers(workspace, 12);
+    const user = await User.create(await sharedBrowser(), inject("console"));
+    const { page } = user;
+    await user.open(`/w/${workspace}/customers#account_id=acme`);
 
-  const members = page.getByRole("table", { name: "Members" }).getByRole("link");
-  await user.sees("12 members, page 1");
-  const firstPage = await members.allInnerTexts();
-  await checkAppearance(user, "account-members");
-  await button(page, "Next").click();
-  await expect.poll(() => members.count()).toBe(2);
-  expect(new Set([...firstPage, ...(await members.allInnerTexts())]).size).toBe(12);
+    const members = page.getByRole("table", { name: "Members" }).getByRole("link");
+    await user.sees("12 members, page 1");
+    const firstPage = await members.allInnerTexts();
+    await checkAppearance(user, "account-members");
+    await button(page, "Next").click();
+    await expect.poll(() => members.count()).toBe(2);
+    expect(new Set([...firstPage, ...(await members.allInnerTexts())]).size).toBe(12);
 
-  await field(page, "Filter by role").fill("Admin");
-  await expect
-    .poll(async () => (await members.allInnerTexts()).toSorted())
-    .toEqual(["person0@example.com", "person1@example.com"]);
+    await field(page, "Filter by role").fill("Admin");
+    await expect
+      .poll(async () => (await members.allInnerTexts()).toSorted())
+      .toEqual(["person0@example.com", "person1@example.com"]);
 
-  await user.link("person0@example.com").click();
-  await expectTexts(page.getByRole("list", { name: "Accounts" }).getByRole("listitem"), ["acme admin 12 members"]);
-  await user.sees("Member of the account acme, as admin");
-  await saveScreenshot(user, "person-accounts");
-  expect(user.errors).toEqual([]);
-});
+    await user.link("person0@example.com").click();
+    await expectTexts(page.getByRole("list", { name: "Accounts" }).getByRole("listitem"), ["acme admin 12 members"]);
+    await user.sees("Member of the account acme, as admin");
+    expect(await page.getByRole("region", { name: "Timeline" }).getByRole("listitem").count()).toBe(1);
+    await saveScreenshot(user, "person-accounts");
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test(
   "a full account and the person whom it cannot list both say so",
@@ -116,6 +121,10 @@ test("the builder addresses an email and a signal to an account's members", { ta
   await page.getByRole("button", { name: /^Send .*trial.started/ }).click();
   await user.sees("member1@example.com joins test-1 as owner");
   await user.sees(/Send email.*\(members with the role admin or owner\)$/);
+  await user.sees("Send email “Your trial ends” (member1@example.com)");
+  expect(await page.getByRole("region", { name: "Test", exact: true }).innerText()).not.toMatch(
+    /set to|accepted|No entry/,
+  );
   await saveScreenshot(user, "builder-members-test");
 
   await button(page, "Publish…").click();

@@ -16,9 +16,11 @@ export function decodeTransition(way: Way): Way {
 export const changesIdentity = ({ cause }: TimelineEntry): boolean =>
   cause?.cause.case === "other" && (cause.identity || /^(un)?linked /.test(cause.cause.value));
 
-/** Whether an entry's cause is a check that the server makes by itself. These two causes are fixed names without a code. */
+/** Whether an entry's cause is a check that the server makes by itself. These causes are fixed names without a code. */
 export const isRoutineCheck = (cause: unknown): boolean =>
-  cause === "audiences" || cause === "check for missed signals";
+  cause === "audiences" ||
+  cause === "check for missed signals" ||
+  cause === "an account answered a notice of membership";
 
 /** The stored error of an action that could not be rendered. `missing` is the text that names the values that it lacked. */
 export function decodeActionError(message: string): { error: string; missing?: string } {

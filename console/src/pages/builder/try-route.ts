@@ -3,6 +3,7 @@ import { type Journey, isWithinPath } from "../../document";
 import type { DiagramSelection, TestRoute } from "../../components/drawing";
 import type { TriedTest } from "../../api";
 import { parsePlace } from "../../document/place";
+import { isGeneratedJourney } from "../../format/states";
 
 /** The transition, deadline or group at a place such as `stage/applied/transition/1`. */
 function transitionAt(journey: Journey, place: string): DiagramSelection[] {
@@ -18,7 +19,8 @@ function transitionAt(journey: Journey, place: string): DiagramSelection[] {
 /** The route of the customer's latest run, if they have entered. */
 export function latestTestRoute(test: TriedTest | undefined, journey: Journey): TestRoute | undefined {
   const parts = test?.steps.flatMap(({ entries }) => entries.flatMap((entry) => entry.parts)) ?? [];
-  const latest = parts.findLast(({ events }) => events.some(({ what }) => what.case === "started"))?.execution;
+  const own = parts.filter((part) => !isGeneratedJourney(part.journey));
+  const latest = own.findLast(({ events }) => events.some(({ what }) => what.case === "started"))?.execution;
   const stages: string[] = [];
   const ways: DiagramSelection[] = [];
   let ended = false;

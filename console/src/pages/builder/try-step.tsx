@@ -16,6 +16,7 @@ import { spellOutDuration } from "../../document/duration";
 import { describeReportedTeam } from "../../document/members";
 import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../components";
 import { actionIcons } from "../../components/drawing";
+import { isGeneratedJourney } from "../../format/states";
 import { formatDateTime, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
 import { findStage, stageTitle } from "../../api/journeys/journey";
@@ -120,7 +121,12 @@ export function actionAt(journey: Journey, place: string) {
 }
 
 /** What happened during a step, oldest first, with a line for each action and each incident. */
-function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type: string) => string): ResultLine[] {
+function stepResultLines(
+  step: JourneyTestStep,
+  tried: TriedStep,
+  journey: Journey,
+  signalTitle: (type: string) => string,
+): ResultLine[] {
   // A failure is reported by the action, its result, an incident and the test. It is shown once.
   const errors = tried.actions.map(({ error }) => error).filter((error) => error !== "");
   const isShown = (text: string) => errors.some((error) => text.includes(error));
@@ -143,6 +149,8 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
           );
         if (what.case === "settled")
           return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
+        // Of the execution that delivers a member's email, only the email matters.
+        if (isGeneratedJourney(part.journey) && what.case !== "unrendered") return false;
         // The builder keeps these for later steps, under names that the author never sees.
         if (what.case === "variable") return !derivedVariables.has(what.value.name);
         if (what.case === "seen") return parsePlace(what.value.place).part !== "deadline";
@@ -177,9 +185,11 @@ function stepResultLines(tried: TriedStep, journey: Journey, signalTitle: (type:
       results.push({ at: tried.at, icon: "blocked", text: `Entry refused: ${reason}`, tone: "warn" });
   }
   if (results.length === 0) {
-    const isRemembered = allEvents.some(({ what }) => what.case === "variable" && what.value.changed);
+    const statesMembership = step["member_of"] !== undefined;
+    const isRemembered =
+      statesMembership || allEvents.some(({ what }) => what.case === "variable" && what.value.changed);
     const outcome = isRemembered ? "Remembered for a later step" : "Nothing happens";
-    const text = tried.receipt === "no_match" ? "No entry trigger matches this signal" : outcome;
+    const text = tried.receipt === "no_match" && !statesMembership ? "No entry trigger matches this signal" : outcome;
     results.push({ at: tried.at, text, tone: "quiet" });
   }
   if (tried.refused !== "") results.push({ text: `Refused: ${tried.refused}`, tone: "bad" });
@@ -286,7 +296,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
       </div>
       <div>
         {tried &&
-          stepResultLines(tried, journey, signalTitle).map(({ at, icon, text, tone }, index) => (
+          stepResultLines(step, tried, journey, signalTitle).map(({ at, icon, text, tone }, index) => (
             <p key={`${index} ${text}`} className={style.result}>
               {at === undefined ? (
                 <span />
