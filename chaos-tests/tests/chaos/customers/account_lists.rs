@@ -231,10 +231,31 @@ async fn a_full_account_reports_a_further_member_and_lists_them_when_someone_lea
     send(&client, membership("1", "late", "acme", "admin")).await?;
     until_counts((1_000, 1)).await?;
     assert_eq!(lists.accounts("late").await?[0].listing(), wire::MemberListing::AccountFull);
+    let mut repeats = 1;
+    until("a receipt says that the account is full", WAIT_TIMEOUT, async || {
+        repeats += 1;
+        let receipt = send(&client, membership(&repeats.to_string(), "late", "acme", "")).await?;
+        Ok(receipt.notes.join("\n").contains("at most 1000 members").then_some(()))
+    })
+    .await?;
 
     send(&client, membership("2", "u7", "acme", "left")).await?;
     until_counts((1_000, 0)).await?;
     assert_eq!(lists.accounts("late").await?[0].listing(), wire::MemberListing::Listed);
     assert_eq!(lists.members("acme", &["admin"], 0).await?.members.len(), 1);
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn the_receipt_names_a_membership_beyond_a_persons_limit() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let mut joins = membership("1", "ann", "a0", "");
+    let entry = |n| wire::MemberOf { account_id: format!("a{n}"), ..Default::default() };
+    joins.wire.member_of.extend((1..100).map(entry));
+    ensure!(send(&client, joins).await?.notes.is_empty());
+
+    let receipt = send(&client, membership("2", "ann", "extra", "")).await?;
+    ensure_contains(&receipt.notes.join("\n"), "the membership of `extra` was left out")
 }

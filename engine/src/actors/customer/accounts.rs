@@ -83,7 +83,7 @@ pub(super) fn decide_answers(state: &PendingState, step: &stored::MembershipAnsw
         );
     }
     let change = AccountChange { member_of, ..AccountChange::default() };
-    draft(state, "an account answered a notice of membership", change)
+    draft(state, "an account was told of a change of membership", change)
 }
 
 /// Ends the record's memberships that involve erased records. Returns `None` if it has none.
