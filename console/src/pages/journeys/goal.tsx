@@ -60,11 +60,13 @@ interface EmailTableProps {
 }
 
 function EmailTable({ journey, report, results }: EmailTableProps) {
-  const emails = report?.messages.filter(({ kind, sent }) => kind === "email" && sent > 0n) ?? [];
+  const actionOf = (counts: MessageCounts) => findMessageAction(findStage(journey, counts.stage), counts);
+  // An account's conversion is not credited to its members' emails, so their rows would always show none.
+  const isCredited = (counts: MessageCounts) => counts.kind === "email" && actionOf(counts)?.team === undefined;
+  const emails = report?.messages.filter((counts) => isCredited(counts) && counts.sent > 0n) ?? [];
   if (emails.length === 0) return null;
 
-  const labelOf = (counts: MessageCounts) =>
-    findMessageAction(findStage(journey, counts.stage), counts)?.label ?? fillWithSamples(counts.label);
+  const labelOf = (counts: MessageCounts) => actionOf(counts)?.label ?? fillWithSamples(counts.label);
   const columns: Column<MessageCounts>[] = [
     { key: "email", title: "Email", main: true, render: labelOf },
     { key: "stage", title: "Stage", render: ({ stage }) => (stage === "" ? "–" : stageTitle(journey, stage)) },

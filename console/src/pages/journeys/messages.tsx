@@ -90,7 +90,9 @@ export function StageMessages({ stage, report, goalResults }: StageMessagesProps
               </dd>
             </Fragment>
           ))}
-          {goalResults && counts.kind === "email" && <GoalLines results={goalResults} counts={counts} />}
+          {goalResults && counts.kind === "email" && !action?.team && (
+            <GoalLines results={goalResults} counts={counts} />
+          )}
         </dl>
         {!counts.untracked && counts.sentUntracked > 0n && (
           <MutedText>
