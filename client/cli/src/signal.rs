@@ -5,8 +5,8 @@ pub(super) mod types;
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, meaning, title, unmatched};
 use crate::period::TimeArg;
+use crate::signal_features::required_features;
 use jiff::tz::TimeZone;
-use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Error, Fate, Identifier, Outcome, Part, Receipt, Signal};
 
 /// `sojourn signal …`.
@@ -138,19 +138,6 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
             format!("outcome unknown: {error}; it is safe to send it again with --id {id}"),
         )),
     }
-}
-
-/// The features that a signal's fields need, each with its purpose. Earlier servers ignore these
-/// fields.
-pub(super) fn required_features(signal: &Signal) -> Vec<(Feature, &'static str)> {
-    let mut features = Vec::new();
-    if signal.wire.edit_lists {
-        features.push((Feature::Tags, "edit lists"));
-    }
-    if !signal.wire.member_of.is_empty() {
-        features.push((Feature::AccountMembers, "record memberships"));
-    }
-    features
 }
 
 fn parse_object_flag(flag: &str, text: &str) -> Result<serde_json::Value, CliError> {

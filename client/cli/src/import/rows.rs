@@ -200,7 +200,7 @@ impl RowSender<'_> {
     /// Fails unless the cluster supports the fields that a signal uses. An older server would ignore
     /// them: it would replace a list with its edit, and lose a membership.
     async fn require_features(&mut self, signal: &Signal) -> Result<(), CliError> {
-        for (feature, purpose) in crate::signal::required_features(signal) {
+        for (feature, purpose) in crate::signal_features::required_features(signal) {
             if !self.seen.supported_features.contains(&feature) {
                 let client = self.client.with_deadline(self.args.patience);
                 client.require_feature(feature, purpose).await.map_err(CliError::from_query)?;
