@@ -61,14 +61,24 @@ pub(crate) fn receipt_remarks(
     signal: &Signal,
     moment: Moment,
 ) -> Vec<String> {
-    match before {
-        _ if signal.member_of.is_empty() => Vec::new(),
-        _ if !Feature::AccountMembers.is_available_at(moment.level) => {
-            vec!["`member_of` was left out: the cluster's upgrade is not finished".to_owned()]
-        }
-        Some(before) => before.membership_update(signal, moment.at).remarks,
-        None => Vec::new(),
+    if signal.member_of.is_empty() {
+        return Vec::new();
     }
+    if !Feature::AccountMembers.is_available_at(moment.level) {
+        return vec!["`member_of` was left out: the cluster's upgrade is not finished".to_owned()];
+    }
+
+    let mut remarks = Vec::new();
+    for stated in signal.member_of.iter().filter(|stated| stated.has_placeholder_id()) {
+        remarks.push(format!(
+            "the membership of `{}` was left out: this ID is a placeholder for no account",
+            stated.account_id
+        ));
+    }
+    if let Some(before) = before {
+        remarks.extend(before.membership_update(signal, moment.at).remarks);
+    }
+    remarks
 }
 
 /// The limit that a merge of two customers would exceed: the count, what is counted, and the limit.

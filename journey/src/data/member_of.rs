@@ -1,5 +1,6 @@
 //! What a signal says about the accounts that its customer belongs to.
 
+use crate::data::placeholder::is_placeholder;
 use crate::data::signal::Identifier;
 use crate::limits;
 use crate::problem::shorten;
@@ -37,6 +38,12 @@ impl MemberOf {
 
         let role = (!role.is_empty() && !left).then(|| role.to_owned());
         Ok(MemberOf { account_id, role, left })
+    }
+
+    /// Whether the ID is a value such as `null`, which applications send for "no account". Everyone
+    /// without an account would otherwise share one, and get its messages.
+    pub fn has_placeholder_id(&self) -> bool {
+        is_placeholder(ACCOUNT_IDENTIFIER, &self.account_id)
     }
 }
 

@@ -87,6 +87,14 @@ fn a_person_joins_at_most_100_accounts_also_through_a_merge() {
 }
 
 #[test]
+fn nobody_joins_an_account_whose_id_is_a_placeholder() {
+    for placeholder in ["undefined", "NULL", "None", "0", "{{ team.id }}"] {
+        let person = person_after(&[("1s", "a", ""), ("2s", placeholder, "admin")]);
+        assert_eq!(accounts(&person), "a:", "{placeholder}");
+    }
+}
+
+#[test]
 fn a_signal_is_invalid_if_it_names_an_account_twice() {
     let mut twice = stating(1, ("1s", "a", "admin"));
     twice.member_of.push(MemberOf::new(" a ", "", true).expect("a valid entry"));

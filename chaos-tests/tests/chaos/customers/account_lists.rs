@@ -132,6 +132,9 @@ async fn memberships_from_each_form_of_a_signal_are_listed_on_both_sides() -> Re
     let acme = client.customer(&parse_identifier("account_id=acme"), Read::default()).await?;
     assert_eq!((acme.member_count, acme.identifiers.len()), (3, 1));
 
+    let receipt = send(&client, membership("no-team", "bo", "undefined", "")).await?;
+    ensure_contains(&receipt.notes.join("\n"), "the membership of `undefined` was left out")?;
+
     send(&client, membership("4", "bo", "acme", "left")).await?;
     lists.until_members("acme", &["ann:Admin", "cy:billing"]).await?;
     lists.until_members("globex", &["bo:admin"]).await?;

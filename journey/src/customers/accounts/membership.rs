@@ -146,8 +146,9 @@ impl Customer {
         let mut count = self.accounts().count();
 
         // Departures come first, because they make room.
-        let departures = signal.member_of.iter().filter(|stated| stated.left);
-        for stated in departures.chain(signal.member_of.iter().filter(|stated| !stated.left)) {
+        let usable = signal.member_of.iter().filter(|stated| !stated.has_placeholder_id());
+        let departures = usable.clone().filter(|stated| stated.left);
+        for stated in departures.chain(usable.filter(|stated| !stated.left)) {
             let account = &stated.account_id;
             let known = self.membership_entry(account);
             let first = AccountMembership::from_statement(stated, occurred);
