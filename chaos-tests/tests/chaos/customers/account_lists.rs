@@ -201,7 +201,8 @@ async fn erasures_end_memberships_of_evicted_records_and_no_notice_undoes_them()
     // Both come back, and start without their earlier memberships.
     let opened = signal("app.opened", "5", "account_id=globex");
     send(&client, opened.attributes(&json!({ "name": "Globex" }))?).await?;
-    send(&client, membership("6", "cy", "globex", "")).await?;
+    let receipt = send(&client, membership("6", "cy", "globex", "")).await?;
+    ensure_contains(&receipt.notes.join("\n"), "the account `globex` had been erased")?;
     send(&client, membership("7", "ann", "acme", "")).await?;
     lists.until_members("globex", &["cy:admin"]).await?;
     lists.until_members("acme", &["ann:", "bo:admin"]).await

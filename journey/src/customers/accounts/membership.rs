@@ -175,11 +175,8 @@ impl Customer {
             }
             count = others + usize::from(after.is_current());
 
-            if !after.left && known.is_some_and(|known| known.listing == Listing::AccountFull) {
-                update.remarks.push(format!(
-                    "the account `{account}` had no room for this member: an account lists at most {} members",
-                    limits::MAX_MEMBERS_PER_ACCOUNT
-                ));
+            if !after.left {
+                update.remarks.extend(known.and_then(AccountMembership::refusal_remark));
             }
             if known != Some(&after) {
                 update.changed.push(after);
@@ -250,6 +247,21 @@ impl AccountMembership {
     /// Whether the account was ever owed a notice. A departure that arrives first owes none.
     pub fn was_announced(&self) -> bool {
         self.version != 0
+    }
+
+    /// Tells the sender why the account refused the latest notice, if it did.
+    fn refusal_remark(&self) -> Option<String> {
+        let account = &self.account_id;
+        match self.listing {
+            Listing::Owed | Listing::Confirmed => None,
+            Listing::AccountFull => Some(format!(
+                "the account `{account}` had no room for this member: an account lists at most {} members",
+                limits::MAX_MEMBERS_PER_ACCOUNT
+            )),
+            Listing::AccountErased => Some(format!(
+                "the account `{account}` had been erased: it accepts members only once a signal of its own has created it again"
+            )),
+        }
     }
 
     fn is_forgettable(&self) -> bool {
