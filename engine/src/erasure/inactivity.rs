@@ -2,6 +2,7 @@
 //! decision all use this.
 
 use crate::catalog::View;
+use crate::record_id::RecordId;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::data::time::Time;
@@ -15,6 +16,8 @@ pub enum Exemption {
     /// A date is scheduled to enter the customer into a journey, or journeys have not been told of
     /// a change in their audiences yet.
     Awaiting,
+    /// The customer is an account with members, whose activity its own record does not show.
+    HasMembers,
 }
 
 /// Why a customer is exempt from erasure for inactivity, if they are.
@@ -24,6 +27,11 @@ pub fn exemption(record: &CustomerState, view: &View) -> Option<Exemption> {
     if !record.is_idle() || runs.any(|run| matches!(run.status, Status::Active | Status::Held)) {
         return Some(Exemption::InJourney);
     }
+    // A record that is its own only member must not keep itself.
+    if customer.members.listed().any(|entry| RecordId::from(entry.member) != record.id()) {
+        return Some(Exemption::HasMembers);
+    }
+
     let audiences: &Audiences = match view.workspace(&record.workspace) {
         Some(workspace) => &workspace.audiences,
         None => Audiences::none(),

@@ -210,6 +210,37 @@ async fn erasures_end_memberships_of_evicted_records_and_no_notice_undoes_them()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
+async fn a_retention_period_keeps_an_account_while_it_has_members() -> Result<()> {
+    const TWO_DAYS_MICROS: i64 = 48 * 3_600_000_000;
+    let server = Server::start(Setup::default().with_faults()).await?;
+    let client = server.client()?;
+    let lists = Lists::of(&server)?;
+    send(&client, membership("1", "ann", "acme", "admin")).await?;
+    send(&client, membership("2", "ann", "globex", "admin")).await?;
+    lists.until_members("acme", &["ann:admin"]).await?;
+    lists.until_members("globex", &["ann:admin"]).await?;
+    send(&client, membership("3", "ann", "globex", "left")).await?;
+    lists.until_members("globex", &[]).await?;
+
+    // Ann is active, and neither account has ever had a signal.
+    server.faults()?.set_clock_ahead(TWO_DAYS_MICROS)?;
+    send(&client, signal("app.login", "4", "user=ann")).await?;
+    let code = client.preview_retention(1).await?.confirmation;
+    client.set_retention(1, &code, "test").await?;
+    let run = until("the retention period is applied", WAIT_TIMEOUT, async || {
+        let mut shown = server.commands().json(&["customer", "retention", "show"]).await?;
+        Ok(Some(shown["last_run"].take()).filter(|run| !run.is_null()))
+    })
+    .await?;
+    ensure!(run["erased"] == 1, "{run}");
+    lists.until_members("acme", &["ann:admin"]).await?;
+
+    send(&client, membership("5", "bo", "globex", "admin")).await?;
+    lists.until_members("globex", &["bo:admin"]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_full_account_reports_a_further_member_and_lists_them_when_someone_leaves() -> Result<()>
 {
     let server = Server::start(Setup::default()).await?;

@@ -8,6 +8,7 @@ use crate::convert::accounts::{listing_from_proto, member_from_proto};
 use crate::convert::require_field;
 use crate::request::Reply;
 use crate::request::linking::Answer;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::accounts::AccountChange;
 use sojourn_journey::customers::accounts::member_list::MemberStatus;
 use sojourn_journey::customers::accounts::membership::{AccountMembership, Listing};
@@ -17,7 +18,7 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 
 /// Applies a member's notice to an account's list. It creates the account's record if there is
-/// none, unless the account was erased.
+/// none, unless the account was erased on request.
 pub(super) fn decide_notice(
     state: &PendingState,
     notice: &stored::MembershipNotice,
@@ -26,7 +27,7 @@ pub(super) fn decide_notice(
         return Ok(answer.into());
     }
     let record = state.record_or_blank();
-    if record.erased_at.is_some_and(|at| state.is_vacant || Time(notice.occurred) <= at) {
+    if is_refused_after_erasure(&record, state.is_vacant, Time(notice.occurred)) {
         return Ok(Answer::No.into());
     }
 
@@ -54,6 +55,16 @@ pub(super) fn decide_notice(
         MemberStatus::Listed | MemberStatus::Left => Answer::Yes,
     };
     Ok(answer.into())
+}
+
+/// Whether an account's erasure rules out a membership that was stated at `occurred`. An account that
+/// was only inactive comes back for a newer membership, as it would for a newer signal.
+fn is_refused_after_erasure(account: &CustomerState, is_vacant: bool, occurred: Time) -> bool {
+    match (account.erased_at, account.late_before) {
+        (None, _) => false,
+        (Some(erased_at), Time(0)) => is_vacant || occurred <= erased_at,
+        (Some(_), retention_cutoff) => occurred <= retention_cutoff,
+    }
 }
 
 /// Records accounts' answers in a person's record. An answer to an outdated notice is ignored.

@@ -94,6 +94,7 @@ pub(in crate::privacy) async fn scan_on_owner(
             match exemption(record, &view) {
                 Some(Exemption::InJourney) => counts.in_journey += 1,
                 Some(Exemption::Awaiting) => counts.awaiting += 1,
+                Some(Exemption::HasMembers) => counts.active += 1,
                 None => {
                     counts.inactive += 1;
                     if request.list {
