@@ -44,7 +44,7 @@ use std::collections::VecDeque;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use turns::TimerTurns;
 
@@ -125,7 +125,7 @@ struct Scheduler {
     /// `running_link_jobs` prevents duplicate merge and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
     running_link_jobs: HashSet<(CustomerKey, LinkJob)>,
-    notice_permits: Arc<Semaphore>,
+    notice_lanes: accounts::NoticeLanes,
     /// The hashes of records that a router has frozen for a merge, each with the time at which to
     /// check that the merge has finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
@@ -190,7 +190,7 @@ pub async fn run(
         held: held::HeldEmails::default(),
         link_jobs: JoinSet::new(),
         running_link_jobs: HashSet::default(),
-        notice_permits: Arc::new(Semaphore::new(accounts::MAX_CONCURRENT_NOTICES)),
+        notice_lanes: accounts::NoticeLanes::new(),
         claims: VecDeque::new(),
         queues: AttemptQueues::default(),
         slots: HashMap::default(),

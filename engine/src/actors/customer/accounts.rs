@@ -43,7 +43,9 @@ pub(super) fn decide_notice(
     let former = notice.former.iter().cloned().map(member_from_proto).collect();
     let members = account.members.entries_for_notice(entry.clone(), former);
     let mut updated = account.members.clone();
-    updated.update(&members);
+    if !members.is_empty() {
+        updated.update(&members);
+    }
     if updated != account.members {
         let change = AccountChange { members, ..AccountChange::default() };
         return Ok(draft(state, "the account's members changed", change));
