@@ -20,12 +20,16 @@ use crate::shard::replica::customer::CustomerState;
 use sojourn_email::template::{Library, Recipient};
 use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::contact::message::SendStatus;
-use sojourn_journey::customers::contact::permission::{MessageOrigin, has_consented};
+use sojourn_journey::customers::contact::permission::{
+    MessageOrigin, MissingConsent, has_consented,
+};
 use sojourn_journey::customers::contact::screen::{
     ScreeningResult, SendScreen, channel, reads_only_customer,
 };
 use sojourn_journey::customers::contact::state::ConsentState;
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, message, unconfirmed};
+use sojourn_journey::customers::contact::{
+    ContactPolicy, EMAIL_CHANNEL, message, message_only, unconfirmed,
+};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reading;
 use sojourn_journey::data::time::Time;
@@ -396,6 +400,11 @@ impl Forecast<'_> {
             && unconfirmed::blocks_messages(self.customer, execution)
         {
             Err(Exclusion::Unconfirmed.into())
+        } else if inquiry.audience == RecipientKind::Customer
+            && origin != MessageOrigin::Broadcast
+            && message_only::blocks_journey_messages(self.customer, execution)
+        {
+            Err(ConsentObjection::Missing(MissingConsent::NeverAsked).into())
         } else if needs_address && inquiry.recipients.is_empty() {
             Err(Exclusion::NoAddress.into())
         } else if is_email && self.context.relay_for(self.workspace).is_none() {

@@ -4,12 +4,15 @@
 use super::EMAIL_CHANNEL;
 use super::consent::opts_out;
 use super::delivery_report::may_be_delivery_report;
+use super::state::ConsentState;
 use super::unconfirmed::{is_customer_activity, is_submission};
+use crate::customers::broadcast::broadcast_of_journey;
 use crate::customers::customer::{Attribute, Customer};
 use crate::customers::plan::Catalog;
 use crate::data::signal::{IMPORTED, MESSAGE_REQUESTED, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
+use crate::executions::execution::Execution;
 
 /// The attribute that is true from when a message creates a customer until they do something that
 /// would have created them anyway.
@@ -24,6 +27,23 @@ fn is_marked(customer: &Customer) -> bool {
 /// merge, shows that an application knows them too.
 pub fn is_message_only(customer: &Customer) -> bool {
     is_marked(customer) && customer.identifiers.len() == 1
+}
+
+/// Whether to skip a journey's message that is neither required nor internal, as after a join of an
+/// audience. A form's journeys may still answer, and broadcasts have [their own
+/// rule](super::permission). `sender` is the execution that would send it, if there is one yet.
+pub fn blocks_journey_messages(customer: &Customer, sender: Option<&Execution>) -> bool {
+    if !is_message_only(customer) {
+        return false;
+    }
+
+    let is_exempt = sender.is_some_and(|execution| {
+        execution.is_from_form() || broadcast_of_journey(&execution.journey).is_some()
+    });
+    let mut topics = customer.consent_record().topics.values();
+    let has_subscribed = customer.consent_state() == ConsentState::Subscribed
+        || topics.any(|evidence| evidence.state == ConsentState::Subscribed);
+    !is_exempt && !has_subscribed
 }
 
 /// The new value of the attribute, if a signal changes it. A customer without an address of their
@@ -59,5 +79,9 @@ fn shows_relationship(catalog: &dyn Catalog, customer: &Customer, signal: &Signa
     let has_profile = signal.source != "sojourn"
         && !signal.attributes.is_empty()
         && !may_be_delivery_report(&signal.kind);
-    signal.kind == IMPORTED || has_profile || is_customer_activity(catalog, customer, signal)
+    let joins_account = signal.member_of.iter().any(|stated| !stated.left);
+    signal.kind == IMPORTED
+        || has_profile
+        || joins_account
+        || is_customer_activity(catalog, customer, signal)
 }

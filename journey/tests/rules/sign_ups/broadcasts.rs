@@ -113,6 +113,20 @@ fn someone_known_only_from_a_transactional_email_gets_only_the_broadcasts_that_t
 }
 
 #[test]
+fn a_journey_does_not_write_to_someone_known_only_from_a_transactional_email() {
+    // A delivery report starts the journey that thanks, but shows no relationship.
+    for (steps, expected) in [
+        ("message relay.delivered", ""),
+        ("message email.subscribed relay.delivered", "Thanks"),
+        ("message shop.ordered", "Thanks"),
+        ("message submit", "Confirm"),
+    ] {
+        let history = history_after(&[CONFIRMATION_JOURNEY, THANK_YOU_JOURNEY], "{}", steps);
+        assert_eq!(history.subjects(), expected, "{steps}");
+    }
+}
+
+#[test]
 fn a_customer_whom_a_form_created_gets_broadcasts_only_after_consenting() {
     for (steps, expected) in [
         ("submit", Some(Unconfirmed)),
