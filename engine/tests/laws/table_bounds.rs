@@ -199,12 +199,20 @@ fn trade(engine: &mut Engine, weeks: std::ops::Range<u32>) {
     }
 }
 
-/// How many stored records it takes to read the whole table, that of the last four days, and a
-/// goal's table for those days. Their emails come from executions that began earlier.
-fn count_scanned_records(engine: &Engine) -> [u64; 3] {
+/// Publishes a journey, and enters everyone in it.
+fn start_offer(engine: &mut Engine, journey: &'static str) {
+    let text = REMINDER_JOURNEY.replace("journey: reminder", &format!("journey: {journey}"));
+    perform(engine, &Step::Publish(journey, text.replace("shop.cart", &format!("shop.{journey}"))));
+    send_to_shoppers(engine, journey, &format!("shop.{journey}"));
+}
+
+/// How many stored records it takes to read the whole table, that of the last four days, and the
+/// table for a new journey's goal. The emails of those days come from executions that began earlier.
+fn count_scanned_records(engine: &Engine, new_journey: &str) -> [u64; 3] {
     let history = &engine.shard.context.history;
     let since = Some(engine.now().plus(Span::from_seconds(-4 * DAY)).0);
-    let goal = v1::TableGoal { journey: "reminder".to_owned(), types: vec![ORDER_TYPE.to_owned()] };
+    let goal =
+        v1::TableGoal { journey: new_journey.to_owned(), types: vec![ORDER_TYPE.to_owned()] };
 
     let emails = read_table(engine, since).into_keys().filter(|key| key.starts_with("email"));
     assert_eq!(emails.count() as u64, SHOPPER_COUNT);
@@ -220,14 +228,18 @@ fn a_recent_table_reads_little_more_when_history_doubles() {
     let mut engine = Engine::start();
     perform(&mut engine, &Step::Publish("reminder", REMINDER_JOURNEY.to_owned()));
     trade(&mut engine, 0..10);
-    let young = count_scanned_records(&engine);
+    start_offer(&mut engine, "spring");
+    let young = count_scanned_records(&engine, "spring");
+
     trade(&mut engine, 10..20);
-    let old = count_scanned_records(&engine);
+    start_offer(&mut engine, "summer");
+    let old = count_scanned_records(&engine, "summer");
 
     // A scan reads two histories in full, to learn that they are long.
     let added_per_shopper = (old[0] - young[0]) / SHOPPER_COUNT;
     assert!(added_per_shopper >= 70, "{young:?} {old:?}");
     for table in [1, 2] {
+        assert!(young[table] > 0, "{young:?}");
         assert!(old[table] <= young[table] + 3 * added_per_shopper, "{young:?} {old:?}");
     }
 }
