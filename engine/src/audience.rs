@@ -47,8 +47,8 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
 }
 
 /// Whether every member of an audience has an entry for it in their stored record. Someone who will
-/// join with time has one in advance, but a new definition or a change of subscriptions reaches the
-/// records only in the background.
+/// join with time has one in advance, but a new revision of this audience or a change of
+/// subscriptions reaches the records only in the background.
 pub fn has_entry_for_every_member(
     context: &ShardContext,
     workspace: &str,
@@ -56,8 +56,9 @@ pub fn has_entry_for_every_member(
     name: &str,
 ) -> bool {
     let Some(saved) = audiences.get(name) else { return false };
-    let is_swept = context.state.lock().audiences.is_swept(workspace, audiences.fingerprint());
-    is_swept && (saved.audience.when.topics().is_empty() || are_subscriptions_checked(context))
+    let computed = context.state.lock().audiences.0.get(workspace).map_or(0, |one| one.computed);
+    audiences.is_computed_at(saved, computed)
+        && (saved.audience.when.topics().is_empty() || are_subscriptions_checked(context))
 }
 
 /// Whether every record has the subscriptions that the catalog now gives it.

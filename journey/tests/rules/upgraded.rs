@@ -63,6 +63,29 @@ fn catch_up(
 }
 
 #[test]
+fn an_audience_stays_computed_until_its_own_revision_a_restore_or_an_upgrade() {
+    let saved = |name: &str, revision: u64| {
+        let text = format!("{{ audience: {name}, when: 'customer.age > 1' }}");
+        let audience = Arc::new(Audience::parse_with(&text, Current).expect(name));
+        SavedAudience { audience, revision, at: at("0s"), has_listeners: false }
+    };
+    let index = |resumed| {
+        let both = vec![saved("kept", 2), saved("edited", 5)];
+        Audiences::new(both, DateEntries::new(Vec::new()), resumed)
+    };
+    let computed_from = |index: Audiences| {
+        ["kept", "edited"].map(|name| {
+            let saved = index.get(name).expect(name);
+            (0..10).find(|position| index.is_computed_at(saved, *position))
+        })
+    };
+
+    assert_eq!(computed_from(index(None)), [Some(2), Some(5)]);
+    assert_eq!(computed_from(index(Some((7, at("1d"))))), [Some(7), Some(7)]);
+    assert_eq!(computed_from(index(None).with_parsing_upgrade(3, at("1d"))), [Some(3), Some(5)]);
+}
+
+#[test]
 fn an_upgrade_corrects_memberships_without_notices_and_keeps_counts_of_expired_signals() {
     const ORDER_WITH_TEXT_AMOUNT: &str = r#"a.order {"n":"150"}"#;
     const EXPIRED_ORDER: &str = r#"a.order {"n":150} at=-20d"#;

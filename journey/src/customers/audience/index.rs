@@ -118,6 +118,19 @@ impl Audiences {
         self.parsing_upgrade_after(position).is_none()
     }
 
+    /// The catalog position and time as of which an audience has to be computed again: those of its
+    /// revision, or of a later restore or upgrade.
+    pub(super) fn last_redefinition(&self, saved: &SavedAudience) -> (u64, Time) {
+        let of_all_audiences = self.resumed.into_iter().chain(self.dates.upgraded);
+        of_all_audiences.fold((saved.revision, saved.at), Ord::max)
+    }
+
+    /// Whether records that are up to date with the catalog `position` have this audience's current
+    /// memberships, whichever other definitions have changed since.
+    pub fn is_computed_at(&self, saved: &SavedAudience, position: u64) -> bool {
+        self.last_redefinition(saved).0 <= position
+    }
+
     /// The index of a workspace without audiences or date entries.
     pub fn none() -> &'static Audiences {
         static NONE: LazyLock<Audiences> = LazyLock::new(Audiences::default);

@@ -232,11 +232,10 @@ impl Audiences {
         self.apply_backfill(customer, fill, now);
 
         for saved in self.all() {
-            let newest =
-                self.resumed.max(self.dates.upgraded).max(Some((saved.revision, saved.at)));
-            let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
+            let (redefined, at) = self.last_redefinition(saved);
+            if redefined <= position {
                 continue;
-            };
+            }
 
             // Never evaluate as of a time before the record's last change. A shard owner with a
             // stale catalog may have announced changes after this revision was saved, and they

@@ -169,13 +169,17 @@ async fn an_edited_audience_lists_its_new_members_while_it_is_recomputed() -> Re
     let client = &shop.client;
     prepare(client).await?;
     save_audience(&shop.server, "paying", PRO_CONDITION).await?;
+    save_audience(&shop.server, "unchanged", PRO_CONDITION).await?;
     ensure_members(client, "paying", &["c0", "c1", "c2"]).await?;
 
     let edits = [("team", ["c3", "c4", "c5"]), ("pro", ["c0", "c1", "c2"])];
     for (plan, expected) in edits.repeat(3) {
         let text = format!("audience: paying\nwhen: customer.plan == \"{plan}\"");
         client.put_audience(&text, None, "test").await?;
-        ensure_members(client, "paying", &expected).await?;
+        tokio::try_join!(
+            ensure_members(client, "paying", &expected),
+            ensure_members(client, "unchanged", &["c0", "c1", "c2"]),
+        )?;
     }
     Ok(())
 }
