@@ -30,7 +30,23 @@ const recentCards = `
   - { title: Emails, type: emails, by: message }`;
 
 const revenueCards = `
-  - { title: Revenue by product, type: bar, activities: order.placed, metric: sum, variable: item.total, by: item.name }`;
+  - title: Revenue
+    type: number
+    purchase:
+      on: [shopify.orders.create]
+      once_per: signal.data.id
+      amount: double(signal.data.total_price)
+      currency: signal.data.currency
+    activities: (purchase)
+    metric: sum
+    variable: event.purchase.amount
+  - title: Units by product
+    type: bar
+    activities: shopify.orders.create
+    items: event.line_items
+    metric: sum
+    variable: item.quantity
+    by: item.title`;
 
 /** A node computes a saved dashboard in advance, so it is saved only when its cost is being measured. */
 function dashboard(title: string, period: string, cards: string, needsHistory?: string) {
@@ -40,48 +56,55 @@ function dashboard(title: string, period: string, cards: string, needsHistory?: 
 }
 
 const ALL_TIME = "It has no period.";
+const GOALS = "A signal goal's conversion rate and revenue cover every execution since the journey was published.";
+const STEP_ORDER = "The order of the steps towards the goal comes from all paths, whatever the period.";
+const ONCE_PER_ORDER = "An order counts once, so the older history of the period's buyers is searched for it.";
+const ONE_CUSTOMER = "It shows that customer's whole history.";
 
 export function examplePages({ newsletter, execution }: Latest): Example[] {
   const journey = "abandoned_checkout";
   const broadcast = { page: "new-broadcast", template: "news" } as const;
 
   const table: { [P in Route["page"]]: Examples<P> } = {
-    home: [{ title: "Home", route: { page: "home", period: "7d" } }],
+    home: [{ title: "Home", route: { page: "home", period: "7d" }, needsHistory: GOALS }],
     alerts: [{ title: "Alerts", route: { page: "alerts" } }],
     paths: [
       { title: "Path Finder: all time", route: { page: "paths" }, needsHistory: ALL_TIME },
       ...pathViews.map((view) => ({
         title: `Path Finder: ${view}, 14 days`,
         route: { page: "paths", view, during: "14d" } as const,
+        needsHistory: ["map", "paths", "funnel", "waits"].includes(view) ? STEP_ORDER : undefined,
       })),
     ],
     records: [{ title: "Records of paths, 14 days", route: { page: "records", during: "14d" } }],
-    definitions: [{ title: "Path definitions", route: { page: "definitions" } }],
-    definition: [{ title: "A path definition", route: { page: "definition", name: "checkout" } }],
+    definitions: [{ title: "Path definitions", route: { page: "definitions" }, needsHistory: ALL_TIME }],
+    definition: [
+      { title: "A path definition", route: { page: "definition", name: "checkout" }, needsHistory: ALL_TIME },
+    ],
     export: [{ title: "Export history", route: { page: "export" } }],
     analytics: [
       { title: "Analytics without a dashboard", route: { page: "analytics" } },
       dashboard("Four cards on 14 days", "14d", recentCards),
-      dashboard("Revenue by product, 14 days", "14d", revenueCards),
+      dashboard("Revenue and products, 14 days", "14d", revenueCards, ONCE_PER_ORDER),
       dashboard("Four cards on all time", "all", recentCards, ALL_TIME),
     ],
     dashboard: [{ title: "Saved reports", route: { page: "dashboard" } }],
-    journeys: [{ title: "Journeys", route: { page: "journeys" } }],
+    journeys: [{ title: "Journeys", route: { page: "journeys" }, needsHistory: GOALS }],
     "new-journey": [
       { title: "Ready journeys", route: { page: "new-journey" } },
       { title: "A ready journey", route: { page: "new-journey", name: "win_back" } },
     ],
     journey: [
-      { title: "Journey: abandoned checkout", route: { page: "journey", name: journey } },
-      { title: "Journey: welcome series", route: { page: "journey", name: "welcome_series" } },
+      { title: "Journey: abandoned checkout", route: { page: "journey", name: journey }, needsHistory: GOALS },
+      { title: "Journey: review request", route: { page: "journey", name: "review_request" } },
     ],
-    builder: [{ title: "Builder", route: { page: "builder", name: journey } }],
+    builder: [{ title: "Builder", route: { page: "builder", name: journey }, needsHistory: GOALS }],
     templates: [{ title: "Email templates", route: { page: "templates" } }],
     template: [{ title: "A template", route: { page: "template", name: "news" } }],
     inbox: [{ title: "Inbox", route: { page: "inbox" } }],
     suppressions: [{ title: "Suppression list", route: { page: "suppressions" } }],
     executions: [
-      { title: "Records", route: { page: "executions", filter: {} } },
+      { title: "Records", route: { page: "executions", filter: {} }, needsHistory: ALL_TIME },
       { title: "Records of a rare journey", route: { page: "executions", filter: { journey: ["welcome_series"] } } },
     ],
     execution: [{ title: "An execution", route: { page: "execution", id: execution } }],
@@ -115,7 +138,11 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
     "log-import": [{ title: "Import events", route: { page: "log-import" } }],
     "order-import": [{ title: "Import past orders", route: { page: "order-import" } }],
     customer: [
-      { title: "A customer", route: { page: "customer", customer: { name: "email", value: buyer(1).email } } },
+      {
+        title: "A customer",
+        route: { page: "customer", customer: { name: "email", value: buyer(1).email } },
+        needsHistory: ONE_CUSTOMER,
+      },
     ],
     tasks: [{ title: "Tasks", route: { page: "tasks" } }],
     catalogue: [{ title: "Signal catalogue", route: { page: "catalogue", type: "shopify.orders.create" } }],

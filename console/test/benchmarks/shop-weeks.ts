@@ -28,7 +28,6 @@ const chances = {
   ordersAfterReminder: 0.2,
   isRefunded: 0.05,
   editsProfile: 0.03,
-  signsUp: 0.02,
   unsubscribes: 0.003,
   opens: 0.3,
   clicks: 0.15,
@@ -126,7 +125,8 @@ export class Week {
 
       if (isImportedSubscriber(customer) && this.happens("unsubscribes", customer))
         await this.sendWebhook("customers_email_marketing_consent/update", consentBody(person, "unsubscribed", now));
-      if (!isImportedSubscriber(customer) && this.happens("signsUp", customer))
+      // The form limits the submissions for each address, so the others take turns through the year.
+      if (!isImportedSubscriber(customer) && customer % 52 === this.week % 52)
         await post(await this.hookUrl("news"), JSON.stringify({ email: person.email }), { accept: "application/json" });
     });
   }

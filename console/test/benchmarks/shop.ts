@@ -7,6 +7,7 @@ import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { formatRoute } from "../../src/routing/route";
 import { launch } from "../support/browser";
+import { serveBuiltConsole } from "../support/built";
 import { workspace } from "../support/world";
 import { loadPage, stopRefreshing } from "./page-load";
 import { ShopNode } from "./shop-node";
@@ -95,6 +96,8 @@ async function measurePage(node: ShopNode, page: Page, example: Example, idleRat
   const cpu = Math.max(0, node.cpu() - before - idleRate * (performance.now() - start));
 
   if (env.PICTURES) await page.screenshot({ path: join(env.PICTURES, `${example.title.replaceAll(/\W+/g, "-")}.png`) });
+  // A page that fails would seem cheap.
+  expect.soft(await page.getByRole("main").getByRole("alert").allInnerTexts(), example.title).toEqual([]);
   await page.goto("about:blank");
   const [slowestCall = ""] = [...calls].toSorted(([, first], [, second]) => second - first)[0] ?? [];
   return { cpu, tableBytes: await node.metric("sojourn_report_table_bytes"), slowestCall };
@@ -213,6 +216,7 @@ test("no page costs over twice as much in the older shop, unless its answer need
   onTestFinished(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1400, height: 1000 } });
   await page.addInitScript(stopRefreshing);
+  if (env.BUILT) await serveBuiltConsole(page.context());
   const rows = await comparePages(node, page, [young, old]);
   printPages(rows);
   expect(rows.filter(isFault).map(({ example }) => example.title)).toEqual([]);
