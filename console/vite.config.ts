@@ -69,6 +69,7 @@ const pickersChunk = sharedChunk("pickers", [
 
 // Each part that loads on demand would otherwise split the workbench's code further, and small files compress badly.
 const workbenchChunk: Rolldown.CodeSplittingGroup = {
+  debugName: "workbench",
   name: (id, context) => (isInWorkbench(id, context) ? "workbench" : null),
   includeDependenciesRecursively: false,
 };

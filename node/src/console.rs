@@ -29,7 +29,7 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if let Some(file) = sojourn_console::file(path) {
         return file_response(StatusCode::OK, file, &headers);
     }
-    // A page left open during an upgrade requests old assets, and reloads when they are missing.
+    // A page left open during an upgrade requests old assets, and then offers to reload.
     let nothing = path.starts_with("/assets/") || path.starts_with("/sojourn.");
     match sojourn_console::file("/index.html") {
         // The console renders its own not-found page, while programs see the status code.
