@@ -10,6 +10,7 @@ use crate::request::{CustomerKey, Reply};
 use crate::shard::queries::scan;
 use crate::shard::replica::customer::Slot;
 use sojourn_email::template::split_name;
+use sojourn_journey::customers::member_email::reporting_journey;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_proto::v1;
@@ -100,7 +101,8 @@ impl Shard {
                     status.in_flight += 1;
                 } else {
                     let kind = message.kind.word();
-                    let group = (message.customer.workspace, message.key.journey, kind);
+                    let journey = reporting_journey(&message.key.journey).to_owned();
+                    let group = (message.customer.workspace, journey, kind);
                     *counts.entry(group).or_default() += 1;
                 }
             });
@@ -171,7 +173,7 @@ impl Shard {
                 |_| true,
                 None,
                 |message, _| {
-                    if journey.is_empty() || message.key.journey == journey {
+                    if journey.is_empty() || reporting_journey(&message.key.journey) == journey {
                         messages.push(message);
                     }
                 },

@@ -13,7 +13,8 @@ use sojourn_chaos_tests::invariants::latest;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{
-    Execution, ListMessagesRequest, MessageCounts, MessageRecord, MessageStatus,
+    Execution, GetDailyCountsRequest, ListMessagesRequest, MessageCounts, MessageRecord,
+    MessageStatus,
 };
 use sojourn_client::{Command, Identifier, Signal};
 use std::time::Duration;
@@ -142,6 +143,13 @@ async fn each_member_gets_their_own_email_and_the_sending_action_counts_it() -> 
     until_counts(&shop, "trial", |c| (c.sent, c.opened, c.clicked, c.skipped) == (2, 1, 1, 1))
         .await?;
 
+    // Only the account has entered a journey.
+    let days = shop.client.daily_counts(GetDailyCountsRequest::default()).await?;
+    let period = days.current.context("the current period")?;
+    assert_eq!(Vec::from_iter(period.journeys.keys()), ["trial"]);
+    let daily = &period.journeys["trial"];
+    assert_eq!((daily.entered, daily.sent, daily.clicked), (1, 2, 1));
+
     let preview =
         shop.run(&["template", "preview", "ending", "--customer", "account_id=acme"]).await?;
     ensure_contains(&preview, "acme has until 10 March")?;
@@ -151,6 +159,26 @@ async fn each_member_gets_their_own_email_and_the_sending_action_counts_it() -> 
     // A signal could otherwise send a member an email that the account never decided on.
     let forged = signal("customer.member_email", &customer("ann"), "1").source("account-members");
     ensure!(send(&shop.client, forged).await.is_err());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn discarding_a_journeys_messages_includes_its_emails_to_members() -> Result<()> {
+    let shop = open_shop(Setup::default()).await?;
+    join(&shop, "ann", ("acme", "admin"), "en").await?;
+    shop.run(&["sending", "pause"]).await?;
+    send(&shop.client, trial_signal("app.trial.ending", "acme")?).await?;
+    until_record(&shop, "ann", MessageStatus::Waiting).await?;
+
+    let status = shop.run(&["sending", "status"]).await?;
+    ensure!(status.contains("trial") && !status.contains("members.trial"), "{status}");
+    let discarded = shop.run(&["sending", "discard", "--journey", "trial", "--yes"]).await?;
+    ensure_contains(&discarded, "discarded: 1")?;
+
+    shop.run(&["sending", "resume"]).await?;
+    until_record(&shop, "ann", MessageStatus::Skipped).await?;
+    ensure!(shop.relay.count() == 0);
     Ok(())
 }
 

@@ -6,6 +6,7 @@
 
 use super::messages::find_action_by_number;
 use super::{CountedState, Engagement};
+use crate::customers::member_email::sender_of_journey;
 use crate::data::reason::SkipCode;
 use crate::data::time::Time;
 use crate::executions::event::{ActionOutcome, Event, EventKind};
@@ -125,8 +126,15 @@ impl HourlyEvent {
                 }
                 _ => return None,
             };
-            let journey = standing?.journey.to_owned();
-            Some(HourlyEvent { journey, at, kind })
+
+            // A member's email counts for the journey that sent it, which the member has not entered.
+            let own = standing?.journey;
+            let journey = match sender_of_journey(own) {
+                Some(sender) if matches!(kind, HourlyEventKind::Sent { .. }) => sender,
+                Some(_) => return None,
+                None => own,
+            };
+            Some(HourlyEvent { journey: journey.to_owned(), at, kind })
         });
         occurrences.collect()
     }
