@@ -34,6 +34,8 @@ pub enum NoteKey<'a> {
     /// The number of the newest action with an `await` name. The note's event time is the origin of
     /// its result.
     NewestAction(&'a str),
+    /// The number of the newest action that a repeat's email to members, at this place, has created.
+    NewestRound(&'a str),
     /// The number of a visit, and the stage before it. The number shows whether the note is stale,
     /// since not every journey version updates it.
     PreviousStage,
@@ -78,6 +80,7 @@ impl<'a> NoteKey<'a> {
         Some(match name.split_once('/') {
             None => NoteKey::Since(name),
             Some(("action", name)) => NoteKey::NewestAction(name),
+            Some(("round", place)) => NoteKey::NewestRound(place),
             Some(("move", "from")) => NoteKey::PreviousStage,
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
@@ -101,6 +104,7 @@ impl<'a> NoteKey<'a> {
         let (group, name) = match self {
             NoteKey::Since(name) | NoteKey::Progress(name) => ("", name),
             NoteKey::NewestAction(name) => ("action/", name),
+            NoteKey::NewestRound(place) => ("round/", place),
             NoteKey::PreviousStage => ("move/", "from"),
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
@@ -282,6 +286,11 @@ pub(crate) fn newest_action_event(name: &str, number: u64, origin: Option<Time>)
     NoteKey::NewestAction(name).to_event(encode_number(&number), false, origin)
 }
 
+/// The event that sets [`Execution::newest_round`].
+pub(crate) fn newest_round_event(place: &str, number: u64) -> EventKind {
+    NoteKey::NewestRound(place).to_event(encode_number(&number), false, None)
+}
+
 /// The event that sets [`Execution::visit_origin`].
 pub(crate) fn visit_origin_event(visit: u32, origin: Time) -> EventKind {
     NoteKey::VisitOrigin.to_event(Value::Int(visit.into()), false, Some(origin))
@@ -366,6 +375,12 @@ impl Execution {
     /// result, this is the origin of that result.
     pub(crate) fn awaited_action_origin(&self, name: &str) -> Option<CatchUpOrigin> {
         self.note(NoteKey::NewestAction(name)).map(CatchUpOrigin::from_note)
+    }
+
+    /// The number of the newest action of a repeat's email to members. Such an action is done while
+    /// its emails still wait, so the pending actions cannot show that a later round has run.
+    pub(crate) fn newest_round(&self, place: &str) -> Option<u64> {
+        decode_number(&self.note(NoteKey::NewestRound(place))?.value)
     }
 
     /// The origin of the result that started the current visit, if one did.

@@ -171,8 +171,9 @@ impl Reminder {
     pub(crate) fn has_unsent_message(&self, state: &Execution) -> bool {
         let is_tied =
             |a: &Action| a.kind.can_be_message() && a.options.only_in_stage != Some(false);
-        let is_ours =
-            |o: &PendingAction| o.action.kind.can_be_message() && o.is_round_of(&self.place);
+        let is_ours = |o: &PendingAction| {
+            o.action.written_kind().can_be_message() && o.is_round_of(&self.place)
+        };
         state.owed.iter().any(is_ours) && self.actions.iter().any(is_tied)
     }
 }

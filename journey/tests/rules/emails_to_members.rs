@@ -30,6 +30,14 @@ fn an_email_goes_to_each_current_member_while_the_account_wants_it() {
 }
 
 #[test]
+fn a_later_round_replaces_the_email_that_a_member_is_waiting_for() {
+    assert_tests_pass(
+        include_str!("emails_to_members/rounds.yaml"),
+        include_str!("emails_to_members/rounds.test.yaml"),
+    );
+}
+
+#[test]
 fn signals_pass_between_a_person_and_their_accounts() {
     assert_tests_pass(
         include_str!("emails_to_members/relay.yaml"),

@@ -45,6 +45,7 @@ fn note_paths_are_distinguished_from_fact_paths() {
     for (path, key) in [
         ("vars.action", NoteKey::Since("action")),
         ("vars.action/check", NoteKey::NewestAction("check")),
+        ("vars.round/stage/a/repeat/0/do/0", NoteKey::NewestRound("stage/a/repeat/0/do/0")),
         ("vars.move/from", NoteKey::PreviousStage),
         ("vars.start/form", NoteKey::FromForm),
         ("vars.start/address", NoteKey::EntryAddress),

@@ -283,10 +283,12 @@ impl SendScreen<'_> {
                 && later.reminder_or_repeat_place() == owed.reminder_or_repeat_place()
                 && (later.action.kind, in_list(later)) == (owed.action.kind, in_list(owed))
         };
+        let newest_for_members = || self.execution.newest_round(&owed.action.place);
         options.can_lapse()
             && matches!(Place::parse(&owed.action.place).part, Part::Repeat(_))
             && owed.reminder_or_repeat_place().is_some()
-            && self.execution.owed.iter().any(is_successor)
+            && (self.execution.owed.iter().any(is_successor)
+                || newest_for_members().is_some_and(|newest| newest > owed.number))
     }
 
     /// Whether a pending action may take long enough for later messages to overtake it.

@@ -8,9 +8,11 @@ use crate::data::signal::{Identifier, MEMBER_EMAIL, Signal};
 use crate::data::value::Value;
 use crate::executions::event::EventKind;
 use crate::executions::execution::Fact;
+use crate::executions::notes;
 use crate::language::compiled::Action;
 use crate::language::expr::{EvalFailure, Scope};
 use crate::language::lint::templates;
+use crate::language::place::{Part, Place};
 use crate::language::recipient_group::RecipientGroup;
 use std::collections::BTreeMap;
 
@@ -70,6 +72,16 @@ impl DecisionBuilder<'_> {
         missing.sort();
         missing.dedup();
         if missing.is_empty() { Ok(()) } else { Err(EvalFailure::Unknown(missing)) }
+    }
+
+    /// Lets a new round of a repeat replace the emails that members are still waiting for.
+    pub(super) fn note_round_for_members(&mut self, action: &Action, number: u64) {
+        if self.replay.is_none()
+            && action.is_email_to_members()
+            && matches!(Place::parse(&action.place).part, Part::Repeat(_))
+        {
+            self.emit(notes::newest_round_event(&action.place, number));
+        }
     }
 
     /// Gives a member's new execution the account's values, and creates its email.

@@ -88,7 +88,10 @@ impl DecisionBuilder<'_> {
         for (action, owed) in after {
             let next = self.state.next;
             match &owed {
-                Ok(number) => self.assign_to_owner(action, *number),
+                Ok(number) => {
+                    self.assign_to_owner(action, *number);
+                    self.note_round_for_members(action, *number);
+                }
                 Err(ActionCreationError::Unrendered(miss)) => {
                     self.record_render_failure(action, signal, miss)
                 }
