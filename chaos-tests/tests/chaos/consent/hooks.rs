@@ -178,7 +178,9 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
         let sample = PreviewHookRequest {
             hook: Some(Hook {
                 name: "preview".to_owned(),
-                document: std::fs::read_to_string(file)?.replace("${domain}", "example.org"),
+                document: std::fs::read_to_string(file)?
+                    .replace("${domain}", "example.org")
+                    .replace("${account_id_key}", ""),
                 ..Default::default()
             }),
             body: row[0].to_string(),

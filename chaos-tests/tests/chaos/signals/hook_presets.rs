@@ -79,7 +79,9 @@ async fn each_preset_accepts_its_vendors_signature_and_no_other() -> Result<()> 
 
     let mut requests = Map::new();
     for (name, _) in PRESETS {
-        let document = read(name, "hook.yaml")?.replace("https://desk.${domain}", &key_host);
+        let document = read(name, "hook.yaml")?
+            .replace("https://desk.${domain}", &key_host)
+            .replace("${account_id_key}", "");
         let file = server.scratch().join(format!("{name}.yaml"));
         std::fs::write(&file, document.replace("${org_id}", "60001"))?;
         let secret = match name {

@@ -39,6 +39,7 @@ async fn run(shop: &Shop, line: &str) -> Result<String> {
 async fn install(shop: &Shop, preset: &str) -> Result<String> {
     let text =
         std::fs::read_to_string(workspace().join(format!("formats/presets/{preset}/hook.yaml")))?;
+    let text = text.replace("${account_id_key}", "");
     let lines = text.split_once("verify:\n").context("no check")?.1.split_inclusive('\n');
     let hook = sojourn_client::wire::Hook {
         name: preset.to_owned(),
