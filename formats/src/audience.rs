@@ -357,6 +357,7 @@ impl AudienceFile {
         notes.extend(self.consent.notes());
         notes.extend(own_export::notes(&self.table.headings));
         notes.extend(application_ids::notes(self, columns));
+        notes.extend(accounts::identifier_warning(columns).filter(|_| self.is_import()));
         notes.extend(
             self.consent
                 .multiple_phone_columns_warning()

@@ -75,3 +75,18 @@ fn a_cell_has_several_accounts_only_in_a_list_and_only_an_import_adds_them() {
     let enrolling = read(text, ListPurpose::Unspecified, ColumnFormat::List).unwrap_err();
     assert!(enrolling.contains("an enrolment records no memberships"), "{enrolling}");
 }
+
+#[test]
+fn an_import_warns_before_it_identifies_people_by_their_teams_id() {
+    let options = ListOptions { purpose: ListPurpose::Import, ..ListOptions::default() };
+    let text = "email,account_id\nada@x.org,acme\nben@x.org,acme\n".to_owned();
+    let file = AudienceFile::from_upload(text.into(), options).unwrap();
+    let hints = ColumnHints::default();
+
+    for (role, warns) in [(ColumnRole::Identifier, true), (ColumnRole::Account, false)] {
+        let mut columns = file.propose(&hints);
+        columns[1].set_role(role);
+        let notes = file.notes(&columns, &hints);
+        assert_eq!(notes.iter().any(|note| note.contains("one customer")), warns, "{notes:?}");
+    }
+}

@@ -5,7 +5,7 @@ use super::list_cell::parse_items;
 use crate::cells;
 use crate::memberships::membership_from_cells;
 use crate::table::list::Row;
-use sojourn_journey::data::member_of::is_same_role;
+use sojourn_journey::data::member_of::{ACCOUNT_IDENTIFIER, is_same_role};
 use sojourn_journey::limits::MAX_ACCOUNTS_PER_PERSON;
 use sojourn_proto::v1::{self, AudienceColumn, ColumnFormat, ColumnRole};
 
@@ -29,6 +29,16 @@ pub(super) fn validate_columns(
         return Ok(());
     };
     Err(problem.to_owned())
+}
+
+/// Warns that a column which probably names each person's team is about to identify them.
+pub(super) fn identifier_warning(columns: &[AudienceColumn]) -> Option<String> {
+    let mut identifiers = columns.iter().filter(|column| column.role() == ColumnRole::Identifier);
+    let heading = &identifiers.find(|column| column.name == ACCOUNT_IDENTIFIER)?.heading;
+    Some(format!(
+        "column {heading:?} is an identifier, so a person and their account become one customer; if it names each \
+         person's team, import it as Account ID instead, or pass --column '{heading}=account'"
+    ))
 }
 
 /// The account column and the role column of a file.
