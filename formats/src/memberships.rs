@@ -4,17 +4,17 @@ use crate::mapping::Format;
 use crate::placeholders::is_placeholder;
 use crate::whole_numbers::{check_precision, float_to_integer_text};
 use crate::{RowError, cells};
-use sojourn_journey::data::member_of::MemberOf;
+use sojourn_journey::data::member_of::{ACCOUNT_IDENTIFIER, MemberOf};
+use sojourn_journey::data::placeholder;
 use sojourn_proto::v1;
 
-/// Besides the usual placeholders, these stand for "no account". Everyone without one would
-/// otherwise share an account, and get its messages.
-const UNSET_ACCOUNT_IDS: [&str; 4] = ["", "-", "0", "false"];
 /// The values that stand for an empty role. `none` is missing, because it can be meant to end one.
 const UNSET_ROLES: [&str; 5] = ["-", "null", "undefined", "n/a", "nan"];
 
-fn is_one_of(words: &[&str], text: &str) -> bool {
-    words.iter().any(|word| word.eq_ignore_ascii_case(text.trim()))
+/// Whether an ID stands for "no account", to the server or in a file. Everyone without one would
+/// otherwise share an account, and get its messages.
+fn is_unset_account(id: &str) -> bool {
+    placeholder::is_placeholder(ACCOUNT_IDENTIFIER, id) || is_placeholder(id.trim())
 }
 
 /// A valid membership in normal form, or `None` if the account ID stands for no account.
@@ -23,10 +23,11 @@ pub(crate) fn parse_membership(
     role: &str,
     left: bool,
 ) -> Result<Option<v1::MemberOf>, String> {
-    if is_one_of(&UNSET_ACCOUNT_IDS, account_id) || is_placeholder(account_id.trim()) {
+    if is_unset_account(account_id) {
         return Ok(None);
     }
-    let role = if is_one_of(&UNSET_ROLES, role) { "" } else { role };
+    let is_unset_role = UNSET_ROLES.iter().any(|word| word.eq_ignore_ascii_case(role.trim()));
+    let role = if is_unset_role { "" } else { role };
     let entry = MemberOf::new(account_id, role, left)?;
     Ok(Some(v1::MemberOf {
         account_id: entry.account_id,

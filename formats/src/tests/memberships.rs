@@ -154,3 +154,11 @@ fn tables_and_json_records_give_the_same_memberships() {
         assert!(read_file("a.csv", table, keys).unwrap_err().contains(error), "{keys}");
     }
 }
+
+#[test]
+fn a_placeholder_for_a_group_reaches_no_account() {
+    for group in ["undefined", "0", "-1", "guest", "[object Object]", "{{ team.id }}"] {
+        let event = map_call(true, &json!({ "type": "group", "userId": "ada", "groupId": group }));
+        assert!(event.signal.member_of.is_empty() && event.account_signal.is_none(), "{group}");
+    }
+}
