@@ -87,6 +87,11 @@ pub(super) async fn run(
     }
 }
 
+/// Splits `ACCOUNT[=ROLE]`. A final `=` belongs to the account's ID, as in Base64.
+fn split_role(entry: &str) -> (&str, &str) {
+    entry.rsplit_once('=').filter(|(_, role)| !role.is_empty()).unwrap_or((entry, ""))
+}
+
 async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
     let mut signal = Signal::new(args.kind).source(args.source);
     if let Some(id) = args.id {
@@ -106,7 +111,7 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
         signal = signal.edit_lists();
     }
     for entry in &args.member_of {
-        let (account, role) = entry.rsplit_once('=').unwrap_or((entry, ""));
+        let (account, role) = split_role(entry);
         signal = signal.member_with_role(account, role);
     }
     for account in args.left {
@@ -195,6 +200,13 @@ fn receipt_text(receipt: &Receipt) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_account_id_keeps_its_final_equals_signs() {
+        assert_eq!(split_role("acme=admin"), ("acme", "admin"));
+        assert_eq!(split_role("MQ=="), ("MQ==", ""));
+        assert_eq!(split_role("MQ===admin"), ("MQ==", "admin"));
+    }
 
     #[test]
     fn finished_journeys_are_printed_only_if_the_signal_reached_nothing_else() {
