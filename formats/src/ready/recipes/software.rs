@@ -117,6 +117,7 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
 
 pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
     let payment = plan.trigger("payment", &["payment.received"])?;
+    warn_if_customer_is_account(plan, &payment);
     plan.run_once_per_record(&[(&payment, key_of(&payment))]);
 
     let has = |field: &str| payment.fields.contains_key(field);
@@ -156,8 +157,9 @@ fn ask_administrators(
         ),
     ];
     let asked = question("send_to", "Who gets the emails?", "");
-    let default = "customer".to_owned();
-    if plan.ask_choice(ReadyQuestion { choices, default, ..asked })? == 0 {
+    let default = if is_from_accounts(plan, trigger) { "administrators" } else { "customer" };
+    if plan.ask_choice(ReadyQuestion { choices, default: default.to_owned(), ..asked })? == 0 {
+        warn_if_customer_is_account(plan, trigger);
         plan.set("to", r#""{{ customer.email }}""#);
         plan.set("test_customer", "{ email: ada@example.com }");
         return Ok(None);
@@ -182,6 +184,17 @@ fn ask_administrators(
 
     warn_unless_stripe_bills_accounts(plan, trigger);
     Ok(Some(role))
+}
+
+/// Whether an event comes from an integration whose customers are teams' accounts.
+fn is_from_accounts(plan: &Plan<'_>, event: &BusinessEvent) -> bool {
+    plan.workspace.account_integrations.contains(&event.source)
+}
+
+fn warn_if_customer_is_account(plan: &mut Plan<'_>, trigger: &BusinessEvent) {
+    if is_from_accounts(plan, trigger) {
+        plan.warn("This integration’s customers are accounts, which have no address, so nobody would get these emails. Change their recipient to the account’s members.");
+    }
 }
 
 /// Stripe's events reach an account only through its customers' metadata.

@@ -164,3 +164,22 @@ fn writing_to_administrators_warns_until_stripes_customers_are_accounts() {
     company.links_account_ids = true;
     assert_eq!(warnings(&company), 0);
 }
+
+#[test]
+fn a_company_that_bills_accounts_writes_to_administrators_or_is_warned() {
+    let mut company = workspace(&["stripe"], "");
+    let is_warned = |workspace: &Workspace, name: &str, given: &[(&str, &str)]| {
+        let given = answers(given);
+        let warnings = plan(workspace, name, name, &given).unwrap().summary().warnings;
+        warnings.iter().any(|warning| warning.contains("have no address"))
+    };
+    assert!(!is_warned(&company, "receipt", &[]));
+
+    company.account_integrations.insert("stripe".to_owned());
+    assert!(is_warned(&company, "receipt", &[]));
+    for name in ["trial_ending", "failed_payment"] {
+        assert!(!draft(&company, name, &[]).text.contains("customer.email"));
+        assert!(!is_warned(&company, name, &[]));
+        assert!(is_warned(&company, name, &[("send_to", "customer")]));
+    }
+}

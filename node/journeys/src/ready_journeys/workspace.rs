@@ -80,7 +80,7 @@ fn account_integrations(api: &ApiContext, space: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for saved in integrations.in_workspace(space) {
         let settings = InstalledPreset::from_record(&saved.text).unwrap_or_default().settings;
-        if settings.contains_key(ACCOUNT_ID_KEY_SETTING) {
+        if settings.get(ACCOUNT_ID_KEY_SETTING).is_some_and(|key| !key.is_empty()) {
             names.insert(saved.name.clone());
         }
     }
