@@ -95,5 +95,6 @@ profile:
     name:
       - 'body.type == "customer.updated" ? body.data.object.name : null'
       - body.data.object.customer_name
-      - body.data.object.customer_details.name
+      # Whoever checks out for a team is not the team.
+      - '"${account_id_key}" != "" ? null : body.data.object.customer_details.name'
   consent: 'body.data.object.consent.promotions == "opt_in" ? "accepted" : null'
