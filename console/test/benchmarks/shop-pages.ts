@@ -59,6 +59,7 @@ const ALL_TIME = "It has no period.";
 const GOALS = "A signal goal's conversion rate and revenue cover every execution since the journey was published.";
 const STEP_ORDER = "The order of the steps towards the goal comes from all paths, whatever the period.";
 const ONCE_PER_ORDER = "An order counts once, so the older history of the period's buyers is searched for it.";
+const ALL_EXECUTIONS = "It sorts every execution, including ended ones, and shows the oldest first.";
 const ONE_CUSTOMER = "It shows that customer's whole history.";
 
 export function examplePages({ newsletter, execution }: Latest): Example[] {
@@ -104,7 +105,7 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
     inbox: [{ title: "Inbox", route: { page: "inbox" } }],
     suppressions: [{ title: "Suppression list", route: { page: "suppressions" } }],
     executions: [
-      { title: "Records", route: { page: "executions", filter: {} }, needsHistory: ALL_TIME },
+      { title: "Records", route: { page: "executions", filter: {} }, needsHistory: ALL_EXECUTIONS },
       { title: "Records of a rare journey", route: { page: "executions", filter: { journey: ["welcome_series"] } } },
     ],
     execution: [{ title: "An execution", route: { page: "execution", id: execution } }],
