@@ -7,6 +7,7 @@ mod earlier;
 mod executions;
 mod goal;
 mod messages;
+mod rivals;
 pub mod rows;
 mod signals;
 mod state;

@@ -17,7 +17,7 @@ const DAY_MICROS: i64 = 86_400_000_000;
 /// reads all history.
 const EMAIL_LOOKBACK_DAYS: [i64; 3] = [8, 32, 128];
 /// How far the clock that dated a merge may be behind that of the merged record.
-const MERGE_CLOCK_MARGIN_MICROS: i64 = DAY_MICROS;
+pub(super) const MERGE_CLOCK_MARGIN_MICROS: i64 = DAY_MICROS;
 
 /// A signal from before the period.
 pub(super) struct EarlierSignal {

@@ -15,6 +15,7 @@ use periods::GoalPeriods;
 use prost::Message as _;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::clock;
+use sojourn_engine::limits::MAX_GOAL_EMAIL_WINDOW;
 use sojourn_journey::reports::goal::{SignalGoal, is_customer_message};
 use sojourn_node_journeys::journeys::find_published;
 use sojourn_node_journeys::lists::topics::contact_policy;
@@ -32,6 +33,9 @@ use totals::GoalTotals;
 const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
 /// The most periods in one request.
 const MAX_PERIODS: usize = 400;
+
+// A longer window would credit emails whose rivals the goal table has left out.
+const _: () = assert!(DEFAULT_PURCHASE_WINDOW_SPAN.0 <= MAX_GOAL_EMAIL_WINDOW.0);
 
 service!(GoalsService {
     /// Reads the history.
