@@ -15,6 +15,21 @@ versions:
           do: [{ email: { to: { members: admin }, subject: Soon, text: x } }]
         transitions: [{ to: lost, after: 30d }]
       - { stage: lost, end: lost }
+  checked: |
+    journey: trial
+    entry: [{ on: app.trial.started }]
+    variables:
+      ends: { type: time, from: signal.data.ends }
+    stages:
+      - stage: evaluating
+        remind:
+          before: vars.ends
+          by: [3d]
+          do:
+            - update: { to: crm, object: account, id: acme, fields: { ending: true }, await: crm }
+            - email: { to: { members: admin }, subject: "Until {{ vars.ends | date: '%H:%M' }}", text: x }
+        transitions: [{ to: lost, after: 30d }]
+      - { stage: lost, end: lost }
 tests:
   - test: the members with a role get the reminder, each outside their own quiet hours
     customer: { account_id: acme }
@@ -137,6 +152,16 @@ tests:
       - hold: a dispute
       - { after: 10h, expect: { sent: [], withdrawn: [] } }
       - { resume: settled, expect: { sent: [ann@x.test] } }
+
+  - test: a reminder whose date moves before the members have it is sent with the new date
+    customer: { account_id: acme }
+    version: checked
+    steps:
+      - { signal: app.joined, customer: { email: ann@x.test }, member_of: [{ account_id: acme, role: admin }] }
+      - { signal: app.trial.started, data: { ends: "2026-01-10T10:00:00Z" } }
+      - { at: "2026-01-07T12:00:00Z", signal: app.trial.started, data: { ends: "2026-01-10T11:00:00Z" } }
+      - { result: { action: crm, is: done }, expect: { sent: [], withdrawn: [email] } }
+      - { result: { action: crm, is: done }, expect: { sent: ["Until 11:00"] } }
 
   - test: a migration that renames the stage keeps the reminder
     customer: { account_id: acme }
