@@ -5,6 +5,16 @@ use crate::presets::exports::Exports;
 
 /// Opens a list in a workspace that has connected and linked these presets.
 fn open(presets: &[&str], text: &str) -> AudienceFile {
+    open_with(presets, text, ListOptions::default())
+}
+
+/// Opens a list as the console does, where a user reviews the proposal.
+fn open_for_review(presets: &[&str], text: &str) -> AudienceFile {
+    let options = ListOptions { propose_personal_details: true, ..ListOptions::default() };
+    open_with(presets, text, options)
+}
+
+fn open_with(presets: &[&str], text: &str, options: ListOptions) -> AudienceFile {
     let source = |preset: &&str| ImportSource {
         name: (*preset).to_owned(),
         preset: (*preset).to_owned(),
@@ -16,7 +26,7 @@ fn open(presets: &[&str], text: &str) -> AudienceFile {
     let options = ListOptions {
         purpose: ListPurpose::Import,
         sources: presets.iter().map(source).collect(),
-        ..ListOptions::default()
+        ..options
     };
     AudienceFile::from_upload(text.to_owned().into(), options).unwrap()
 }
@@ -85,6 +95,18 @@ fn a_generic_id_column_raises_a_question_and_links_nobody_until_it_is_answered()
 }
 
 #[test]
+fn ids_that_only_have_the_usual_length_are_not_linked_without_a_review() {
+    let text = "Record ID,Email\n50101,a@example.org";
+
+    let scripted = open(&["hubspot"], text);
+    let question = IdColumnQuestion { column: 0, identifiers: vec!["hubspot_id".to_owned()] };
+    assert_eq!(proposed_ids(&scripted), [""]);
+    assert_eq!(scripted.id_questions(&ColumnHints::default()), [question]);
+
+    assert_eq!(proposed_ids(&open_for_review(&["hubspot"], text)), ["hubspot_id=50101"]);
+}
+
+#[test]
 fn the_export_of_another_application_is_said_to_lack_the_id() {
     let file =
         open(&["woocommerce"], "Customer ID,Email,Accepts Email Marketing\n7001,a@example.org,yes");
@@ -128,11 +150,11 @@ fn a_rounded_or_shared_id_links_nobody_but_its_row_is_imported() {
 #[test]
 fn long_ids_that_all_end_in_zeros_have_been_through_a_spreadsheet() {
     let cut = "Record Id,Email\n4876876000000620000,a@example.org";
-    assert_eq!(proposed_ids(&open(&["zoho_crm"], cut)), [""]);
+    assert_eq!(proposed_ids(&open_for_review(&["zoho_crm"], cut)), [""]);
 
     let intact = format!("{cut}\n4876876000000624001,b@example.org");
     assert_eq!(
-        proposed_ids(&open(&["zoho_crm"], &intact)),
+        proposed_ids(&open_for_review(&["zoho_crm"], &intact)),
         ["zoho_crm_id=4876876000000620000", "zoho_crm_id=4876876000000624001"]
     );
 }

@@ -124,6 +124,10 @@ fn find_matches(file: &AudienceFile, hints: &ColumnHints) -> Matches {
         Some((column, fit, one.export.identifier.clone()))
     }));
 
+    // A script may import a file from any system, so the length of its IDs must not merge people.
+    let is_reviewed = file.options.propose_personal_details;
+    let required_fit = if is_reviewed { Fit::Likely } else { Fit::Certain };
+
     let mut matches = Matches::default();
     for (column, heading) in headings.iter().enumerate() {
         let mut rivals = Vec::from_iter(candidates.iter().filter(|(other, ..)| *other == column));
@@ -135,7 +139,7 @@ fn find_matches(file: &AudienceFile, hints: &ColumnHints) -> Matches {
 
         match rivals.as_slice() {
             [] => {}
-            [(_, fit, identifier)] if *fit >= Fit::Likely => {
+            [(_, fit, identifier)] if *fit >= required_fit => {
                 matches.clear.push((column, identifier.clone()));
             }
             _ => matches.questions.push(IdColumnQuestion {
