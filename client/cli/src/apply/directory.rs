@@ -247,7 +247,7 @@ fn skipped_file_warning(path: &str) -> Option<Problem> {
         }
         Some(_) => "skipped; a definition's name ends with .yaml, .yml or .json",
         None if path.split('.').any(|part| YAML_EXTENSIONS.contains(&&*part.to_lowercase())) => {
-            "skipped; only workspace, identity, contact, alerts, titles and views.yaml are read outside the folders"
+            "skipped; only workspace, identity, contact, alerts, meanings, titles and views.yaml are read outside the folders"
         }
         None => return None,
     };
