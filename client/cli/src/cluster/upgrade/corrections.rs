@@ -8,12 +8,16 @@ mod tests;
 
 use super::saved_view::SavedPathView;
 use serde_json::Value;
+use sojourn_formats::presets::exports::Exports;
 use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::contact::message::has_subscribe_link;
+use sojourn_journey::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
+use sojourn_journey::data::signal::REPLIED;
 use sojourn_journey::executions::split::NEUTRAL_OUTCOME;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{CompiledJourney, Trigger};
 use sojourn_journey::language::place::{Part, Place};
+use sojourn_journey::language::recipient_group::RecipientGroup;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
@@ -36,6 +40,10 @@ pub(super) enum Correction {
     AwaitedActions,
     Totals,
     EmailExtras,
+    LongBroadcasts,
+    ImportedIds,
+    AccountSignals,
+    EmailSignalTypes,
     JoinedAccounts,
     SampleLayout,
     ExitRules,
@@ -68,6 +76,10 @@ impl Correction {
             Self::AwaitedActions => "awaited_actions",
             Self::Totals => "totals",
             Self::EmailExtras => "email_extras",
+            Self::LongBroadcasts => "long_broadcasts",
+            Self::ImportedIds => "imported_ids",
+            Self::AccountSignals => "account_signals",
+            Self::EmailSignalTypes => "email_signal_types",
             Self::JoinedAccounts => "joined_accounts",
             Self::SampleLayout => "sample_layout",
             Self::ExitRules => "exit_rules",
@@ -104,6 +116,22 @@ impl Correction {
             Self::EmailExtras => {
                 "An email's `attach`, `cc`, `bcc`, `calendar` and `track` are still ignored in this \
                  version, but apply once you publish an edit after --finish. Check them first."
+            }
+            Self::LongBroadcasts => {
+                "After --finish, a broadcast can keep sending for more than 24 hours, and one that \
+                 cannot send for a day is paused instead of dropped."
+            }
+            Self::ImportedIds => {
+                "Importing this application's export of customers also links its IDs, which can \
+                 merge records. To prevent that, add `--column 'HEADING=link:none'`."
+            }
+            Self::AccountSignals => {
+                "After --finish, a `signal` with `to: accounts` goes to the customer's accounts, \
+                 or is skipped if they have none, instead of failing."
+            }
+            Self::EmailSignalTypes => {
+                "`email.replied` and `email.subscription.started` are now built-in signal types. \
+                 If your own signals with these names mean something else, rename them."
             }
             Self::JoinedAccounts => {
                 "Merging two contacts no longer merges two accounts. After the restarts, run \
@@ -192,6 +220,8 @@ pub(super) fn corrections_for_journey(
         (Correction::AwaitedActions, catches_up && awaits_action_result(journey)),
         (Correction::Totals, catches_up && uses_entry_type_during_run(journey)),
         (Correction::EmailExtras, journey.actions().any(|action| action.options.has_extras)),
+        (Correction::AccountSignals, signals_accounts(journey)),
+        (Correction::EmailSignalTypes, listens_to_new_email_signal(journey)),
         (Correction::ExitRules, has_signal_exit_rule_without_types(journey)),
         (Correction::QuietChanges, !audiences_affected_by_quiet_changes(journey).is_empty()),
         (Correction::MessagesBetweenStages, has_only_in_stage_on_transition_or_leave(journey)),
@@ -203,6 +233,14 @@ pub(super) fn corrections_for_journey(
 
 fn reads_consent(text: &str) -> bool {
     ["customer.unsubscribed", "customer.resubscribed_at"].iter().any(|name| text.contains(name))
+}
+
+fn signals_accounts(journey: &CompiledJourney) -> bool {
+    journey.actions().any(|action| action.group == Some(RecipientGroup::Accounts))
+}
+
+fn listens_to_new_email_signal(journey: &CompiledJourney) -> bool {
+    journey.listens.contains(REPLIED) || journey.listens.contains(NEW_SUBSCRIBER_TRIGGER)
 }
 
 fn awaits_action_result(journey: &CompiledJourney) -> bool {
@@ -338,13 +376,23 @@ pub(super) fn corrections_for_template(template: &v1::Template) -> Vec<Correctio
     ])
 }
 
-pub(super) fn correction_for_integration(integration: &v1::Integration) -> Option<Correction> {
-    let preset = integration.preset.as_ref().filter(|_| integration.incoming)?;
-    match preset.name.as_str() {
-        "hubspot" | "shopify" | "zendesk" | "zoho_crm" => Some(Correction::JoinedAccounts),
-        "amazon_ses" | "mailgun" | "postmark" | "sendgrid" | "twilio" => {
-            Some(Correction::DeliveryFailures)
-        }
-        _ => None,
-    }
+pub(super) fn corrections_for_integration(integration: &v1::Integration) -> Vec<Correction> {
+    let Some(preset) = integration.preset.as_ref().filter(|_| integration.incoming) else {
+        return Vec::new();
+    };
+
+    let name = preset.name.as_str();
+    let merges_contacts = matches!(name, "hubspot" | "shopify" | "zendesk" | "zoho_crm");
+    let reports_deliveries =
+        matches!(name, "amazon_ses" | "mailgun" | "postmark" | "sendgrid" | "twilio");
+    applicable_corrections(&[
+        (Correction::ImportedIds, Exports::of_preset(name).is_some()),
+        (Correction::JoinedAccounts, merges_contacts),
+        (Correction::DeliveryFailures, reports_deliveries),
+    ])
+}
+
+pub(super) fn correction_for_broadcast(broadcast: &v1::Broadcast) -> Option<Correction> {
+    use v1::BroadcastState::{Paused, Scheduled, Sending};
+    matches!(broadcast.state(), Scheduled | Sending | Paused).then_some(Correction::LongBroadcasts)
 }

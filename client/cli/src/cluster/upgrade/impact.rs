@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, Error, UpgradeReport};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A journey, audience, card, saved view, template, form or integration.
+/// A journey, audience, card, saved view, template, form, broadcast or integration.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
 struct AffectedDefinition {
     workspace: String,
@@ -116,6 +116,7 @@ impl UpgradeImpact {
             ("saved views", self.find_affected_views(client).await),
             ("templates", self.find_affected_templates(client).await),
             ("forms", self.find_affected_forms(client).await),
+            ("broadcasts", self.find_affected_broadcasts(client).await),
             ("integrations", self.find_affected_integrations(client).await),
         ];
         for (kind, result) in results {
@@ -244,9 +245,21 @@ impl UpgradeImpact {
         Ok(())
     }
 
+    async fn find_affected_broadcasts(&mut self, client: &Client) -> Result<(), Error> {
+        for broadcast in client.broadcasts().await? {
+            if let Some(correction) = corrections::correction_for_broadcast(&broadcast) {
+                self.record_affected(
+                    correction,
+                    AffectedDefinition::new(client, "broadcast", &broadcast.name),
+                );
+            }
+        }
+        Ok(())
+    }
+
     async fn find_affected_integrations(&mut self, client: &Client) -> Result<(), Error> {
         for integration in client.integrations().await? {
-            if let Some(correction) = corrections::correction_for_integration(&integration) {
+            for correction in corrections::corrections_for_integration(&integration) {
                 self.record_affected(
                     correction,
                     AffectedDefinition::new(client, "integration", &integration.name),

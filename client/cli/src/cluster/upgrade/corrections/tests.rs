@@ -140,3 +140,44 @@ fn a_journey_with_a_key_that_emails_used_to_ignore_is_reported() {
         assert_eq!(journey_corrections("", &stage, true), expected, "{keys}");
     }
 }
+
+#[test]
+fn a_journey_that_uses_a_name_with_a_new_meaning_is_reported() {
+    for (to, awaited, expected) in [
+        ("accounts", "shop.paid", vec![AccountSignals]),
+        ("account_id=acme", "shop.paid", vec![]),
+        ("account_id=acme", "email.replied", vec![EmailSignalTypes]),
+    ] {
+        let stage = format!(
+            "enter: [{{ signal: {{ to: '{to}', type: app.used }} }}], transitions: [{{ to: done, on: {awaited} }}]"
+        );
+        assert_eq!(journey_corrections("", &stage, true), expected, "{stage}");
+    }
+}
+
+#[test]
+fn integrations_whose_exports_have_ids_are_reported() {
+    for (name, expected) in [
+        ("hubspot", vec![ImportedIds, JoinedAccounts]),
+        ("stripe", vec![ImportedIds]),
+        ("postmark", vec![DeliveryFailures]),
+        ("calendly", vec![]),
+    ] {
+        let preset = Some(v1::Preset { name: name.to_owned(), ..Default::default() });
+        let integration = v1::Integration { preset, incoming: true, ..Default::default() };
+        assert_eq!(corrections_for_integration(&integration), expected, "{name}");
+    }
+}
+
+#[test]
+fn only_unfinished_broadcasts_are_reported() {
+    for (state, expected) in [
+        (v1::BroadcastState::Scheduled, Some(LongBroadcasts)),
+        (v1::BroadcastState::Paused, Some(LongBroadcasts)),
+        (v1::BroadcastState::Sent, None),
+        (v1::BroadcastState::Dropped, None),
+    ] {
+        let broadcast = v1::Broadcast { state: state.into(), ..Default::default() };
+        assert_eq!(correction_for_broadcast(&broadcast), expected, "{state:?}");
+    }
+}
