@@ -257,6 +257,9 @@ fn a_nudge_has_a_link_and_revenue_and_uses_no_key_above_the_clusters_level() {
     assert!(compile(&older).features.iter().all(|feature| feature.is_available_at(11)));
 }
 
+/// Each visit has its step's rank and its hour.
+type Visits = Vec<(usize, i64)>;
+
 /// The step at which the report counts a single path as lost.
 fn step_of_loss(path: &Path<'_>) -> Option<String> {
     let query = query(json!({ "goals": "paid", "order": &STEPS[..3] }));
@@ -269,11 +272,10 @@ fn step_of_loss(path: &Path<'_>) -> Option<String> {
 #[test]
 fn visits_to_earlier_steps_change_neither_the_loss_nor_the_nudge() {
     let all = nudges(&STEPS[..3]);
-    // Each visit has its step's rank and its hour.
     let visits = |ranks: usize| vec((0..ranks, 0..40_i64), 1..6);
     let config = ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), ..Default::default() };
 
-    let law = |(taken, added): (Vec<(usize, i64)>, Vec<(usize, i64)>)| {
+    let law = |(taken, added): (Visits, Visits)| {
         let with_added = |is_earlier: &dyn Fn(usize, i64) -> bool| -> Path<'static> {
             let earlier = added.iter().filter(|(rank, hour)| is_earlier(*rank, *hour));
             let mut path = Vec::from_iter(taken.iter().chain(earlier).copied());
