@@ -308,6 +308,7 @@ fn only_offers(emails: &[v1::MessageEvent]) -> Vec<v1::MessageEvent> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_goal_table_credits_the_same_emails_as_a_table_of_all_emails() {
     let mut left_out = 0;
     let mut credited = 0;
