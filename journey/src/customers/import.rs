@@ -19,6 +19,8 @@ pub struct ImportEffect {
     pub changes: bool,
     /// The attributes, identifiers and accounts for which the record has no room.
     pub left_out: Vec<String>,
+    /// Warnings about the row's memberships, as the signal's receipt would have them.
+    pub membership_remarks: Vec<String>,
     /// The future journey entries that the import would schedule or reschedule, as (journey, time).
     /// They come from date rules and time-dependent audiences.
     pub date_entries: Vec<(String, Time)>,
@@ -42,7 +44,8 @@ pub fn predict_effect(
         catalog.audiences().newly_scheduled_entries(catalog, &before, &plan.customer);
 
     let lost_accounts = signal.0.member_of.iter().filter(|stated| {
-        !stated.left && plan.customer.current_membership(&stated.account_id).is_none()
+        let entry = plan.customer.membership_entry(&stated.account_id);
+        !stated.left && !entry.is_some_and(|entry| entry.left || entry.is_current())
     });
     let mut left_out = plan.change.left_out.clone();
     left_out.extend(lost_accounts.map(|stated| account_key(&stated.account_id).to_string()));
@@ -52,6 +55,9 @@ pub fn predict_effect(
             || record.is_some_and(|record| has_other_accounts(record, &plan.customer))
             || record.is_none_or(|record| plan.change.is_visible_to_expressions(record)),
         left_out,
+        membership_remarks: record
+            .map(|record| record.membership_update(signal.0, now).remarks)
+            .unwrap_or_default(),
         date_entries,
         running_journeys: plan.touched.into_iter().map(|run| run.journey).collect(),
         customer: plan.customer,

@@ -65,6 +65,7 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
     record.list_times.0.values_mut().for_each(cap);
     for membership in &mut record.member_of {
         cap(&mut membership.occurred);
+        membership.reported.iter_mut().for_each(cap);
         membership.role_occurred.iter_mut().for_each(cap);
     }
 

@@ -6,7 +6,7 @@ use sojourn_journey::customers::accounts::member_list::{
 };
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::member_of::MemberOf;
-use sojourn_journey::data::signal::{Identifier, Signal};
+use sojourn_journey::data::signal::{IMPORTED, Identifier, Signal};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, LinkCause, exceeds_limits};
 use sojourn_journey::testing::simulate::Simulation;
@@ -59,6 +59,31 @@ fn a_membership_follows_event_time_in_any_order_of_arrival_and_across_a_merge() 
             assert_eq!(accounts(&merged), expected, "merged: {arrived:?}");
         }
     }
+}
+
+#[test]
+fn a_contact_list_never_overrules_a_signal_in_any_order_of_arrival_or_across_a_merge() {
+    let person = |signals: &[&Signal]| {
+        let mut simulation = Simulation::new([], "default");
+        simulation.advance(at("1d"));
+        for one in signals {
+            simulation.signal(one);
+        }
+        simulation.customer(&key()).expect("a record").clone()
+    };
+    let listing = |id: usize, role: &str| Signal {
+        kind: IMPORTED.to_owned(),
+        ..stating(id, ("1h", "a", role))
+    };
+    let list = listing(1, "admin");
+
+    for (role, expected) in [("left", ""), ("user", "a:user"), ("", "a:admin")] {
+        let earlier = stating(2, ("1s", "a", role));
+        assert_eq!(accounts(&person(&[&earlier, &list])), expected, "{role}");
+        assert_eq!(accounts(&person(&[&list, &earlier])), expected, "{role}");
+        assert_eq!(accounts(&merge(person(&[&earlier]), person(&[&list]))), expected, "{role}");
+    }
+    assert_eq!(accounts(&person(&[&list, &listing(2, "user")])), "a:user");
 }
 
 #[test]

@@ -1,14 +1,18 @@
 //! A person's memberships of accounts. Whether they belong and which role they have each follow the
 //! latest event time, so the order in which signals arrive does not matter.
+//!
+//! A contact list has no event times, and may be old. It ranks below every dated statement.
 
 use crate::customers::customer::Customer;
 use crate::data::member_of::{MemberOf, account_key, is_same_role};
-use crate::data::signal::{Identifier, Signal};
+use crate::data::signal::{IMPORTED, Identifier, Signal};
 use crate::data::time::Time;
 use crate::limits;
 
 /// How many ended memberships a record remembers, so that a late signal cannot undo a departure.
 const MAX_ENDED_MEMBERSHIPS: usize = 400;
+/// The time of a role from a contact list, so that any dated role or departure replaces it.
+const UNDATED: Time = Time(0);
 
 /// A person's current or ended membership of one account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +21,8 @@ pub struct AccountMembership {
     pub left: bool,
     /// The event time of the latest signal that named the account.
     pub occurred: Time,
+    /// Like `occurred`, but ignoring contact lists. It decides between a join and a departure.
+    pub reported: Option<Time>,
     /// Empty if the member has no role.
     pub role: String,
     /// The event time of the latest signal that set or ended the role.
@@ -66,13 +72,16 @@ impl AccountMembership {
         self
     }
 
-    fn from_statement(stated: &MemberOf, occurred: Time) -> AccountMembership {
+    fn from_statement(stated: &MemberOf, occurred: Time, is_list: bool) -> AccountMembership {
+        let reported = (stated.left || !is_list).then_some(occurred);
         AccountMembership {
             account_id: stated.account_id.clone(),
             left: stated.left,
             occurred,
+            reported,
             role: stated.role.clone().unwrap_or_default(),
-            role_occurred: (stated.left || stated.role.is_some()).then_some(occurred),
+            role_occurred: (stated.left || stated.role.is_some())
+                .then_some(reported.unwrap_or(UNDATED)),
             version: 0,
             listing: Listing::Confirmed,
             former: Vec::new(),
@@ -83,10 +92,12 @@ impl AccountMembership {
     /// `other` does.
     fn combined_with(&self, other: &AccountMembership) -> AccountMembership {
         let mut combined = self.clone();
-        if (other.occurred, other.left) > (self.occurred, self.left) {
-            combined.occurred = other.occurred;
+        if (other.reported, other.left) > (self.reported, self.left) {
+            combined.reported = other.reported;
             combined.left = other.left;
         }
+        let departure = combined.reported.filter(|_| combined.left);
+        combined.occurred = departure.unwrap_or(self.occurred.max(other.occurred));
 
         let role_rank = |entry: &AccountMembership| (entry.role_occurred, entry.role.is_empty());
         if role_rank(other) >= role_rank(self) {
@@ -142,6 +153,7 @@ impl Customer {
     /// Computes the effect of a signal's `member_of`. `now` is the processing time.
     pub(crate) fn membership_update(&self, signal: &Signal, now: Time) -> MembershipUpdate {
         let occurred = signal.occurred_at(now);
+        let is_list = signal.kind == IMPORTED;
         let mut update = MembershipUpdate::default();
         let mut count = self.accounts().count();
 
@@ -151,12 +163,14 @@ impl Customer {
         for stated in departures.chain(usable.filter(|stated| !stated.left)) {
             let account = &stated.account_id;
             let known = self.membership_entry(account);
-            let first = AccountMembership::from_statement(stated, occurred);
+            let first = AccountMembership::from_statement(stated, occurred, is_list);
             let after = match known {
                 Some(known) => known.after_statement(&first, now),
                 // The account has never listed this person, so it needs no notice.
                 None if stated.left => first,
-                None if self.may_have_forgotten_departure_after(occurred) => {
+                None if self
+                    .may_have_forgotten_departure_after(first.reported.unwrap_or(UNDATED)) =>
+                {
                     update.remarks.push(format!(
                         "the membership of `{account}` was left out: it is older than the {MAX_ENDED_MEMBERSHIPS} departures that the customer's record keeps"
                     ));
@@ -175,6 +189,9 @@ impl Customer {
             }
             count = others + usize::from(after.is_current());
 
+            if is_list {
+                update.remarks.extend(after.overruled_list_remark(stated));
+            }
             if !after.left {
                 update.remarks.extend(known.and_then(AccountMembership::refusal_remark));
             }
@@ -262,6 +279,20 @@ impl AccountMembership {
                 "the account `{account}` had been erased: it accepts members only once a signal of its own has created it again"
             )),
         }
+    }
+
+    /// Tells the importer why this membership differs from their list's entry, if it does.
+    fn overruled_list_remark(&self, listed: &MemberOf) -> Option<String> {
+        let account = &self.account_id;
+        if self.left && !listed.left {
+            return Some(format!(
+                "not added to the account `{account}`: the customer has left it, and an import never undoes a departure"
+            ));
+        }
+        let role = listed.role.as_deref().filter(|role| !self.has_role(role))?;
+        Some(format!(
+            "not given the role `{role}` in the account `{account}`: an import never changes a role that a signal has set or ended"
+        ))
     }
 
     fn is_forgettable(&self) -> bool {

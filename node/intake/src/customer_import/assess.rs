@@ -44,6 +44,18 @@ pub(super) fn reject(result: &mut v1::ImportResult, reason: impl Into<String>) {
     result.lost_items.clear();
 }
 
+/// Adds the warnings that a result does not have yet.
+pub(super) fn add_warnings(result: &mut v1::ImportResult, warnings: &[String]) {
+    for warning in warnings {
+        if result.reason.is_empty() {
+            result.reason.clone_from(warning);
+        } else if !result.reason.contains(warning.as_str()) {
+            result.reason.push_str("; ");
+            result.reason.push_str(warning);
+        }
+    }
+}
+
 /// What a row says about consent to all messages.
 fn overall_consent(row: &v1::ImportedCustomer) -> ConsentState {
     let own = || row.opt_outs.iter().filter(|opt_out| opt_out.address.is_empty());
@@ -290,6 +302,7 @@ fn predict_import(
         ));
     }
 
+    add_warnings(&mut result, &effect.membership_remarks);
     result.lost_items = overwritten_list_items(known, &signal, &effect.customer);
     result.topics = topics::predict_changes(
         api,

@@ -282,8 +282,8 @@ impl ImportService {
 
         for (result, item) in sent.into_iter().zip(response.results) {
             match item.result {
-                Some(Receipt(receipt)) if result.reason.is_empty() => {
-                    result.reason = receipt.notes.join("; ")
+                Some(Receipt(receipt)) if result.status() != ImportStatus::Rejected => {
+                    assess::add_warnings(result, &receipt.notes);
                 }
                 Some(Receipt(_)) => {}
                 Some(Error(error)) => {
