@@ -514,28 +514,6 @@ impl HookIntake {
         (DeliveryResults { results, is_batch }, first_seen)
     }
 
-    /// Sends accounts the signals of those events that have reached their own customers. That
-    /// includes duplicates, because an earlier attempt may have stopped in between.
-    async fn send_to_accounts(
-        &self,
-        mut signals: Vec<(usize, v1::Signal)>,
-        results: &mut [EventResult],
-    ) {
-        signals.retain(|(index, _)| results[*index].has_reached_customer());
-        let indexes = Vec::from_iter(signals.iter().map(|(index, _)| *index));
-        let signals = Vec::from_iter(signals.into_iter().map(|(_, signal)| signal).enumerate());
-
-        let mut sent = Vec::new();
-        for (_, signal) in &signals {
-            sent.push(EventResult::unsent(signal.identifiers.first(), String::new()));
-        }
-        self.send(signals, &mut sent).await;
-
-        for (index, result) in indexes.into_iter().zip(sent) {
-            results[index].adopt_routed_result(result, true);
-        }
-    }
-
     /// Like [`HookIntake::send`], except that the `repeatable` ones among the signals, which have
     /// neither an ID nor a time of their own, count as new events once [`RETRY_WINDOW_MICROS`] has
     /// passed.
@@ -565,7 +543,7 @@ impl HookIntake {
 
     /// Sends signals until one is deferred. Returns, for each duplicate, when its ID was first
     /// seen.
-    async fn send(
+    pub(super) async fn send(
         &self,
         signals: Vec<(usize, v1::Signal)>,
         results: &mut [EventResult],

@@ -1,5 +1,6 @@
 //! The Hooks service. Hooks are stored in the catalog, so every node accepts their deliveries.
 
+mod accounts;
 pub(crate) mod deliver;
 pub mod deliveries;
 mod dropped;
