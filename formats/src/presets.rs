@@ -512,6 +512,35 @@ mod tests {
     }
 
     #[test]
+    fn a_stripe_customers_name_only_fills_a_gap_if_it_is_an_account() {
+        use crate::hook::{Definition, Request, preview};
+
+        let preset = built_in("stripe");
+        for kind in ["customer.created", "customer.updated"] {
+            let object =
+                serde_json::json!({ "object": "customer", "id": "cus_1", "name": "Acme Ltd" });
+            let data =
+                serde_json::json!({ "object": object, "previous_attributes": { "name": "A" } });
+            let body = serde_json::json!({ "id": "evt_1", "type": kind, "created": 1_700_000_000, "data": data });
+            let request = Request { body: body.to_string().into_bytes(), ..Request::default() };
+
+            for (key, is_account) in [("", false), ("team", true)] {
+                let given = BTreeMap::from([(ACCOUNT_ID_KEY_SETTING.to_owned(), key.to_owned())]);
+                let text = preset
+                    .values(&given, "")
+                    .unwrap()
+                    .fill_placeholders(&preset.files.hook)
+                    .unwrap();
+                let hook = Definition::parse(&text).unwrap();
+                let mut mapped = preview::map_request_by_document("pay", &hook, &request).unwrap();
+                let profile = mapped.items.remove(0).event.unwrap().profile.unwrap();
+                assert_eq!(profile.fill.contains_key("name"), is_account, "{kind}");
+                assert_eq!(profile.set.contains_key("name"), !is_account, "{kind}");
+            }
+        }
+    }
+
+    #[test]
     fn a_billing_address_identifies_a_stripe_customer_unless_it_is_an_account() {
         use crate::hook::{Definition, Request, preview};
 

@@ -87,13 +87,15 @@ profile:
     # If profiles is set: - ${profiles}
     - false
   # Stripe has one name, which may be a company's, so it is not split.
+  # A team's billing name only fills a gap.
   set:
     name: >-
-      body.type == "customer.created" || (body.type == "customer.updated" && has(body.data.previous_attributes.name))
+      "${account_id_key}" == ""
+        && (body.type == "customer.created" || (body.type == "customer.updated" && has(body.data.previous_attributes.name)))
         ? body.data.object.name : null
   fill:
     name:
-      - 'body.type == "customer.updated" ? body.data.object.name : null'
+      - 'body.type in ["customer.created", "customer.updated"] ? body.data.object.name : null'
       - body.data.object.customer_name
       # Whoever checks out for a team is not the team.
       - '"${account_id_key}" != "" ? null : body.data.object.customer_details.name'
