@@ -8,6 +8,7 @@
 mod consent;
 mod edited_rows;
 mod linked;
+mod memberships;
 mod old_rows;
 mod orders;
 mod paths;
@@ -27,6 +28,7 @@ use super::{GlobalOpts, Output, args, show};
 use consent::OptOutRecorder;
 use edited_rows::EditedRowDetector;
 use linked::IdentifierGroups;
+use memberships::DepartureCheck;
 use old_rows::OldRows;
 use plan::{FileBatch, RowOrder, plan_batches};
 use progress::Progress;
@@ -68,7 +70,8 @@ pub struct ImportArgs {
     /// actions, unless there are more than N
     #[arg(long, value_name = "N", requires = "history", conflicts_with = "resume")]
     wake_at_most: Option<usize>,
-    /// Send rows more than a day old without asking or warning, even if they trigger actions
+    /// Send rows more than a day old without asking or warning, even if they trigger actions, and
+    /// accept a --left that matches no row
     #[arg(long, short)]
     yes: bool,
     /// Order in which to send rows [default: file order, or time order if a customer's rows go
@@ -196,6 +199,7 @@ async fn import_files(
         touched: AffectedExecutions::default(),
         unwoken: ExecutionsToWake::default(),
         edited: EditedRowDetector::default(),
+        departures: DepartureCheck::scan(args, &mapping, output)?,
         old: OldRows::new(args.is_history() || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
@@ -246,6 +250,9 @@ async fn import_files(
     // while sending it.
     for note in consent.notes().iter().filter(|note| !consent_notes.contains(note)) {
         output.talk(format_args!("note: {note}"));
+    }
+    if let Some(problem) = seen.departures.take_problem() {
+        output.talk(format_args!("warning: {problem}; check the value's spelling"));
     }
     if exit == Exit::Done {
         exit = record_opt_outs_and_wake_executions(args, &client, &mut seen, output).await;
@@ -331,6 +338,7 @@ struct ImportState {
     touched: AffectedExecutions,
     unwoken: ExecutionsToWake,
     edited: EditedRowDetector,
+    departures: DepartureCheck,
     old: OldRows,
     linked: Option<IdentifierGroups>,
     /// The features that rows have needed so far, and that the server is known to support.

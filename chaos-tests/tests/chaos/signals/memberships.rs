@@ -77,12 +77,28 @@ async fn commands_hooks_and_imports_change_the_same_memberships() -> Result<()> 
 
     let events = save(&server, "log.csv", "user,event,team\nben,removed,acme\nben,added,globex\n")?;
     let mapping = "--customer user_id=user --type event --account team --left event=removed";
+    let misspelt = format!("signal import {events} {}", mapping.replace("removed", "remvoed"));
+    let refusal = cli.expect_exit(2, &Vec::from_iter(misspelt.split_whitespace())).await?;
+    ensure_contains(&refusal, "matches --left event=remvoed")?;
     run(&cli, &format!("signal import {events} {mapping}")).await?;
     let removed = json!({ "action": "removed", "user": "cy", "team": "acme" });
     post(&hook, &[], &removed).await?.with_status(200)?;
     run(&cli, "signal send app.left --customer user_id=di --left globex").await?;
     expect_members(&client, "acme", &["ada=admin", "di=admin"]).await?;
     expect_members(&client, "globex", &["ben="]).await?;
+
+    // The old list brings back neither Ben nor Di.
+    let third = run(&cli, &import).await?;
+    ensure!(third["unchanged"] == 3, "{third}");
+    ensure_contains(&third.to_string(), "not added to the account `acme`")?;
+    ensure_contains(&third.to_string(), "not added to the account `globex`")?;
+
+    let log = save(&server, "ids.csv", "id,user,event,team\n1,ada,added,initech\n")?;
+    let plain = format!("signal import {log} --customer user_id=user --type event --id id");
+    run(&cli, &format!("{plain} --paths teams")).await?;
+    let again = format!("{plain} --account team");
+    let hint = cli.expect_exit(0, &Vec::from_iter(again.split_whitespace())).await?;
+    ensure!(hint.contains("changed no membership") && !hint.contains("--id"), "{hint}");
 
     let table = cli.expect_exit(0, &["customer", "members", "account_id=acme"]).await?;
     ensure_contains(&table, "user_id=di")?;
@@ -147,5 +163,21 @@ async fn a_segment_user_in_two_teams_moves_only_the_account_that_their_event_nam
 
     let accounts = client.customer_accounts(&Identifier::new("user_id", "ada")).await?.accounts;
     ensure!(accounts.iter().map(|account| account.name.as_str()).eq(["Acme", ""]), "{accounts:?}");
+
+    // A former member's events reach an erased account only once it has been created again.
+    run(&cli, "customer erase account_id=globex --reason asked --yes").await?;
+    until("the account is erased", WAIT_TIMEOUT, async || {
+        Ok(client.customer(&globex, Read::default()).await.is_err().then_some(()))
+    })
+    .await?;
+    let created = json!({ "writeKey": key, "batch": [track("ben", "Account Created", "globex")] });
+    post(&url, &[], &created).await?.with_status(200)?;
+    ensure!(client.customer(&globex, Read::default()).await.is_err());
+
+    run(&cli, "signal send app.account.Account_Created --customer account_id=globex").await?;
+    let connected =
+        json!({ "writeKey": key, "batch": [track("ben", "Source Connected", "globex")] });
+    post(&url, &[], &connected).await?.with_status(200)?;
+    until_execution(&client, &globex, "onboarding", "active", |e| e.stage == "active").await?;
     Ok(())
 }

@@ -187,7 +187,7 @@ fn survey_file(
     Ok(FileSurvey { path: path.to_owned(), backward: course.out_of_order_rows(), earliest, latest })
 }
 
-fn for_each_signal(
+pub(super) fn for_each_signal(
     path: &Path,
     mapping: &ReadSettings,
     mut see: impl FnMut(&Signal),

@@ -32,6 +32,7 @@ struct PendingRow {
     bytes: usize,
     /// The row's [`event_hash_if_id_is_derived`].
     event: Option<u64>,
+    has_membership: bool,
     /// The signal that ends the customer's history if this row, their last, is refused.
     ends_history: Option<Signal>,
     answer: RowStatus,
@@ -113,6 +114,10 @@ impl RowSender<'_> {
                         let signal = row.signal.as_ref().ok();
                         let event = signal.and_then(event_hash_if_id_is_derived);
                         let ends_history = signal.and_then(|s| end_of_history_signal(s, people));
+                        let has_membership = signal.is_some_and(|s| !s.wire.member_of.is_empty());
+                        if let Some(signal) = signal {
+                            self.seen.departures.observe(signal);
+                        }
                         // Check for old rows here too, because stdin could not be scanned in
                         // advance.
                         if row.signal.as_ref().is_ok_and(|s| self.seen.old.count_if_old(s)) {
@@ -137,6 +142,7 @@ impl RowSender<'_> {
                             line: row.line,
                             bytes: size,
                             event,
+                            has_membership,
                             ends_history,
                             answer,
                             also_ends,
@@ -284,6 +290,9 @@ impl RowSender<'_> {
                         let is_export = self.args.orders_of.is_some();
                         if receipt.duplicate && receipt.content_differs && !is_export {
                             summary.count_conflicting_duplicate();
+                            if row.has_membership {
+                                summary.count_ignored_membership();
+                            }
                         }
                         None
                     }

@@ -33,6 +33,9 @@ pub(crate) struct Summary {
     /// Duplicates whose content differs from the original signal's.
     #[serde(default)]
     differ: u64,
+    /// Those of `differ` that have a membership.
+    #[serde(default)]
+    ignored_memberships: u64,
     /// Rows that concerned no execution, but were added to their customers' history.
     #[serde(default)]
     kept: u64,
@@ -69,6 +72,11 @@ impl Summary {
         self.differ += 1;
     }
 
+    /// Notes that a conflicting duplicate has a membership, which was ignored with it.
+    pub fn count_ignored_membership(&mut self) {
+        self.ignored_memberships += 1;
+    }
+
     /// Counts a row that affected no execution, but was kept in its customer's history.
     pub fn count_kept_row(&mut self) {
         self.kept += 1;
@@ -97,6 +105,7 @@ impl Summary {
             *self.first.entry(fate).or_default() += count;
         }
         self.differ += other.differ;
+        self.ignored_memberships += other.ignored_memberships;
         self.kept += other.kept;
         self.failed += other.failed;
         self.failures.extend(other.failures);
@@ -183,11 +192,19 @@ impl Summary {
         table.row(["rows".to_owned(), show::count(self.rows()), show::count(self.rows())]);
 
         let mut text = table.to_string();
-        if self.differ > 0 {
+        if self.ignored_memberships > 0 {
+            text.push_str(&format!(
+                "\n{} duplicates changed no membership: their ids were imported before, without --account or with other \
+                 content. To add the members, use `sojourn customer import --column HEADING=account`; to record the rows \
+                 as new signals, import them with another --source",
+                show::count(self.ignored_memberships)
+            ));
+        }
+        if self.differ > self.ignored_memberships {
             text.push_str(&format!(
                 "\n{} duplicates have the id of an earlier signal but different content, and were ignored; check that \
                  --id names a column that is unique to each row",
-                show::count(self.differ)
+                show::count(self.differ - self.ignored_memberships)
             ));
         }
         for f in &self.failures {
