@@ -5,7 +5,6 @@ use super::results::EventResult;
 use sojourn_engine::accounts::read_customer;
 use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::erasure::old_rows::would_recreate_erased_person;
-use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Signal;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
@@ -66,9 +65,12 @@ impl HookIntake {
         }
 
         let records = self.api.actions.signals.records();
-        let account = read_customer(&*records, workspace, key.clone(), until).await;
+        let account = read_customer(&*records, workspace, key, until).await;
         let account = account
             .map_err(|_| Status::unavailable("the account's shard did not respond; try again"))?;
-        Ok(*account == Customer::new(key))
+        Ok(account.attributes.is_empty()
+            && account.runs.is_empty()
+            && account.activity.signals.is_empty()
+            && account.members.entries().is_empty())
     }
 }
