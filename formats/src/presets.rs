@@ -572,6 +572,16 @@ mod tests {
             assert_eq!(identifiers_of("", object), ["a@b.test", "cus_1"], "{object}");
             assert_eq!(identifiers_of("team", object), ["cus_1"], "{object}");
         }
+
+        // A user may give `hook put` a plain copy of the file.
+        let copy = Definition::parse(&preset.files.hook).unwrap();
+        let body = format!(
+            r#"{{"id": "evt_1", "type": "a.updated", "created": 1700000000, "data": {{"object": {customer}}}}}"#
+        );
+        let request = Request { body: body.into_bytes(), ..Request::default() };
+        let mut mapped = preview::map_request_by_document("pay", &copy, &request).unwrap();
+        let identifiers = mapped.items.remove(0).event.unwrap().signal.identifiers;
+        assert_eq!(identifiers[0].value, "a@b.test");
     }
 
     #[test]

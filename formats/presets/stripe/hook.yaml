@@ -11,10 +11,11 @@ id: body.id
 customer:
   email:
     # With the setting `account_id_key`, a customer is a team, so its billing address identifies nobody.
-    - '"${account_id_key}" == "" && body.data.object.object == "customer" ? body.data.object.email : null'
-    - '"${account_id_key}" != "" ? null : body.data.object.customer.email'
-    - '"${account_id_key}" != "" ? null : body.data.object.customer_email'
-    - '"${account_id_key}" != "" ? null : body.data.object.customer_details.email'
+    # In a plain copy of this file, the placeholder is not filled in, which counts as not set.
+    - '"${account_id_key}" in ["", "$" + "{account_id_key}"] && body.data.object.object == "customer" ? body.data.object.email : null'
+    - '"${account_id_key}" in ["", "$" + "{account_id_key}"] ? body.data.object.customer.email : null'
+    - '"${account_id_key}" in ["", "$" + "{account_id_key}"] ? body.data.object.customer_email : null'
+    - '"${account_id_key}" in ["", "$" + "{account_id_key}"] ? body.data.object.customer_details.email : null'
     # A receipt or card may be someone else's, so its address identifies only a payment that has no customer.
     - 'has(body.data.object.customer) && body.data.object.customer != null ? null : body.data.object.receipt_email'
     - >-
@@ -98,5 +99,5 @@ profile:
       - 'body.type in ["customer.created", "customer.updated"] ? body.data.object.name : null'
       - body.data.object.customer_name
       # Whoever checks out for a team is not the team.
-      - '"${account_id_key}" != "" ? null : body.data.object.customer_details.name'
+      - '"${account_id_key}" in ["", "$" + "{account_id_key}"] ? body.data.object.customer_details.name : null'
   consent: 'body.data.object.consent.promotions == "opt_in" ? "accepted" : null'
