@@ -108,9 +108,10 @@ test("a software company's teams", { tags: ["slow"], timeout: 600_000 }, async (
   await calendar.advanceTo(day(7));
   await stripe(invoiceEvent("paid", renewal, calendar.now()));
 
-  // Day 14: Acme is charged, an hour after its trial has ended.
+  // Day 14: Acme is charged, an hour after its trial has ended. So is Initech, which got no reminder and does not count.
   await calendar.advanceTo(day(14) + 60 * MINUTE);
   await stripe(invoiceEvent("paid", invoice("acme", 4_900), calendar.now()));
+  await stripe(invoiceEvent("paid", invoice("initech", 1_900), calendar.now()));
   await calendar.advanceTo(day(20));
 
   const emails = expectMessages(business, subjects, expectedMessages);

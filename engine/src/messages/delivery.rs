@@ -17,7 +17,7 @@ use sojourn_journey::language::action_kind::Destination;
 
 /// Stored with a webhook's or call's result to show that the action counted as a message to the
 /// customer at the time, even if the contact policy changes later. Before feature level 11, it is
-/// always `{}`.
+/// always `{}`. So is that of an email to members, which shows that it is the account's message.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ChannelDelivery {
@@ -51,6 +51,9 @@ pub(crate) fn json_to_store(
     };
     let execution: &Execution = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let owed = execution.owed.iter().find(|owed| owed.number == *action)?;
+    if owed.action.is_email_to_members() {
+        return serde_json::to_string(&ChannelDelivery::default()).ok();
+    }
     if shard.has(Feature::MessageRecords) && is_on_channel(shard, &record.workspace, &owed.action) {
         let provider_id = match result {
             AttemptResult::Completed { result, .. } if shard.has(Feature::DeliveryFailures) => {

@@ -247,7 +247,7 @@ impl GoalRowReader<'_, '_> {
                     let is_merged = to_ending(&decode(what.bytes)?) == Ending::Merged;
                     Row::Ended { id, is_merged }.write(to);
                 }
-                SETTLED_FIELD if is_sent_on_channel(decision, what.bytes)? => {
+                SETTLED_FIELD if is_other_message_sent(decision, what.bytes)? => {
                     let sent = MessageEvent {
                         kind: Kind::Sent.into(),
                         time: outline.at,
@@ -315,9 +315,9 @@ fn is_imported(outline: &DecisionOutline<'_>, part: &[u8]) -> Result<bool, Unrea
     Ok(is_backdated || field(signal, SIGNAL_HISTORY_FIELD)?.value != 0)
 }
 
-/// Whether an encoded `Settled` event is the success of a webhook or call that counted as a message
-/// to the customer, such as a text message.
-fn is_sent_on_channel(decision: &[u8], settled: &[u8]) -> Result<bool, Unreadable> {
+/// Whether an encoded `Settled` event is the success of a message that is not among the record's
+/// emails: a webhook or call that counted as one, or an account's email to its members.
+fn is_other_message_sent(decision: &[u8], settled: &[u8]) -> Result<bool, Unreadable> {
     let action_cause = field(field(decision, 7)?.bytes, 4)?.bytes;
     Ok(is_success(settled)?
         && field(action_cause, 2)?.value == field(settled, 1)?.value

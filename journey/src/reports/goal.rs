@@ -123,10 +123,11 @@ pub fn period_end(within: Option<&(Span, String)>, start: Time) -> Time {
 }
 
 /// Whether an action is a message to the customer. `is_channel` says so for an endpoint or worker.
+/// An email to members is the account's message, once it has been handed to at least one of them.
 pub fn is_customer_message(action: &Action, is_channel: &dyn Fn(&str) -> bool) -> bool {
     if action.kind.has_destination(Destination::Relay) {
         let anyone = Customer::new(Identifier { name: String::new(), value: String::new() });
-        return !is_staff_email(action, &anyone) && !action.is_email_to_members();
+        return action.is_email_to_members() || !is_staff_email(action, &anyone);
     }
     action.kind.can_be_message() && action.to.as_ref().is_some_and(|to| is_channel(&to.source))
 }

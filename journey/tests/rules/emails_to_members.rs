@@ -38,6 +38,16 @@ fn a_later_round_replaces_the_email_that_a_member_is_waiting_for() {
 }
 
 #[test]
+fn an_accounts_goal_waits_until_an_email_has_been_handed_to_a_member() {
+    let journey = include_str!("emails_to_members/goal.yaml");
+    let tests = include_str!("emails_to_members/goal.test.yaml");
+    assert_tests_pass(journey, tests);
+
+    let policy = r#"contact: { quiet: [{ of: email, from: "21:00", to: "08:00" }] }"#;
+    assert_tests_pass(journey, &format!("{policy}\n{tests}"));
+}
+
+#[test]
 fn signals_pass_between_a_person_and_their_accounts() {
     assert_tests_pass(
         include_str!("emails_to_members/relay.yaml"),

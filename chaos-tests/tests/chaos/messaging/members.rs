@@ -21,6 +21,7 @@ use std::time::Duration;
 
 const TRIAL_JOURNEY: &str = r#"
 journey: trial
+goal: { on: app.invoice.paid, within: 30d, amount: signal.data.total }
 entry: [{ on: app.trial.ending }]
 exit: [{ on: app.plan.bought, outcome: converted }]
 variables:
@@ -244,6 +245,27 @@ async fn an_account_without_the_role_is_skipped_and_a_later_email_updates_the_in
     ensure!(!field(0, "UID:").is_empty() && field(0, "UID:") == field(1, "UID:"));
     ensure!(field(0, "SEQUENCE:").parse::<u64>()? < field(1, "SEQUENCE:").parse::<u64>()?);
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn only_an_account_whose_members_were_emailed_converts() -> Result<()> {
+    let shop = open_shop(Setup::default()).await?;
+    join(&shop, "ann", ("acme", "admin"), "en").await?;
+    join(&shop, "cy", ("globex", "viewer"), "en").await?;
+    for (id, total) in [("acme", 49), ("globex", 900)] {
+        send(&shop.client, trial_signal("app.trial.ending", id)?).await?;
+        let is_settled = |run: &Execution| run.owed.is_empty();
+        until_execution(&shop.client, &account(id), "trial", "has settled", is_settled).await?;
+        let payment = signal("app.invoice.paid", &account(id), "paid");
+        send(&shop.client, payment.data(&json!({ "total": total }))?).await?;
+    }
+
+    let found = shop.client.goal("trial", None).await?;
+    ensure!((found.executions, found.reached) == (2, 1), "{found:?}");
+    assert_eq!(Vec::from_iter(found.revenue.iter().map(|sum| sum.amount)), [49.0]);
+    let report = shop.run(&["journey", "report", "trial"]).await?;
+    ensure_contains(&report, "1 reached the goal before the first message")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

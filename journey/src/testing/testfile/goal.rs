@@ -8,7 +8,7 @@ use crate::customers::contact::screen::RecipientKind;
 use crate::data::identifier::slot_hash;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
-use crate::executions::event::EventKind;
+use crate::executions::event::{ActionOutcome, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::split::GroupAssignment;
 use crate::language::compiled::Action;
@@ -65,6 +65,12 @@ impl GoalFacts {
                 let assigned = assigned.clone();
                 self.assignments.push(CountedAssignment { customer, at, assigned });
             }
+            EventKind::Settled { action, outcome: ActionOutcome::Done { .. }, .. } => {
+                let mut pending = happened.before.into_iter().flat_map(|before| &before.owed);
+                if pending.any(|owed| owed.number == *action && owed.action.is_email_to_members()) {
+                    self.record_message(&key(), happened.event.at);
+                }
+            }
             _ => {}
         }
     }
@@ -112,7 +118,9 @@ impl TestRun<'_> {
         for made in actions.iter().skip(facts.noted_actions) {
             let Some(state) = self.simulation.execution(&made.execution) else { continue };
             let version = self.version_of(state);
-            if action_at(&version, &made.action.place).is_some_and(|one| self.is_message(one)) {
+            // An email to members may reach nobody, so it is noted only when its action is done.
+            let defined = action_at(&version, &made.action.place);
+            if defined.is_some_and(|one| self.is_message(one) && !one.is_email_to_members()) {
                 facts.record_message(&Key::before_merges(state), made.at);
             }
         }

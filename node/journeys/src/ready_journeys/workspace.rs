@@ -101,7 +101,10 @@ fn welcomes(api: &ApiContext, space: &str) -> Vec<Welcome> {
     let mut welcomes = Vec::new();
     for journey in journeys_with_draft(&view, space, None) {
         let emails = senders(journey, &library);
-        if !emails.iter().any(|(email, _)| is_customer_message(email, &|_| false)) {
+        let emails_subscriber = emails.iter().any(|(email, _)| {
+            is_customer_message(email, &|_| false) && !email.is_email_to_members()
+        });
+        if !emails_subscriber {
             continue;
         }
 
