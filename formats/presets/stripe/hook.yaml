@@ -91,7 +91,7 @@ profile:
   # A team's billing name only fills a gap.
   set:
     name: >-
-      "${account_id_key}" == ""
+      "${account_id_key}" in ["", "$" + "{account_id_key}"]
         && (body.type == "customer.created" || (body.type == "customer.updated" && has(body.data.previous_attributes.name)))
         ? body.data.object.name : null
   fill:
