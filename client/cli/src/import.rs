@@ -70,10 +70,12 @@ pub struct ImportArgs {
     /// actions, unless there are more than N
     #[arg(long, value_name = "N", requires = "history", conflicts_with = "resume")]
     wake_at_most: Option<usize>,
-    /// Send rows more than a day old without asking or warning, even if they trigger actions, and
-    /// accept a --left that matches no row
+    /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
     yes: bool,
+    /// Import the rows even if none matches --left, or if that cannot be checked in advance
+    #[arg(long)]
+    allow_unmatched_left: bool,
     /// Order in which to send rows [default: file order, or time order if a customer's rows go
     /// backwards in time]
     #[arg(long)]

@@ -51,6 +51,35 @@ async fn expect_members(client: &Client, account_id: &str, expected: &[&str]) ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_whose_left_may_match_no_row_needs_its_own_flag() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    let events = save(&server, "log.csv", "user,event,team\nben,added,acme\n")?;
+    let mapping = "--customer user_id=user --type event --account team --left event=removed --yes";
+
+    for (input, reason) in [
+        (events.as_str(), "no row with an account matches --left event=removed"),
+        ("- --format csv", "--left cannot be checked against stdin"),
+    ] {
+        let import = format!("signal import {input} {mapping}");
+        let refusal = cli.expect_exit(2, &Vec::from_iter(import.split_whitespace())).await?;
+        ensure_contains(&refusal, reason)?;
+    }
+
+    let missing = server.scratch().join("missing.csv");
+    let incomplete = format!("signal import {events} {} {mapping}", missing.display());
+    ensure!(!cli.run(incomplete.split_whitespace()).await?.status.success());
+    let ben = Identifier::new("user_id", "ben");
+    ensure!(client.customer(&ben, Read::default()).await.is_err());
+
+    let allowed = format!("signal import {events} {mapping} --allow-unmatched-left");
+    let warning = cli.expect_exit(0, &Vec::from_iter(allowed.split_whitespace())).await?;
+    ensure_contains(&warning, "warning: no row with an account matches")?;
+    expect_members(&client, "acme", &["ben="]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_hooks_and_imports_change_the_same_memberships() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;

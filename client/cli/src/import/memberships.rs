@@ -6,6 +6,7 @@ use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::ReadSettings;
 use sojourn_sdk::Signal;
+use std::path::Path;
 
 /// Detects a `--left` that matches no row. If its value is misspelt, every departure is a join.
 #[derive(Default)]
@@ -17,8 +18,8 @@ pub(super) struct DepartureCheck {
 }
 
 impl DepartureCheck {
-    /// Checks the files before anything is sent, unless an input such as stdin can be read only
-    /// once. With `--yes`, a problem is only a warning.
+    /// Checks the files before anything is sent, and refuses input that can be read only once. With
+    /// `--allow-unmatched-left`, a problem is only a warning.
     pub fn scan(
         args: &ImportArgs,
         mapping: &ReadSettings,
@@ -26,17 +27,26 @@ impl DepartureCheck {
     ) -> Result<DepartureCheck, CliError> {
         let selector = mapping.membership.left.clone();
         let mut check = DepartureCheck { selector, ..DepartureCheck::default() };
-        if check.selector.is_none() || !args.files.iter().all(|path| path.is_file()) {
+        if check.selector.is_none() {
             return Ok(check);
+        }
+        if args.files.iter().any(|path| is_stream(path)) {
+            if args.allow_unmatched_left {
+                return Ok(check);
+            }
+            return Err(CliError::usage(
+                "--left cannot be checked against stdin or a pipe, and a misspelt value would turn departures into joins; \
+                 nothing was imported. Save the input to a file, or pass --allow-unmatched-left",
+            ));
         }
 
         for path in &args.files {
             for_each_signal(path, mapping, |signal| check.observe(signal))?;
         }
         if let Some(problem) = check.take_problem() {
-            if !args.yes {
+            if !args.allow_unmatched_left {
                 return Err(CliError::usage(format!(
-                    "{problem}; nothing was imported. Check the value's spelling, or pass --yes if nobody has left"
+                    "{problem}; nothing was imported. Check the value's spelling, or pass --allow-unmatched-left if nobody has left"
                 )));
             }
             output.talk(format_args!("warning: {problem}"));
@@ -58,4 +68,9 @@ impl DepartureCheck {
             "no row with an account matches --left {selector}, so they all count as joins"
         ))
     }
+}
+
+/// Whether an input can be read only once.
+fn is_stream(path: &Path) -> bool {
+    path.as_os_str() == "-" || (path.exists() && !path.is_file() && !path.is_dir())
 }
