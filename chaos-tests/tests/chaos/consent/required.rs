@@ -88,10 +88,10 @@ async fn a_workspace_that_requires_consent_sends_broadcasts_only_to_subscribers(
     assert_eq!(shop.recipients_of("News").await?, ["ann", "bob"]);
 
     for (name, explanation) in [
-        ("bob", "Gets broadcasts, because this person's consent was recorded manually."),
-        ("cy", "because this person was never asked and the contact policy requires consent."),
-        ("dee", "Does not get broadcasts, because this person has unsubscribed."),
-        ("eve", "because this person has not confirmed their sign-up on the form news."),
+        ("bob", "Gets broadcasts, because this customer's consent was recorded manually."),
+        ("cy", "because this customer was never asked and the contact policy requires consent."),
+        ("dee", "Does not get broadcasts, because this customer has unsubscribed."),
+        ("eve", "because this customer has not confirmed their sign-up on the form news."),
     ] {
         let shown = shop.run(&format!("customer show email={name}@example.org"), "").await?;
         ensure!(shown.contains(explanation) && !shown.contains("only_from_form"), "{shown}");

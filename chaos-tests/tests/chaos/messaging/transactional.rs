@@ -118,7 +118,10 @@ async fn a_message_neither_adds_a_stranger_to_broadcasts_nor_removes_a_customer(
     for (address, explanation) in [
         ("customer@example.org", "Gets broadcasts"),
         ("buyer@example.org", "Gets broadcasts"),
-        ("invited@example.org", "Does not get broadcasts, because this person has only been sent"),
+        (
+            "invited@example.org",
+            "Does not get broadcasts, because this customer has only been sent",
+        ),
     ] {
         let shown = shop.run(&["customer", "show", &format!("email={address}")]).await?;
         ensure_contains(&shown, explanation)?;

@@ -55,21 +55,24 @@ fn form_label(forecast: &Forecast<'_>, name: &str) -> String {
 
 fn reason_to_send(forecast: &Forecast<'_>, consent: &v1::CustomerConsent) -> String {
     if consent.state() != ConsentState::Subscribed {
-        return "this person was never asked and the contact policy does not require consent"
+        return "this customer was never asked and the contact policy does not require consent"
             .into();
     }
 
     let evidence = consent.evidence.as_deref().cloned().unwrap_or_default();
     match evidence.source() {
         ConsentSource::Form => {
-            format!("this person subscribed with the form {}", form_label(forecast, &evidence.form))
+            format!(
+                "this customer subscribed with the form {}",
+                form_label(forecast, &evidence.form)
+            )
         }
-        ConsentSource::Link => "this person subscribed with a link in an email".into(),
-        ConsentSource::Import => "an imported list says that this person has subscribed".into(),
-        ConsentSource::Operator => "this person's consent was recorded manually".into(),
-        ConsentSource::Signal => "an application reported this person's consent".into(),
+        ConsentSource::Link => "this customer subscribed with a link in an email".into(),
+        ConsentSource::Import => "an imported list says that this customer has subscribed".into(),
+        ConsentSource::Operator => "this customer's consent was recorded manually".into(),
+        ConsentSource::Signal => "an application reported this customer's consent".into(),
         ConsentSource::SuppressionList | ConsentSource::Unspecified => {
-            "this person has subscribed".into()
+            "this customer has subscribed".into()
         }
     }
 }
@@ -80,38 +83,38 @@ fn reason_to_skip(
     consent: &v1::CustomerConsent,
 ) -> String {
     match refusal.code {
-        "no_address" => "this person has no valid email address".into(),
+        "no_address" => "this customer has no valid email address".into(),
         "no_consent" if is_message_only(forecast.customer) => {
-            "this person has only been sent transactional email, and was never asked".into()
+            "this customer has only been sent transactional email, and was never asked".into()
         }
         "no_consent" => {
-            "this person was never asked and the contact policy requires consent".into()
+            "this customer was never asked and the contact policy requires consent".into()
         }
-        "left_topics" => "this person has left the topics that they signed up for".into(),
+        "left_topics" => "this customer has left the topics that they signed up for".into(),
         "unconfirmed" => match forecast.customer.open_sign_ups().next() {
             Some(sign_up) if sign_up.awaits_confirmation() => {
                 let form = form_label(forecast, &sign_up.form);
-                format!("this person has not confirmed their sign-up on the form {form}")
+                format!("this customer has not confirmed their sign-up on the form {form}")
             }
             Some(sign_up) => {
                 let form = form_label(forecast, &sign_up.form);
-                format!("this person came from the form {form} and has not subscribed")
+                format!("this customer came from the form {form} and has not subscribed")
             }
-            None => "this person has not confirmed their sign-up".into(),
+            None => "this customer has not confirmed their sign-up".into(),
         },
         "suppressed" => {
             let email_block = consent.blocks.iter().find(|entry| entry.address.contains('@'));
             match email_block.map(v1::Suppression::reason) {
                 Some(SuppressionReason::HardBounce) => "an email to this address bounced".into(),
                 Some(SuppressionReason::Complaint) => {
-                    "this person reported an email as spam".into()
+                    "this customer reported an email as spam".into()
                 }
                 _ => "this address is on the suppression list".into(),
             }
         }
         _ if consent.state() == ConsentState::NoConsent => {
-            "an imported list left this person's consent blank".into()
+            "an imported list left this customer's consent blank".into()
         }
-        _ => "this person has unsubscribed".into(),
+        _ => "this customer has unsubscribed".into(),
     }
 }
