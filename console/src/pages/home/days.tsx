@@ -161,6 +161,8 @@ const emailMeasures = [
 
 export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
   const sent = periodCount(all.current, "sent");
+  // Daily counts do not say which emails were tracked, so zero opens may mean that none were.
+  const mayBeUntracked = sent > 0n && periodCount(all.current, "opened") === 0n;
   const { skipped, since } = importedMessageSummary(all);
   // Entries reach further back than emails do if they were imported.
   const sentBefore = all.days.some((day) => since !== undefined && day.to <= since && periodCount(day, "sent") > 0n);
@@ -173,6 +175,17 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
       <dl className={style.emails}>
         {emailMeasures.map(([measure, name]) => {
           const count = periodCount(all.current, measure);
+          if (mayBeUntracked && count === 0n) {
+            return (
+              <div key={measure}>
+                <dt>{name}</dt>
+                <dd>
+                  <MutedText>None recorded</MutedText>
+                </dd>
+              </div>
+            );
+          }
+
           // An email from before the period can be opened in it, so a share could exceed the whole.
           const hasShare = measure !== "sent" && sent > 0n && count <= sent;
           return (
@@ -194,6 +207,7 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
           );
         })}
       </dl>
+      {mayBeUntracked && <p className={style.note}>Only tracked emails report opens and clicks.</p>}
       {startsLate && <p className={style.note}>Imported history skipped {pluralise(skipped, "earlier message")}.</p>}
     </Panel>
   );
