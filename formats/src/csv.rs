@@ -373,7 +373,8 @@ impl CsvRows {
         }
 
         let cell = |name: &str| self.cell_value(self.columns.membership[name]).map(Cow::into_owned);
-        signal.wire.member_of.extend(self.mapping.membership.read(cell)?);
+        let matched = &self.mapping.matched_departures;
+        signal.wire.member_of.extend(self.mapping.membership.read(cell, matched)?);
         Ok(signal)
     }
 

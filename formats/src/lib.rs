@@ -64,7 +64,7 @@ pub use hook::hook_signal;
 pub use import_definition::import_definition;
 pub use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
-pub use memberships::MembershipColumns;
+pub use memberships::{MatchedDepartures, MembershipColumns};
 pub use names::TypeNames;
 pub use numbers::quote_large_integers;
 pub use one_event::{cloud_event, cloud_event_from_json};

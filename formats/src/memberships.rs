@@ -4,9 +4,12 @@ use crate::mapping::Format;
 use crate::placeholders::is_placeholder;
 use crate::whole_numbers::{check_precision, float_to_integer_text};
 use crate::{RowError, cells};
+use serde::{Deserialize, Deserializer};
 use sojourn_journey::data::member_of::{ACCOUNT_IDENTIFIER, MemberOf};
 use sojourn_journey::data::placeholder;
 use sojourn_proto::v1;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The values that stand for an empty role. `none` is missing, because it can be meant to end one.
 const UNSET_ROLES: [&str; 5] = ["-", "null", "undefined", "n/a", "nan"];
@@ -62,15 +65,47 @@ pub(crate) fn describe_membership(entry: &v1::MemberOf) -> String {
 }
 
 /// The columns of a file of signals that say which account each row's customer belongs to.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct MembershipColumns {
     /// The column with the account's ID. Without it, rows have no memberships.
     pub account: Option<String>,
     /// The column with the customer's role in that account.
     pub role: Option<String>,
-    /// `COLUMN=VALUE`. In the rows with that value, the customer leaves the account.
-    pub left: Option<String>,
+    /// Selectors of the form `COLUMN=VALUE`. In a row that matches any of them, the customer leaves
+    /// the account.
+    #[serde(default, deserialize_with = "deserialize_selectors")]
+    pub left: Vec<String>,
+}
+
+fn deserialize_selectors<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<String>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected COLUMN=VALUE, or a list of them")]
+    enum Selectors {
+        One(String),
+        Many(Vec<String>),
+    }
+
+    Ok(match Selectors::deserialize(input)? {
+        Selectors::One(selector) => vec![selector],
+        Selectors::Many(selectors) => selectors,
+    })
+}
+
+/// The selectors in [`MembershipColumns::left`] that have matched a row with an account. Clones
+/// share the set.
+#[derive(Clone, Debug, Default)]
+pub struct MatchedDepartures(Arc<Mutex<BTreeSet<String>>>);
+
+impl MatchedDepartures {
+    /// Whether a selector has matched any of the rows that were read so far.
+    pub fn contains(&self, selector: &str) -> bool {
+        self.lock().contains(selector)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl MembershipColumns {
@@ -81,15 +116,12 @@ impl MembershipColumns {
         *self == MembershipColumns::default()
     }
 
-    fn departure(&self) -> Option<(&str, &str)> {
-        self.left.as_deref()?.rsplit_once('=')
-    }
-
     /// Each mapped column, with the option that names it.
     pub(crate) fn mapped(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        let left = self.departure().map(|(column, _)| column);
-        let columns = [self.account.as_deref(), self.role.as_deref(), left];
-        Self::KEYS.into_iter().zip(columns).filter_map(|(key, column)| Some((key, column?)))
+        let account = self.account.as_deref().map(|column| ("account", column));
+        let role = self.role.as_deref().map(|column| ("role", column));
+        let selectors = self.left.iter().filter_map(|selector| selector.rsplit_once('='));
+        account.into_iter().chain(role).chain(selectors.map(|(column, _)| ("left", column)))
     }
 
     /// `has_records` says that a JSON file is read as plain records, and not as CloudEvents.
@@ -99,7 +131,7 @@ impl MembershipColumns {
             return Ok(());
         } else if self.account.is_none() {
             "--role and --left need --account"
-        } else if self.left.is_some() && self.departure().is_none() {
+        } else if self.left.iter().any(|selector| !selector.contains('=')) {
             "--left must be COLUMN=VALUE, such as status=removed"
         } else if !has_columns {
             "--account applies only to tables and JSON records"
@@ -109,20 +141,32 @@ impl MembershipColumns {
         Err(problem.to_owned())
     }
 
-    /// Reads a row's membership. `cell` returns the text in a column, which may be empty.
+    /// Reads a row's membership, and adds the selectors that make it a departure to `matched`.
+    /// `cell` returns the text in a column, which may be empty.
     pub(crate) fn read(
         &self,
         cell: impl Fn(&str) -> Result<String, RowError>,
+        matched: &MatchedDepartures,
     ) -> Result<Option<v1::MemberOf>, RowError> {
         let Some(account_column) = &self.account else {
             return Ok(None);
         };
         let role = self.role.as_deref().map(&cell).transpose()?.unwrap_or_default();
-        let left = match self.departure() {
-            Some((column, value)) => cell(column)?.to_lowercase() == value.trim().to_lowercase(),
-            None => false,
-        };
-        membership_from_cells(&cell(account_column)?, &role, left)
-            .map_err(|why| RowError::new(account_column, why))
+        let mut selectors = Vec::new();
+        for selector in &self.left {
+            if let Some((column, value)) = selector.rsplit_once('=')
+                && cell(column)?.to_lowercase() == value.trim().to_lowercase()
+            {
+                selectors.push(selector.clone());
+            }
+        }
+
+        let left = !selectors.is_empty();
+        let membership = membership_from_cells(&cell(account_column)?, &role, left)
+            .map_err(|why| RowError::new(account_column, why))?;
+        if left && membership.is_some() {
+            matched.lock().extend(selectors);
+        }
+        Ok(membership)
     }
 }

@@ -260,7 +260,7 @@ impl RecordRows {
             signal.wire.attributes = Value::Object(attributes).to_string().into();
         }
         let cell = |field: &str| optional_field_text(settings, &record, field);
-        signal.wire.member_of.extend(settings.membership.read(cell)?);
+        signal.wire.member_of.extend(settings.membership.read(cell, &settings.matched_departures)?);
 
         let data = extract_data(settings, record)?;
         if !data.is_empty() {

@@ -1,7 +1,7 @@
 //! The full set of options for reading a file, and the opening of files with them.
 
 use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
-use super::memberships::MembershipColumns;
+use super::memberships::{MatchedDepartures, MembershipColumns};
 use super::names::TypeNames;
 use super::number_columns::{DetectionCache, NumberColumns};
 use super::open::{self, OpenedFile};
@@ -65,6 +65,9 @@ pub struct ReadSettings {
     pub gather: GatherSettings,
     /// The columns with the account that each row's customer belongs to.
     pub membership: MembershipColumns,
+    /// The departure selectors that have matched a row. Files that are read with the same settings
+    /// share them.
+    pub matched_departures: MatchedDepartures,
     /// Whether gathered orders are backfilled history, which starts no journey.
     #[doc(hidden)]
     pub backfills_orders: bool,

@@ -73,7 +73,7 @@ pub struct ImportArgs {
     /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
     yes: bool,
-    /// Import the rows even if none matches --left, or if that cannot be checked in advance
+    /// Import the rows even if a --left matches none of them, or if that cannot be checked in advance
     #[arg(long)]
     allow_unmatched_left: bool,
     /// Order in which to send rows [default: file order, or time order if a customer's rows go

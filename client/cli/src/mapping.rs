@@ -104,9 +104,9 @@ pub struct MappingArgs {
     /// With --account: column with the customer's role in the account
     #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
     role: Option<String>,
-    /// With --account: in the rows with this value, the customer leaves the account
+    /// With --account: in the rows with this value, the customer leaves the account; can be repeated
     #[arg(long, value_name = "COLUMN=VALUE", help_heading = HELP_HEADING)]
-    left: Option<String>,
+    left: Vec<String>,
     /// Column separator: one character, or `tab` [default: detected from the header]
     #[arg(long, value_name = "CHARACTER", help_heading = HELP_HEADING)]
     separator: Option<String>,
@@ -230,7 +230,9 @@ impl MappingArgs {
         over(&self.item_quantity, &mut settings.gather.item_quantity);
         over(&self.account, &mut settings.membership.account);
         over(&self.role, &mut settings.membership.role);
-        over(&self.left, &mut settings.membership.left);
+        if !self.left.is_empty() {
+            settings.membership.left.clone_from(&self.left);
+        }
         settings.detect_numbers |= self.detect_numbers;
         settings.text_columns.extend_from_slice(&self.text_column);
         if !self.stage_column.is_empty() {

@@ -150,9 +150,26 @@ fn tables_and_json_records_give_the_same_memberships() {
         ("role = 'role'", "need --account"),
         ("account = 'company'", "does not exist"),
         ("account = 'team'\nleft = 'event'", "COLUMN=VALUE"),
+        ("account = 'team'\nleft = ['event=removed', 'deactivated']", "COLUMN=VALUE"),
+        ("account = 'team'\nleft = ['event=removed', 'status=gone']", "does not exist"),
     ] {
         assert!(read_file("a.csv", table, keys).unwrap_err().contains(error), "{keys}");
     }
+}
+
+#[test]
+fn a_row_that_matches_any_selector_is_a_departure() {
+    let keys = "account = 'team'\nleft = ['event=removed', 'event=deactivated', 'seat=revoked']";
+    let table =
+        "user,event,team,seat\n1,removed,a,\n2,deactivated,a,\n3,edited,a,revoked\n4,added,a,\n";
+    let records = r#"{"user": 1, "event": "removed", "team": "a"}
+        {"user": 2, "event": "deactivated", "team": "a"}
+        {"user": 3, "event": "edited", "team": "a", "seat": "revoked"}
+        {"user": 4, "event": "added", "team": "a"}"#;
+
+    let expected = ["leaves account a", "leaves account a", "leaves account a", "joins account a"];
+    assert_eq!(read_file("a.csv", table, keys).unwrap(), expected);
+    assert_eq!(read_file("a.jsonl", records, keys).unwrap(), expected);
 }
 
 #[test]

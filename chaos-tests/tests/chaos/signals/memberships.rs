@@ -80,6 +80,30 @@ async fn an_import_whose_left_may_match_no_row_needs_its_own_flag() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_checks_and_applies_every_left() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    let rows =
+        "user,event,team\nada,removed,acme\nben,deactivated,acme\ncy,closed,\ndi,added,acme\n";
+    let events = save(&server, "log.csv", rows)?;
+    let mapping = "--customer user_id=user --type event --account team --left event=removed";
+
+    // The only row with `closed` has no account.
+    for selector in ["event=deactivted", "event=closed"] {
+        let import = format!("signal import {events} {mapping} --left {selector}");
+        let refusal = cli.expect_exit(2, &Vec::from_iter(import.split_whitespace())).await?;
+        ensure_contains(&refusal, &format!("matches --left {selector}, so"))?;
+    }
+
+    run(&cli, "signal send app.login --customer user_id=ada --member-of acme").await?;
+    run(&cli, "signal send app.login --customer user_id=ben --member-of acme").await?;
+    expect_members(&client, "acme", &["ada=", "ben="]).await?;
+    run(&cli, &format!("signal import {events} {mapping} --left event=deactivated")).await?;
+    expect_members(&client, "acme", &["di="]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_hooks_and_imports_change_the_same_memberships() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;

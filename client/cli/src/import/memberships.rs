@@ -4,17 +4,16 @@ use super::ImportArgs;
 use super::plan::for_each_signal;
 use crate::Output;
 use crate::exit::CliError;
-use sojourn_formats::ReadSettings;
+use sojourn_formats::{MatchedDepartures, ReadSettings};
 use sojourn_sdk::Signal;
 use std::path::Path;
 
-/// Detects a `--left` that matches no row. If its value is misspelt, every departure is a join.
-#[derive(Default)]
+/// Detects a `--left` that matches no row. If its value is misspelt, its departures are joins.
 pub(super) struct DepartureCheck {
-    /// The value of `--left`, until the user has been told about it.
-    selector: Option<String>,
+    /// The values of `--left`, until the user has been told about them.
+    selectors: Vec<String>,
+    matched: MatchedDepartures,
     has_join: bool,
-    has_departure: bool,
 }
 
 impl DepartureCheck {
@@ -25,9 +24,12 @@ impl DepartureCheck {
         mapping: &ReadSettings,
         output: &mut Output,
     ) -> Result<DepartureCheck, CliError> {
-        let selector = mapping.membership.left.clone();
-        let mut check = DepartureCheck { selector, ..DepartureCheck::default() };
-        if check.selector.is_none() {
+        let mut check = DepartureCheck {
+            selectors: mapping.membership.left.clone(),
+            matched: mapping.matched_departures.clone(),
+            has_join: false,
+        };
+        if check.selectors.is_empty() {
             return Ok(check);
         }
         if args.files.iter().any(|path| is_stream(path)) {
@@ -46,7 +48,7 @@ impl DepartureCheck {
         if let Some(problem) = check.take_problem() {
             if !args.allow_unmatched_left {
                 return Err(CliError::usage(format!(
-                    "{problem}; nothing was imported. Check the value's spelling, or pass --allow-unmatched-left if nobody has left"
+                    "{problem}; nothing was imported. Check the value's spelling, or pass --allow-unmatched-left if no row has that value"
                 )));
             }
             output.talk(format_args!("warning: {problem}"));
@@ -55,17 +57,19 @@ impl DepartureCheck {
     }
 
     pub fn observe(&mut self, signal: &Signal) {
-        for entry in &signal.wire.member_of {
-            self.has_join |= !entry.left;
-            self.has_departure |= entry.left;
-        }
+        self.has_join |= signal.wire.member_of.iter().any(|entry| !entry.left);
     }
 
     /// Describes the problem with the rows so far, at most once.
     pub fn take_problem(&mut self) -> Option<String> {
-        let selector = self.selector.take().filter(|_| self.has_join && !self.has_departure)?;
+        let mut unmatched = std::mem::take(&mut self.selectors);
+        unmatched.retain(|selector| !self.matched.contains(selector));
+        if unmatched.is_empty() || !self.has_join {
+            return None;
+        }
         Some(format!(
-            "no row with an account matches --left {selector}, so they all count as joins"
+            "no row with an account matches --left {}, so departures may count as joins",
+            unmatched.join(" or --left ")
         ))
     }
 }
