@@ -319,7 +319,8 @@ pub enum Feature {
     AssistantProfile,
     /// An email's `attach`, `cc`, `bcc`, `calendar` and `track`, and a workspace's attachment hosts.
     EmailExtras,
-    /// `tracking` in the contact policy, and each reader's choice about it.
+    /// `tracking` in the contact policy, each reader's choice about it, and daily counts of
+    /// untracked emails.
     TrackingChoice,
     /// A workspace's own meanings, `means` in a stored preset, and purchases in dashboards.
     Meanings,

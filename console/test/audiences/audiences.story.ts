@@ -313,8 +313,8 @@ test("a broadcast shows each recipient's result, and an audience finds those who
     .first()
     .waitFor();
   expect(await page.getByRole("link", { name: /^5 entered/i }).count()).toBe(0);
-  await user.sees("Only tracked emails report opens and clicks.");
-  await user.sees(/Opened\s*None recorded/);
+  await user.sees(/Opened\s*Not tracked/);
+  await user.sees(/Clicked\s*Not tracked/);
 
   await user.link("Audiences").click();
   await user.link("New audience").click();

@@ -8,6 +8,7 @@ import { button, chooseOption, fillField } from "../support/canvas";
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithPublicUrl } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
+import { publish, send } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -62,6 +63,14 @@ test("rates and “Did not open” count only the readers who agreed to tracking
   await user.sees(/Opened\s*1\s*\(50(\.0)?%\)/);
   await user.sees("Open and click rates leave out 2 sent without tracking.");
   await saveScreenshot(user, "tracking-broadcast");
+
+  // Home shows its counts once a journey has started.
+  const journey = "journey: logins\nentry: [{ on: app.login }]\nstages: [{ stage: seen, end: seen }]\n";
+  await publish(api, journey, actor, workspace);
+  await send(api, [{ who: "di@example.com", type: "app.login" }], workspace);
+  await user.open(`/w/${workspace}`);
+  await user.sees(/Opened\s*1\s*50(\.0)?%/);
+  await user.sees("Open and click rates leave out 2 sent without tracking.");
 
   await user.link("Audiences").click();
   await user.link("New audience").click();

@@ -23,6 +23,8 @@ fn journey_to_proto(
     (key, counts): (&(String, String), &JourneyHourlyCounts),
 ) -> stored::JourneyHours {
     let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
+    // Below feature level 12, every release must encode the same bytes.
+    let has_untracked = counts.hours.values().any(|hour| hour.sent_untracked > 0);
     let mut previous = 0;
     let hours = counts.hours.keys();
     let steps = hours.map(|hour| hour - std::mem::replace(&mut previous, *hour));
@@ -34,6 +36,7 @@ fn journey_to_proto(
         exited: column(|hour| hour.exited),
         converted: column(|hour| hour.converted),
         sent: column(|hour| hour.sent),
+        sent_untracked: if has_untracked { column(|hour| hour.sent_untracked) } else { Vec::new() },
         opened: column(|hour| hour.opened),
         clicked: column(|hour| hour.clicked),
         imported: counts.imported,
@@ -51,6 +54,7 @@ fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), Journe
             exited: cell(&stored.exited),
             converted: cell(&stored.converted),
             sent: cell(&stored.sent),
+            sent_untracked: cell(&stored.sent_untracked),
             opened: cell(&stored.opened),
             clicked: cell(&stored.clicked),
         };
@@ -62,4 +66,24 @@ fn journey_from_proto(stored: stored::JourneyHours) -> ((String, String), Journe
         first_message_at: stored.first_message_at.map(Time),
     };
     ((stored.workspace, stored.journey), counts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn untracked_emails_are_stored_only_if_there_are_any() {
+        let key = ("default".to_owned(), "news".to_owned());
+        for (sent_untracked, column) in [(0, Vec::new()), (2, vec![0_u32, 2])] {
+            let earlier = HourCounts { sent: 1, ..HourCounts::default() };
+            let later = HourCounts { sent: 3, sent_untracked, ..HourCounts::default() };
+            let hours = [(5, earlier), (9, later)].into();
+            let counts = JourneyHourlyCounts { hours, ..JourneyHourlyCounts::default() };
+
+            let stored = journey_to_proto((&key, &counts));
+            assert_eq!(stored.sent_untracked, column);
+            assert_eq!(journey_from_proto(stored).1, counts);
+        }
+    }
 }

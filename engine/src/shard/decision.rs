@@ -96,6 +96,9 @@ pub struct CounterInputs {
     /// Set from feature level 10, for event streams: the customer's new consent, if the decision
     /// changes it.
     pub subscribed: Option<bool>,
+    /// Set from feature level 12 for the result of an untracked email, which the hourly counts then
+    /// count as untracked.
+    pub hourly_untracked: bool,
 }
 
 // Debug builds compare this with the state that the events produce. In release builds, only
@@ -230,6 +233,7 @@ impl Decision {
                 by_event_time: counted.by_event_time,
                 manual_skips: counted.manual_skips,
                 subscribed: counted.subscribed,
+                hourly_untracked: counted.hourly_untracked,
             }),
             outcome: None,
         })

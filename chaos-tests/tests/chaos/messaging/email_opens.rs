@@ -64,6 +64,10 @@ async fn a_journey_marks_the_emails_from_before_tracking_was_turned_on_as_untrac
     let counts = shop.client.report("news", None).await?.messages.remove(0);
     assert_eq!((counts.sent, counts.sent_untracked, counts.opened), (2, 1, 1));
     ensure!(!counts.untracked);
+
+    let daily = shop.server.commands().json(&["execution", "daily"]).await?;
+    let total = &daily["current"]["total"];
+    ensure!(total["sent"] == 2 && total["sent_untracked"] == 1 && total["opened"] == 1, "{daily}");
     Ok(())
 }
 

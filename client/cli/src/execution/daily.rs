@@ -95,7 +95,8 @@ fn to_json(all: &GetDailyCountsResponse) -> Value {
 }
 
 fn counts_json(counts: &DailyCounts) -> Value {
-    COUNT_COLUMNS.into_iter().zip(column_values(counts)).collect()
+    let columns = COUNT_COLUMNS.into_iter().zip(column_values(counts));
+    columns.chain([("sent_untracked", counts.sent_untracked)]).collect()
 }
 
 fn period_json(period: &DailyPeriod) -> Value {

@@ -20,7 +20,7 @@ export const journeyTotal = <M extends string>(counts: Record<string, Record<M, 
 /** One journey's count, or the total. Only the totals of emails include broadcasts. */
 export function periodCount(period: DailyPeriod | undefined, measure: DailyMeasure, journey?: string): bigint {
   if (journey !== undefined) return period?.journeys[journey]?.[measure] ?? 0n;
-  const isEmail = ["sent", "opened", "clicked"].includes(measure);
+  const isEmail = ["sent", "sentUntracked", "opened", "clicked"].includes(measure);
   return isEmail ? (period?.total?.[measure] ?? 0n) : journeyTotal(period?.journeys ?? {}, measure);
 }
 

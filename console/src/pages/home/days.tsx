@@ -16,6 +16,7 @@ import {
   isPeriodFullyCounted,
 } from "../../api/analytics/daily";
 import type { WithGoals } from "../../api/analytics/goal-periods";
+import { trackedCount } from "../../api/messaging/tracking";
 import {
   RelativeChange,
   type LinkedCount,
@@ -161,8 +162,8 @@ const emailMeasures = [
 
 export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
   const sent = periodCount(all.current, "sent");
-  // Daily counts do not say which emails were tracked, so zero opens may mean that none were.
-  const mayBeUntracked = sent > 0n && periodCount(all.current, "opened") === 0n;
+  const sentUntracked = periodCount(all.current, "sentUntracked");
+  const tracked = trackedCount({ sent, sentUntracked });
   const { skipped, since } = importedMessageSummary(all);
   // Entries reach further back than emails do if they were imported.
   const sentBefore = all.days.some((day) => since !== undefined && day.to <= since && periodCount(day, "sent") > 0n);
@@ -175,28 +176,30 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
       <dl className={style.emails}>
         {emailMeasures.map(([measure, name]) => {
           const count = periodCount(all.current, measure);
-          if (mayBeUntracked && count === 0n) {
+          if (sent > 0n && tracked === 0n && count === 0n) {
             return (
               <div key={measure}>
                 <dt>{name}</dt>
                 <dd>
-                  <MutedText>None recorded</MutedText>
+                  <MutedText>Not tracked</MutedText>
                 </dd>
               </div>
             );
           }
 
+          const whole = measure === "sent" ? sent : tracked;
           // An email from before the period can be opened in it, so a share could exceed the whole.
-          const hasShare = measure !== "sent" && sent > 0n && count <= sent;
+          const hasShare = measure !== "sent" && whole > 0n && count <= whole;
           return (
             <div key={measure}>
               <dt>{name}</dt>
               <dd>
-                <strong>{formatNumber(count)}</strong> {hasShare && <MutedText>{formatPercent(count, sent)}</MutedText>}
+                <strong>{formatNumber(count)}</strong>{" "}
+                {hasShare && <MutedText>{formatPercent(count, whole)}</MutedText>}
                 <SegmentBar
                   segments={[
                     { key: "part", value: Number(count), colour: "var(--in-progress)" },
-                    { key: "rest", value: Number(sent - count), colour: "var(--line)" },
+                    { key: "rest", value: Number(whole - count), colour: "var(--line)" },
                   ]}
                 />
                 {isPeriodFullyCounted(all, all.previous) && (
@@ -207,7 +210,11 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
           );
         })}
       </dl>
-      {mayBeUntracked && <p className={style.note}>Only tracked emails report opens and clicks.</p>}
+      {tracked > 0n && sentUntracked > 0n && (
+        <p className={style.note}>
+          Open and click rates leave out {formatNumber(sentUntracked)} sent without tracking.
+        </p>
+      )}
       {startsLate && <p className={style.note}>Imported history skipped {pluralise(skipped, "earlier message")}.</p>}
     </Panel>
   );

@@ -7,6 +7,7 @@ use crate::messages::{SENT_SIGNAL, is_about_broadcast};
 use crate::record_id::RecordId;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply, Request, Responder};
+use crate::shard::decision::delivery::is_untracked_email;
 use crate::shard::decision::{CounterInputs, DecidedState, Decision};
 use crate::shard::leader::proposer::Proposal;
 use crate::shard::replica::customer::CustomerState;
@@ -183,6 +184,8 @@ impl AwakeCustomer {
         let traced = self.is_traced(&draft.cause, &changes.parts, workspace);
         let manual_skips = matches!(draft.cause, Cause::Command(_))
             && self.state.context.has(Feature::MessageRecords);
+        let hourly_untracked = matches!(&draft.cause, Cause::Action(cause) if is_untracked_email(&cause.delivery))
+            && self.state.context.has(Feature::TrackingChoice);
         let mut decision = Decision {
             id,
             previous,
@@ -211,6 +214,7 @@ impl AwakeCustomer {
                     && self.state.context.has(Feature::Corrections),
                 manual_skips,
                 subscribed,
+                hourly_untracked,
             }),
             outcome: Some(outcome),
         };

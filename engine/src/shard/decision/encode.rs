@@ -151,6 +151,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         by_event_time,
         manual_skips,
         subscribed,
+        hourly_untracked,
     } = counted;
     if let Some(engagement) = engagement {
         out.message(1, &engagement_to_proto(engagement));
@@ -165,6 +166,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
     if let Some(subscribed) = subscribed {
         prost::encoding::bool::encode(80, subscribed, out.buffer());
     }
+    out.varint(81, u64::from(*hourly_untracked));
 }
 
 #[cfg(test)]
@@ -240,6 +242,7 @@ mod tests {
                 by_event_time: true,
                 manual_skips: true,
                 subscribed: Some(false),
+                hourly_untracked: true,
             }),
         }
     }

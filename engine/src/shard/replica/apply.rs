@@ -398,10 +398,15 @@ fn count_execution_events(
         {
             counters.count_untracked_email(workspace, before, &part.events, cause.action);
         }
+        let untracked_email = match &decision.cause {
+            Cause::Action(cause) if counted.hourly_untracked => Some(cause.action),
+            _ => None,
+        };
         notes.occurrences.extend(HourlyEvent::from_events(
             before,
             &part.events,
             counted.by_event_time,
+            untracked_email,
         ));
     }
 }

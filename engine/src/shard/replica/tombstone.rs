@@ -139,7 +139,7 @@ pub(crate) fn apply(
         let counters = &mut state.counters;
         let events = [end];
         counters.count(&decision.workspace, Some(execution), &events);
-        exits.extend(HourlyEvent::from_events(Some(execution), &events, false));
+        exits.extend(HourlyEvent::from_events(Some(execution), &events, false, None));
     }
     state.count_hourly(decision, hourly_since, exits);
     if let Some(record) = record {

@@ -32,6 +32,8 @@ pub struct HourCounts {
     pub converted: u32,
     /// Emails sent.
     pub sent: u32,
+    /// Emails in `sent` that cannot report opens or clicks. Counted from feature level 12.
+    pub sent_untracked: u32,
     /// First opens.
     pub opened: u32,
     /// First clicks.
@@ -70,7 +72,7 @@ pub struct HourlyEvent {
 enum HourlyEventKind {
     Entered,
     Exited { converted: bool },
-    Sent { email: bool },
+    Sent { email: bool, untracked: bool },
     Engaged { opened: bool, clicked: bool },
     Imported,
 }
@@ -89,11 +91,13 @@ impl HourlyEvent {
 
     /// Extracts the entries, exits and messages from one execution's events. `before` is its
     /// previous state. Exits use event time if `by_event_time` is set (from feature level 10), and
-    /// otherwise processing time.
+    /// otherwise processing time. `untracked_email` is the number of the action whose email counts
+    /// as untracked, if any.
     pub fn from_events(
         before: Option<&Execution>,
         events: &[Event],
         by_event_time: bool,
+        untracked_email: Option<u64>,
     ) -> Vec<HourlyEvent> {
         let mut standing = before.map(CountedState::from_execution);
         let occurrences = events.iter().filter_map(|event| {
@@ -110,11 +114,12 @@ impl HourlyEvent {
                     )
                 }
                 EventKind::Settled { action, outcome, .. } => {
+                    let untracked = untracked_email == Some(*action);
                     let action = find_action_by_number(*action, before, events)?;
                     let email = action.kind.has_destination(Destination::Relay);
                     let kind = match outcome {
                         _ if !action.kind.can_be_message() => return None,
-                        ActionOutcome::Done { .. } => HourlyEventKind::Sent { email },
+                        ActionOutcome::Done { .. } => HourlyEventKind::Sent { email, untracked },
                         ActionOutcome::Skipped { reason } if reason.is(SkipCode::HistoryImport) => {
                             HourlyEventKind::Imported
                         }
@@ -168,10 +173,12 @@ impl JourneyHourlyCounts {
                 bump(&mut hour.exited, true);
                 bump(&mut hour.converted, converted);
             }
-            HourlyEventKind::Sent { email } => {
+            HourlyEventKind::Sent { email, untracked } => {
                 self.first_message_at.get_or_insert(at);
                 if email {
-                    bump(&mut self.hour(at).sent, true);
+                    let hour = self.hour(at);
+                    bump(&mut hour.sent, true);
+                    bump(&mut hour.sent_untracked, untracked);
                 }
             }
             HourlyEventKind::Engaged { opened, clicked } => {

@@ -82,6 +82,7 @@ fn sum_hourly_counts(counts: &JourneyHourlyCounts, period: &DailyPeriod) -> Dail
         sum.exited += u64::from(hour.exited);
         sum.converted += u64::from(hour.converted);
         sum.sent += u64::from(hour.sent);
+        sum.sent_untracked += u64::from(hour.sent_untracked);
         sum.opened += u64::from(hour.opened);
         sum.clicked += u64::from(hour.clicked);
     }
@@ -98,6 +99,7 @@ fn add_counts(period: &mut DailyPeriod, journey: &str, counts: &DailyCounts) {
         sum.exited += counts.exited;
         sum.converted += counts.converted;
         sum.sent += counts.sent;
+        sum.sent_untracked += counts.sent_untracked;
         sum.opened += counts.opened;
         sum.clicked += counts.clicked;
     }
