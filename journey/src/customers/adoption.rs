@@ -15,6 +15,7 @@ use crate::customers::activity::Activity;
 use crate::customers::audience::is_recent;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::early::EarlyFact;
+use crate::customers::member_email::sender_of_journey;
 use crate::customers::plan::Catalog;
 use crate::data::identifier::{ExecutionId, Origin};
 use crate::data::signal::{IMPORTED, Identifier};
@@ -87,6 +88,8 @@ pub struct MergedRuns {
     adopted: Vec<ExecutionId>,
     /// The type of the signal that causes the merge, if one does.
     cause: Option<String>,
+    /// The generated journeys through which accounts have emailed both customers.
+    shared_member_journeys: BTreeSet<String>,
 }
 
 /// An active run that ends with the outcome `merged`.
@@ -232,6 +235,10 @@ pub fn merge_customer_runs(
     let mut reserved = into.forgotten;
     for slot in slots {
         let ours = into.last_run(slot).map_or(0, |run| run.run);
+        if ours > 0 && sender_of_journey(slot.0).is_some() {
+            adoption.shared_member_journeys.insert(slot.0.to_owned());
+        }
+
         let contest = CompetingRuns::new(catalog, merge, [&before, from], |run| {
             run.journey_instance() == slot
         });

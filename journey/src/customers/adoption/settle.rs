@@ -6,11 +6,12 @@ use crate::customers::member_email::Sender;
 use crate::customers::plan::{Catalog, JourneyState};
 use crate::executions::decide::merged::{MergeContext, Predecessor};
 use crate::executions::decide::{
-    AttemptResult, ExecutionInput, JourneyGate, Moment, decide_and_evolve,
+    AttemptResult, DecisionBuilder, ExecutionInput, JourneyGate, Moment, decide_events,
 };
 use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
+use crate::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
 /// Decides what a merge does to the merged customer's executions: superseded ones end, and the
@@ -76,41 +77,74 @@ pub fn decide_merge_events(
         }
     }
 
-    changed.extend(skip_repeated_member_emails(catalog, customer, executions, moment));
+    changed.extend(skip_repeated_member_emails(catalog, customer, executions, adoption, moment));
     changed
 }
 
-/// If both customers were waiting for the same email from their account, skips one of the two.
+/// If both customers have the same unsent email from their account, skips one of the two. A failed
+/// email counts too, because the merge may supply the value that it lacks.
 fn skip_repeated_member_emails(
     catalog: &dyn Catalog,
     customer: &Customer,
     executions: &[Arc<Execution>],
+    adoption: &MergedRuns,
     moment: Moment,
 ) -> Vec<(Execution, Vec<Event>)> {
+    let pending = executions.iter().filter(|e| !e.owed.is_empty());
+    let failed = executions.iter().filter(|e| e.owed.is_empty() && !e.failed.is_empty());
+
     let mut kept: Vec<Sender> = Vec::new();
     let mut changed = Vec::new();
-    for execution in executions {
-        let Some(email) = execution.owed.first() else { continue };
+    for execution in pending.chain(failed) {
         let Some(sender) = Sender::of_execution(execution) else { continue };
-        if !kept.iter().any(|other| other.is_same_action(&sender)) {
+        // A record does not say which emails have been sent, so one that is already counted as
+        // skipped stays so if the other customer has had any from this journey.
+        let may_have_been_sent = execution.awaits_address()
+            && adoption.shared_member_journeys.contains(&execution.journey);
+        let reason = if kept.iter().any(|other| other.is_same_action(&sender)) {
+            "the member was merged with another, who gets the same email"
+        } else if may_have_been_sent {
+            "the member was merged with another, who may have had the same email"
+        } else {
             kept.push(sender);
             continue;
-        }
+        };
 
-        let Some(compiled) = catalog.version(&execution.journey, execution.version) else {
-            continue;
-        };
-        let reason = "withdrawn: the member was merged with another, who gets the same email";
-        let skip = ExecutionInput::ActionResult {
-            action: email.number,
-            attempt: email.attempts.saturating_add(1),
-            result: AttemptResult::Skipped { reason: reason.into() },
-        };
-        if let Ok((events, after)) = decide_and_evolve(&compiled, execution, customer, skip, moment)
-            && !events.is_empty()
-        {
-            changed.push((after, events));
+        if let Some(compiled) = catalog.version(&execution.journey, execution.version) {
+            changed.extend(skip_member_email(&compiled, customer, execution, reason, moment));
         }
     }
     changed
+}
+
+/// Skips the pending or failed email of a member's execution.
+fn skip_member_email(
+    compiled: &CompiledJourney,
+    customer: &Customer,
+    execution: &Execution,
+    reason: &str,
+    moment: Moment,
+) -> Option<(Execution, Vec<Event>)> {
+    let events = match execution.owed.first() {
+        Some(email) => {
+            let skip = ExecutionInput::ActionResult {
+                action: email.number,
+                attempt: email.attempts.saturating_add(1),
+                result: AttemptResult::Skipped { reason: format!("withdrawn: {reason}").into() },
+            };
+            decide_events(compiled, execution, customer, skip, moment).ok()?
+        }
+        None => {
+            let mut deciding = DecisionBuilder::new(compiled, customer, execution.clone(), moment);
+            deciding.skip_failed_member_email(reason);
+            deciding.finish()
+        }
+    };
+    if events.is_empty() {
+        return None;
+    }
+
+    let mut state = execution.clone();
+    events.iter().for_each(|event| evolve(&mut state, event));
+    Some((state, events))
 }

@@ -2,6 +2,7 @@
 //! start of each member's execution.
 
 use super::DecisionBuilder;
+use super::unrendered::system_attribution;
 use crate::customers::customer::Customer;
 use crate::customers::member_email::{SENDER_KEY, Sender, SenderValues, VALUES_KEY};
 use crate::data::signal::{Identifier, MEMBER_EMAIL, Signal};
@@ -100,6 +101,13 @@ impl DecisionBuilder<'_> {
         self.state.set_round(values.round);
         self.start_visit(values.signal.as_ref());
         self.state.set_round(None);
+    }
+
+    /// Abandons a member's email that has failed or awaits an address, so that nothing retries it.
+    pub(crate) fn skip_failed_member_email(&mut self, reason: &str) {
+        if let Some(action) = self.state.failed.first().map(|failed| failed.number) {
+            self.emit(EventKind::Skipped { action, by: system_attribution(reason) });
+        }
     }
 }
 

@@ -183,6 +183,38 @@ tests:
       - { customer: { user: u1 }, merge: { email: ann@x.test } }
       - { after: 10h, expect: { sent: [ann@x.test], withdrawn: [] } }
 
+  - test: a merge that supplies a member's address does not add to the reminder that is waiting
+    customer: { account_id: acme }
+    steps:
+      - { signal: app.joined, customer: { email: ann@x.test }, attributes: { name: Ann }, member_of: [{ account_id: acme, role: admin }] }
+      - { signal: app.joined, customer: { user: u1 }, attributes: { name: Ann }, member_of: [{ account_id: acme, role: admin }] }
+      - { signal: app.trial.started, data: { ends: "2026-01-10T22:00:00Z" }, attributes: { name: Acme, address: { city: Oslo } } }
+      - { at: "2026-01-07T22:10:00Z", expect: { sent: [], withdrawn: [email] } }
+      - { customer: { user: u1 }, merge: { email: ann@x.test } }
+      - { signal: app.changed, customer: { user: u1 }, attributes: { plan: team } }
+      - { after: 11h, expect: { sent: [ann@x.test] } }
+
+  - test: a merge that supplies a member's name does not add to the reminder that is waiting
+    customer: { account_id: acme }
+    steps:
+      - { signal: app.joined, customer: { email: ann@x.test }, attributes: { name: Ann }, member_of: [{ account_id: acme, role: admin }] }
+      - { signal: app.joined, customer: { user: u1 }, attributes: { email: ann@x.test }, member_of: [{ account_id: acme, role: admin }] }
+      - { signal: app.trial.started, data: { ends: "2026-01-10T22:00:00Z" }, attributes: { name: Acme, address: { city: Oslo } } }
+      - { at: "2026-01-07T22:10:00Z", expect: { sent: [], incident: customer.name } }
+      - { customer: { user: u1 }, merge: { email: ann@x.test } }
+      - { signal: app.changed, customer: { user: u1 }, attributes: { plan: team } }
+      - { after: 11h, expect: { sent: [ann@x.test] } }
+
+  - test: a merge that supplies a member's address does not repeat an email that was sent
+    customer: { account_id: acme }
+    steps:
+      - { signal: app.joined, customer: { email: ann@x.test }, member_of: [{ account_id: acme }] }
+      - { signal: app.joined, customer: { user: u1 }, member_of: [{ account_id: acme }] }
+      - { signal: app.trial.started, data: { ends: "2026-01-10T22:00:00Z" }, attributes: { name: Acme, address: { city: Oslo } } }
+      - { signal: app.news.posted, data: { title: Exports }, expect: { sent: [ann@x.test], withdrawn: [email] } }
+      - { customer: { user: u1 }, merge: { email: ann@x.test } }
+      - { signal: app.changed, customer: { user: u1 }, attributes: { plan: team }, expect: { sent: [] } }
+
   - test: a merged account still reaches its members, and still withdraws
     customer: { account_id: acme }
     steps:
