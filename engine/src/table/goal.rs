@@ -64,8 +64,8 @@ impl GoalRows {
 }
 
 impl GoalRowReader<'_, '_> {
-    /// Appends the record's rows. The history before `since` is read only if it has a signal that
-    /// a later one may repeat, a late signal has dated an entry in it, or an email began in it.
+    /// Appends the record's rows. The history before `since` is read only if it has a goal signal
+    /// that may matter, a late signal has dated an entry in it, or an email began in it.
     pub fn read(
         &mut self,
         record: &Record<'_>,
@@ -77,7 +77,7 @@ impl GoalRowReader<'_, '_> {
         let workspace = self.workspace;
         let mut skipped = since
             .map(|since| EarlierHistory { workspace, record, taken, since })
-            .filter(|earlier| !earlier.may_have_signals(self.repeatable_types, pass));
+            .filter(|earlier| !self.may_need_earlier_signals(earlier, pass));
 
         let mut since = skipped.as_ref().map(|earlier| earlier.since);
         let mut found = self.collect(record, taken, pass, since)?;
@@ -111,6 +111,18 @@ impl GoalRowReader<'_, '_> {
             Row::Message(&email.encode_to_vec()).write(to);
         }
         Ok(())
+    }
+
+    /// Whether a goal signal from before the period may be repeated in it, or may follow an entry
+    /// that a late signal made in another of the customer's records.
+    fn may_need_earlier_signals(
+        &self,
+        earlier: &EarlierHistory<'_>,
+        pass: &BatchReader<'_>,
+    ) -> bool {
+        earlier.may_have_signals(self.repeatable_types, pass)
+            || (earlier.may_continue_in_other_record()
+                && earlier.may_have_signals(&self.goal.types, pass))
     }
 
     fn collect(

@@ -173,11 +173,19 @@ fn a_customer_who_orders_in_the_period_gets_the_earlier_orders_of_all_their_reco
     assert!(added > 0 && skipped > 0, "{added} earlier orders were added and {skipped} skipped");
 }
 
+fn shopper(number: u64) -> Identifier {
+    Identifier::new("user", &format!("shopper-{number}")).expect("an identifier")
+}
+
+fn checkpoint(engine: &Engine) {
+    let written = engine.run(async { engine.shard.group.checkpoint_now().await });
+    written.expect("the group runs").expect("a checkpoint");
+}
+
 fn send_to_shoppers(engine: &mut Engine, id: &str, kind: &str) {
     for number in 0..SHOPPER_COUNT {
-        let shopper = Identifier::new("user", &format!("shopper-{number}")).expect("an identifier");
         let attributes = object(json!({ "email": format!("{number}@example.org") }));
-        let signal = Signal { attributes, ..script::signal(id, kind, &shopper) };
+        let signal = Signal { attributes, ..script::signal(id, kind, &shopper(number)) };
         perform(engine, &Step::Send(signal));
     }
 }
@@ -195,8 +203,7 @@ fn trade(engine: &mut Engine, weeks: std::ops::Range<u32>) {
             deliver_pending_emails(engine, &record);
         }
         engine.advance(engine.now().plus(Span::from_seconds(2 * DAY - HOUR)));
-        let written = engine.run(async { engine.shard.group.checkpoint_now().await });
-        written.expect("the group runs").expect("a checkpoint");
+        checkpoint(engine);
     }
 }
 
@@ -242,6 +249,44 @@ fn a_recent_table_reads_little_more_when_history_doubles() {
     for table in [1, 2] {
         assert!(young[table] > 0, "{young:?}");
         assert!(old[table] <= young[table] + 3 * added_per_shopper, "{young:?} {old:?}");
+    }
+}
+
+#[test]
+fn a_late_entry_gets_the_older_goal_signals_of_the_customers_other_records() {
+    let mut engine = Engine::start();
+    perform(&mut engine, &Step::Publish("reminder", REMINDER_JOURNEY.to_owned()));
+    // A scan skips older history only where histories are long.
+    trade(&mut engine, 0..10);
+    let entered_at = engine.now().plus(Span::from_seconds(-HOUR));
+    send_to_shoppers(&mut engine, "paid", "shop.paid");
+    checkpoint(&engine);
+
+    engine.advance(engine.now().plus(Span::from_seconds(3 * DAY)));
+    let since = engine.now().plus(Span::from_seconds(-DAY)).0;
+    let text = REMINDER_JOURNEY.replace("journey: reminder", "journey: offer");
+    perform(&mut engine, &Step::Publish("offer", text.replace("shop.cart", "shop.offer")));
+    for pair in 0..SHOPPER_COUNT / 2 {
+        let from = shopper(2 * pair);
+        let entry = script::signal(&format!("offer-{pair}"), "shop.offer", &from);
+        let mut steps = [
+            Step::Send(Signal { time: Some(entered_at), ..entry }),
+            Step::Merge { from, into: shopper(2 * pair + 1) },
+        ];
+        // The order decides which of the two records has the entry.
+        if pair >= SHOPPER_COUNT / 4 {
+            steps.reverse();
+        }
+        steps.iter().for_each(|step| perform(&mut engine, step));
+    }
+
+    for since in [None, Some(since)] {
+        let goal =
+            v1::TableGoal { journey: "offer".to_owned(), types: vec!["shop.paid".to_owned()] };
+        let table = read_page(&engine, since, Some(goal)).table.expect("rows");
+        let rows = table.rows.iter().flat_map(|rows| Rows(rows));
+        let payments = rows.filter(|row| matches!(row, Row::Signal { .. })).count();
+        assert_eq!(payments as u64, SHOPPER_COUNT, "since {since:?}");
     }
 }
 
