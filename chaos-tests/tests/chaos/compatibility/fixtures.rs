@@ -14,9 +14,11 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
+use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 const JOURNEY: &str = r#"
 journey: aufnahme
@@ -166,6 +168,8 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
         .lines()
         .filter(|line| !line.starts_with('#'))
         .filter_map(|line| Some(line.rsplit_once(' ')?.0))
+        // This series exists only if a check failed, such as one that ran before the shards opened.
+        .filter(|name| *name != r#"sojourn_alert_checks_total{result="skipped"}"#)
         .map(|name| {
             let kept = name.split('"').enumerate().map(|(n, part)| {
                 // the number of a shard, a bound; or what has been counted since the start
@@ -181,6 +185,19 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
     names.sort();
     names.dedup();
     Ok(names)
+}
+
+/// Waits until the server has every metric in `expected`, which lists one per line. Some appear
+/// only after a complete check for alerts, and a skipped check is not repeated for 15 seconds.
+async fn wait_for_metrics(server: &Server, expected: &str) -> Result<()> {
+    let mut missing: Vec<String> = Vec::new();
+    let waited = until("every recorded metric exists", Duration::from_secs(60), async || {
+        let now = metrics(server).await?;
+        missing = expected.lines().map(str::to_owned).filter(|name| !now.contains(name)).collect();
+        Ok(missing.is_empty().then_some(()))
+    })
+    .await;
+    waited.with_context(|| format!("metrics that are gone: {missing:#?}"))
 }
 
 /// Who sends what, under which id, with which data.
@@ -272,9 +289,7 @@ async fn check_fixture(place: &Path) -> Result<()> {
 
     if place.join("metrics.txt").exists() {
         let then = std::fs::read_to_string(place.join("metrics.txt"))?;
-        let now = metrics(&server).await?;
-        let gone: Vec<&str> = then.lines().filter(|line| !now.iter().any(|n| n == line)).collect();
-        ensure!(gone.is_empty(), "metrics that are gone: {gone:#?}");
+        wait_for_metrics(&server, &then).await?;
     }
 
     server.kill_and_restart().await
