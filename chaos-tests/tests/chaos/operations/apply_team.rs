@@ -2,11 +2,13 @@
 //! several versions share.
 
 use super::apply::{edit, pull, write_directory};
-use crate::support::guarded::GuardedCluster;
+use crate::support::guarded::{GuardedCluster, connect};
 use crate::support::mock_api::{EndpointFixture, Files};
 use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Result, ensure};
+use sojourn_chaos_tests::wait::until;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// A change that Mia makes to each kind of object, and the drift that it causes. `@` is a copy of
 /// the directory.
@@ -99,6 +101,20 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     ensure_contains(&bench.run(0, &stop).await?, "no changes")
 }
 
+/// Waits until a template contains `words` on every node. A command reads templates from whichever
+/// node responds first, and that node's copy of the catalog can lag.
+async fn wait_for_template(guarded: &GuardedCluster, name: &str, words: &str) -> Result<()> {
+    for place in guarded.cluster.running() {
+        let client = connect(&guarded.cluster.node(place).url(), &guarded.root)?;
+        until("every node has the template", Duration::from_secs(30), async || {
+            let saved = client.template(name).await?;
+            Ok(saved.is_some_and(|saved| saved.text.contains(words)).then_some(()))
+        })
+        .await?;
+    }
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn updating_the_drift_baseline_requires_permission_to_change_the_definition() -> Result<()> {
     let files = Files::new()?;
@@ -112,6 +128,7 @@ async fn updating_the_drift_baseline_requires_permission_to_change_the_definitio
     let adopt = ["apply", &files.path("mine")];
     guarded.expect_exit(&writer, 0, &stop).await?;
     guarded.expect_exit(&writer, 0, &["template", "put", "a", &edit]).await?;
+    wait_for_template(&guarded, "a", "Subject: Two").await?;
     ensure_contains(&guarded.expect_exit(&reader, 0, &adopt).await?, "no changes")?;
     ensure_contains(&guarded.expect_exit(&writer, 1, &stop).await?, "template a was changed")?;
     // Once a directory with the same edit has been applied, the edit no longer counts as drift.
