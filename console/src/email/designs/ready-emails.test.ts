@@ -26,7 +26,9 @@ function selectLines(text: string, hasValues: boolean): string {
 function fillIn(path: string, hasValues: boolean): string {
   const sharedBlocks = (_: string, name: string) => read(path.replace(/\w+\.mjml$/, `${name}.mjml`));
   const whole = read(path).replaceAll(/ *\$\{(items|details)\??\}/g, sharedBlocks);
-  return selectLines(whole, hasValues).replaceAll(/\$\{[\w.]+\}/g, "8");
+  // This value is a whole paragraph.
+  const withNote = whole.replace("${account_note?}", hasValues ? "<p>A note</p>" : "");
+  return selectLines(withNote, hasValues).replaceAll(/\$\{[\w.]+\}/g, "8");
 }
 
 test("every email of the ready journeys can be parsed into blocks", () => {

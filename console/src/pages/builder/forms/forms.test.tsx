@@ -46,6 +46,12 @@ goal: { on: a, amount: signal.data.total }
 stages: [{ stage: done, end: neutral }]
 `;
 
+/** Roles are offered once an action goes to members. */
+const membersSample = `
+journey: sample
+stages: [{ stage: open, enter: [{ email: { to: { members: [admin] } } }, { signal: { to: { members: [admin] } } }] }]
+`;
+
 const pathsIn = (value: Value | undefined, path: Path): Path[] => [
   path,
   ...(isMap(value)
@@ -121,7 +127,7 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
   renderedPaths("journey: a\nstages: [{ stage: b, enter: [{ email: {} }] }]");
   await vi.dynamicImportSettled();
   const offered = new Map<Schema, Set<string>>();
-  for (const path of [sample, signalGoalSample].flatMap((text) => renderedPaths(text))) {
+  for (const path of [sample, signalGoalSample, membersSample].flatMap((text) => renderedPaths(text))) {
     for (const [index, key] of path.entries()) {
       for (const owner of schemasAt(path.slice(0, index)))
         offered.set(owner, (offered.get(owner) ?? new Set()).add(String(key)));
