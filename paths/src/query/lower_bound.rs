@@ -3,10 +3,11 @@
 //! Each rule lists the keys that it has accounted for. A query with any other key depends on all
 //! history, so a new key is safe by default.
 //!
-//! A bound holds for the `pivot`, `funnel` and `attribution` reports and their warnings, without a
-//! path definition. There are two exceptions, because they describe the whole log: a funnel's
-//! `cases`, and the warnings for which [`is_unknown_name_warning`] holds. A shortened log can have
-//! more of those, so a caller that gets one must ask again with more history.
+//! Unless its rule names other reports, a bound holds for `pivot`, `funnel` and `attribution` and
+//! their warnings, without a path definition. There are two exceptions, because they describe the
+//! whole log: a funnel's `cases`, and the warnings for which [`is_unknown_name_warning`] holds. A
+//! shortened log can have more of those, so a caller that gets one must ask again with more
+//! history.
 //!
 //! Purchases are events of the log like any other. Whoever builds a shortened log must still tell
 //! them from repeats, which can take signals from before the bound.
@@ -45,6 +46,25 @@ impl Query {
             }
             _ => None,
         }
+    }
+
+    /// Like [`Self::earliest_needed_event_time`], for the `cases` and `activities` reports. Any
+    /// other name among the comma-separated `reports` needs all history. The log must have no
+    /// variables, because a listed case can inherit their values from before the period.
+    pub fn earliest_event_time_needed_by_lists(&self, reports: &str) -> Option<i64> {
+        let accounted_for = Query {
+            during: self.during,
+            time_zone: self.time_zone.clone(),
+            as_of: self.as_of,
+            cases_top: self.cases_top,
+            cases_part: self.cases_part,
+            ..Query::default()
+        };
+        let are_lists = reports.split(',').all(|name| ["cases", "activities"].contains(&name));
+        if !are_lists || *self != accounted_for {
+            return None;
+        }
+        self.span_start_micros(self.during)
     }
 
     /// In a log with a case for each customer, whether all events before the first that the query
@@ -106,7 +126,7 @@ impl Query {
             && !self.pivot_has_activity_wildcard()
     }
 
-    /// A copy with the keys that both rules account for.
+    /// A copy with the keys that the rules for events and for executions both account for.
     fn with_only_keys_safe_for_truncated_history(&self) -> Query {
         Query {
             time_zone: self.time_zone.clone(),

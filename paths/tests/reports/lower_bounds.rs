@@ -152,3 +152,44 @@ fn executions_started_before_the_period_are_skipped_only_if_the_query_just_count
         assert_eq!(query(config).earliest_needed_execution_start(), None, "{key}");
     }
 }
+
+#[test]
+fn events_before_the_period_change_neither_the_listed_cases_nor_their_activities() {
+    let config = Config { cases: 100, failure_persistence: None, ..Config::default() };
+    let mut runner =
+        TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
+    let names = "cases,activities";
+
+    let outcome = runner.run(&(arbitrary_events(), 1..10_usize), |(events, top)| {
+        let config = json!({ "during": period(), "cases_top": top });
+        let since = query(config.clone()).earliest_event_time_needed_by_lists(names);
+        prop_assert_eq!(since, Some(january_day_micros(15)));
+
+        let [bounded, whole] = [since, None].map(|since| {
+            let kept = events.iter().filter(|(day, _)| Some(january_day_micros(*day)) >= since);
+            // Fields would become variables, which the bound does not cover.
+            let lines = kept.map(|(_, line)| Vec::from_iter(line.split(' ').take(3)).join(" "));
+            compute_reports(names, &log(&Vec::from_iter(lines).join("\n")), config.clone())
+        });
+        prop_assert_eq!(bounded, whole);
+        Ok(())
+    });
+
+    outcome.unwrap();
+}
+
+#[test]
+fn a_list_has_no_lower_bound_with_warnings_variables_or_filters() {
+    for (names, config) in [
+        ("cases", json!({})),
+        ("cases", json!({ "when": period() })),
+        ("cases,warnings", json!({ "during": period() })),
+        ("all", json!({ "during": period() })),
+        ("cases", json!({ "during": period(), "variables": { "plan": "signal.data.plan" } })),
+        ("cases", json!({ "during": period(), "where": { "first_time": true } })),
+        ("cases", json!({ "during": period(), "filter": { "has": "paid" } })),
+    ] {
+        let since = query(config.clone()).earliest_event_time_needed_by_lists(names);
+        assert_eq!(since, None, "{names} {config}");
+    }
+}

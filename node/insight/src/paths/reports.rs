@@ -67,8 +67,18 @@ pub(super) async fn report(
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let prepared = prepare(api, space, &request).await?;
+    let mut prepared = prepare(api, space, &request).await?;
+    prepared.wanted.since =
+        lower_bound_for_lists(&prepared).filter(|_| !has_ambiguous_title(api, space));
     compute_responses(api, call, space, vec![Ok(prepared)]).await?.remove(0)
+}
+
+/// The start of the period, if a report only lists the customers or activities of plain signals.
+fn lower_bound_for_lists(prepared: &PreparedReport) -> Option<i64> {
+    let ReportSpec { report, query, view, .. } = &prepared.question;
+    let is_plain = prepared.wanted.source == LogSource::Signals(SignalSource::default())
+        && view.definition.is_none();
+    query.earliest_event_time_needed_by_lists(report).filter(|_| is_plain)
 }
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
