@@ -48,8 +48,8 @@ struct GoalRows {
     /// The emails of the goal's journey.
     emails: EmailEventCollector,
     rivals: RivalFinder,
-    /// The earliest event time at which one of the executions started.
-    earliest_entry: i64,
+    /// The earliest event time at which one of the executions started, or was counted by a split.
+    earliest_start: i64,
 }
 
 impl GoalRows {
@@ -58,14 +58,14 @@ impl GoalRows {
             rows: Vec::new(),
             emails: EmailEventCollector::keeping_ids(),
             rivals: RivalFinder::default(),
-            earliest_entry: i64::MAX,
+            earliest_start: i64::MAX,
         }
     }
 }
 
 impl GoalRowReader<'_, '_> {
     /// Appends the record's rows. The history before `since` is read only if it has a goal signal
-    /// that may matter, a late signal has dated an entry in it, or an email began in it.
+    /// that may matter, a late signal has dated an entry or a split in it, or an email began in it.
     pub fn read(
         &mut self,
         record: &Record<'_>,
@@ -81,7 +81,7 @@ impl GoalRowReader<'_, '_> {
 
         let mut since = skipped.as_ref().map(|earlier| earlier.since);
         let mut found = self.collect(record, taken, pass, since)?;
-        if since.is_some_and(|since| found.earliest_entry < since.0) {
+        if since.is_some_and(|since| found.earliest_start < since.0) {
             skipped = None;
             since = None;
             found = self.collect(record, taken, pass, None)?;
@@ -114,7 +114,7 @@ impl GoalRowReader<'_, '_> {
     }
 
     /// Whether a goal signal from before the period may be repeated in it, or may follow an entry
-    /// that a late signal made in another of the customer's records.
+    /// or a split that a late signal caused in another of the customer's records.
     fn may_need_earlier_signals(
         &self,
         earlier: &EarlierHistory<'_>,
@@ -160,7 +160,7 @@ impl GoalRowReader<'_, '_> {
                     None => {}
                 }
                 if self.add_part(taken.hash, decision, &outline, part, &mut rows)? {
-                    found.earliest_entry = found.earliest_entry.min(outline.occurred);
+                    found.earliest_start = found.earliest_start.min(outline.occurred);
                 }
             }
             if has_own_part || may_bring_executions(decision)? {
@@ -223,7 +223,7 @@ impl GoalRowReader<'_, '_> {
     }
 
     /// Adds the rows for an encoded `stored::Part`. Returns whether it starts a live execution of
-    /// the journey.
+    /// the journey, or counts the customer in one of its splits.
     fn add_part(
         &mut self,
         hash: u64,
@@ -239,7 +239,7 @@ impl GoalRowReader<'_, '_> {
 
         let id = execution_id(self.workspace, hash, &part)?;
         let time = outline.occurred;
-        let mut has_started = false;
+        let mut starts_measuring = false;
         for event in fields(bytes) {
             let Some(what) = kind_of(event?)? else { continue };
             match what.number {
@@ -247,13 +247,14 @@ impl GoalRowReader<'_, '_> {
                     let journey = self.names.intern(part.journey);
                     let version = field(what.bytes, 2)?.value as u32;
                     Row::Execution { journey, id, version, time }.write(to);
-                    has_started = true;
+                    starts_measuring = true;
                 }
                 ASSIGNED_FIELD if field(what.bytes, 4)?.value != 0 => {
                     let split = self.names.intern(field(what.bytes, 1)?.text()?);
                     let group = self.names.intern(field(what.bytes, 2)?.text()?);
                     let version = field(what.bytes, 3)?.value as u32;
                     Row::Counted { split, group, version, time }.write(to);
+                    starts_measuring = true;
                 }
                 ENDED_FIELD => {
                     let is_merged = to_ending(&decode(what.bytes)?) == Ending::Merged;
@@ -271,7 +272,7 @@ impl GoalRowReader<'_, '_> {
                 _ => {}
             }
         }
-        Ok(has_started)
+        Ok(starts_measuring)
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod broadcasts;
 mod engine;
+mod late_splits;
 mod order;
 mod partial;
 mod past;
