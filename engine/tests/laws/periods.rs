@@ -96,7 +96,7 @@ pub fn deliver_pending_emails(engine: &Engine, record: &CustomerState) {
     }
 }
 
-fn click_any_email(engine: &Engine, record: &CustomerState, random: &mut Random) {
+pub fn click_any_email(engine: &Engine, record: &CustomerState, random: &mut Random) {
     let mut sent = engine.read_past(record, all_events_request()).messages;
     sent.retain(|event| event.kind() == Kind::Sent);
     if sent.is_empty() {

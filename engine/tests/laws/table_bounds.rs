@@ -1,6 +1,9 @@
 //! An event table with a lower bound has the same rows for its period as one of all history, and
 //! reads no more as history grows.
 
+mod long_histories;
+mod rivals;
+
 use crate::engine::Engine;
 use crate::generators::audiences::oracle::{DAY, HOUR};
 use crate::past::{customer, perform};
@@ -52,28 +55,38 @@ fn describe(row: Row<'_>, names: &[String]) -> String {
     }
 }
 
-/// Reads all kinds of rows or, with a goal, only those for it.
-fn read_page(engine: &Engine, since: Option<i64>, goal: Option<v1::TableGoal>) -> v1::ShardTraces {
-    let request = v1::TracesRequest {
-        workspace: WORKSPACE.to_owned(),
-        paging: Some(v1::TracePaging { links: true, ..Default::default() }),
-        ..Default::default()
-    };
+/// Requests all kinds of rows or, with a goal, only those for it.
+fn table_request(since: Option<i64>, goal: Option<v1::TableGoal>) -> v1::TableRequest {
     let total = v1::TableColumn { kind: Some(table_column::Kind::Value("event.total".to_owned())) };
-    let wanted = v1::TableRequest {
+    v1::TableRequest {
         columns: vec![total],
         stages: goal.is_none(),
         messages: goal.is_none(),
         since,
         goal,
         repeatable_types: vec![ORDER_TYPE.to_owned()],
+    }
+}
+
+fn read_requested_page(engine: &Engine, wanted: &v1::TableRequest) -> v1::ShardTraces {
+    let request = v1::TracesRequest {
+        workspace: WORKSPACE.to_owned(),
+        paging: Some(v1::TracePaging { links: true, ..Default::default() }),
+        ..Default::default()
     };
-    read_table_page(&*engine.shard.context, &request, &wanted, None).expect("a page")
+    read_table_page(&*engine.shard.context, &request, wanted, None).expect("a page")
+}
+
+fn read_page(engine: &Engine, since: Option<i64>, goal: Option<v1::TableGoal>) -> v1::ShardTraces {
+    read_requested_page(engine, &table_request(since, goal))
 }
 
 fn read_table(engine: &Engine, since: Option<i64>) -> BTreeMap<String, Item> {
-    let page = read_page(engine, since, None);
-    let table = page.table.expect("rows");
+    items_in(&read_page(engine, since, None))
+}
+
+fn items_in(page: &v1::ShardTraces) -> BTreeMap<String, Item> {
+    let table = page.table.as_ref().expect("rows");
 
     let mut items: BTreeMap<String, Item> = BTreeMap::new();
     for (hash, rows) in table.hashes.iter().zip(&table.rows) {
@@ -348,6 +361,10 @@ fn credited_offer(emails: &[v1::MessageEvent], ordered_at: i64) -> Option<u64> {
     (is_recent && last.journey == "offer").then_some(last.email)
 }
 
+fn offer_goal() -> v1::TableGoal {
+    v1::TableGoal { journey: "offer".to_owned(), types: vec![ORDER_TYPE.to_owned()] }
+}
+
 fn only_offers(emails: &[v1::MessageEvent]) -> Vec<v1::MessageEvent> {
     emails.iter().filter(|email| email.journey == "offer").cloned().collect()
 }
@@ -371,9 +388,7 @@ fn a_goal_table_credits_the_same_emails_as_a_table_of_all_emails() {
             }
         }
 
-        let goal =
-            v1::TableGoal { journey: "offer".to_owned(), types: vec![ORDER_TYPE.to_owned()] };
-        let goal_page = read_page(&engine, None, Some(goal));
+        let goal_page = read_page(&engine, None, Some(offer_goal()));
         let whole = read_page(&engine, None, None);
         for record in engine.records().iter().filter(|record| record.pointer().is_none()) {
             let keys = record.customer.owned_identifiers();
