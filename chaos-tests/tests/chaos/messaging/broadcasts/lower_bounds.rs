@@ -1,9 +1,10 @@
 //! A broadcast's clicks and revenue are read from its creation on, and equal those of a full scan.
+//! A journey's goal and a recent card count the same orders, and are checked along with them.
 
 use super::{SEND_COMMAND, WAIT_TIMEOUT, address, prepare, run, setup};
 use crate::customers::merges::{link_identifiers, signal};
 use crate::support::mailing::with_relay;
-use crate::support::send;
+use crate::support::{publish, send};
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
@@ -35,6 +36,30 @@ cards:
 ";
 /// This card reads all history, which the others then share.
 const ALL_TIME_CARD: &str = "  - { title: All emails, type: emails }\n";
+
+const VISIT_JOURNEY: &str = "
+journey: visit
+currency: EUR
+goal: { on: order.updated, within: 7d, amount: signal.data.total, once_per: signal.data.order }
+entry: [{ on: shop.visit }]
+stages: [{ stage: seen, end: neutral }]
+";
+
+const RECENT_CARD: &str = "
+dashboard: week
+period: 7d
+cards: [{ title: Totals, type: number, metric: sum, variable: event.total, activities: order.updated }]
+";
+
+/// The results of the journey's goal and of the recent card.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Sales {
+    executions: u64,
+    conversions: u64,
+    revenue: f64,
+    /// The sum of the week's order signals, including those that repeat an order.
+    recent_total: f64,
+}
 
 fn order(who: &str, order: &str, total: u32) -> Result<Signal> {
     let data = json!({ "order": order, "total": total });
@@ -83,6 +108,35 @@ async fn check_totals(cluster: &Cluster, totals: [f64; 2]) -> Result<()> {
     Ok(())
 }
 
+async fn read_sales(node: &Server) -> Result<Sales> {
+    let client = node.client()?;
+    let goal = client.goal("visit", None).await?;
+    let request = RunDashboardRequest { text: RECENT_CARD.to_owned(), ..Default::default() };
+    let result = client.run_dashboard(request).await?;
+    ensure!(result.missing_shards.is_empty(), "missing shards: {:?}", result.missing_shards);
+    let card = result.cards.first().context("a card")?;
+    ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
+
+    Ok(Sales {
+        executions: goal.executions,
+        conversions: goal.reached,
+        revenue: goal.revenue.iter().map(|revenue| revenue.amount).sum(),
+        recent_total: grand_total(card),
+    })
+}
+
+/// Waits until a node shows these results. It may return errors during a failover.
+async fn until_sales(node: &Server, expected: Sales) -> Result<()> {
+    let mut last = None;
+    let found = until("the goal and the recent card are right", WAIT_TIMEOUT, async || {
+        let sales = read_sales(node).await.map_err(|error| format!("{error:#}"));
+        let is_expected = sales == Ok(expected);
+        last = Some(sales);
+        Ok(is_expected.then_some(()))
+    });
+    found.await.with_context(|| format!("expected {expected:?}: {last:?}"))
+}
+
 async fn click(node: &Server, relay: &MailRelay, number: usize) -> Result<()> {
     let mail = relay.received().into_iter().find(|mail| mail.to == address(number));
     let html = mail.context("an email")?.part("text/html");
@@ -112,6 +166,10 @@ async fn a_broadcasts_page_equals_a_full_scan_after_a_merge_an_erasure_a_failove
     let imported = order(&member(0), "old", 100)?.source("import").time(last_year);
     send(&client, imported.history(History::Last)).await?;
     send(&client, order("crm=7", "guest", 50)?.time(last_year)).await?;
+    publish(&client, VISIT_JOURNEY).await?;
+    for number in 0..4 {
+        send(&client, signal("shop.visit", &format!("visit-{number}"), &member(number))).await?;
+    }
     run(&cli, 0, &format!("{SEND_COMMAND} --at-most 4 --wait")).await?;
 
     // The first of these only updates an old order.
@@ -132,18 +190,33 @@ async fn a_broadcasts_page_equals_a_full_scan_after_a_merge_an_erasure_a_failove
     let loads = Vec::from_iter(log.lines().filter(|line| line.contains("loading an event table")));
     ensure!(!loads.is_empty() && loads.iter().all(|line| line.contains("since")), "{loads:#?}");
 
+    let merged = Sales { executions: 4, conversions: 2, revenue: 35.0, recent_total: 185.0 };
+    until_sales(cluster.node(BOUNDED_NODE), merged).await?;
+
     run(&cli, 0, &format!("customer erase {} --reason test --yes", member(2))).await?;
     check_totals(&cluster, [2.0, 5.0]).await?;
+    let erased = Sales { executions: 3, conversions: 1, revenue: 5.0, recent_total: 155.0 };
+    until_sales(cluster.node(BOUNDED_NODE), erased).await?;
 
     let backups = cluster.node(BOUNDED_NODE).scratch().join("backups").display().to_string();
     cli.expect_exit(0, &["backup", "now", "--to", &backups]).await?;
     cluster.kill(FAILING_NODE)?;
     check_totals(&cluster, [2.0, 5.0]).await?;
+    // The first node has the goal's table in its cache, and the second loads it only now.
+    for node in [BOUNDED_NODE, REFERENCE_NODE] {
+        until_sales(cluster.node(node), erased).await?;
+    }
+
+    // The cached tables still follow new orders. The backup does not have this one.
+    let survivor = cluster.node(BOUNDED_NODE).client()?.with_deadline(DEADLINE_MAX);
+    send(&survivor, order(&member(3), "c", 7)?).await?;
+    let reordered = Sales { revenue: 12.0, recent_total: 162.0, ..erased };
+    until_sales(cluster.node(BOUNDED_NODE), reordered).await?;
 
     let (restored, _) = restore_server(&backups, setup()).await?;
     run(&restored.commands(), 0, "cluster begin-restored --hold").await?;
     restored.wait_until_ready().await?;
     let bounded = until_totals(&restored, "", [2.0, 5.0]).await?;
     assert_eq!(bounded, until_totals(&restored, ALL_TIME_CARD, [2.0, 5.0]).await?);
-    Ok(())
+    until_sales(&restored, erased).await
 }
