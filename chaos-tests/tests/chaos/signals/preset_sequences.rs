@@ -185,7 +185,8 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     for (order, bench) in orders {
         use_types(&bench.client, &Vec::from_iter(types.iter().copied())).await?;
         let presets = bench.client.presets().await?;
-        for preset in presets.iter().filter(|preset| preset.incoming) {
+        // A reply is no event of the vendor's, and needs an email to answer: see `replies.rs`.
+        for preset in presets.iter().filter(|p| p.incoming && !p.name.ends_with("_replies")) {
             let preset = preset.name.as_str();
             let sequence = sequences.get(preset).context(preset.to_owned())?;
             let url = install(bench, preset, &host.url).await?;
