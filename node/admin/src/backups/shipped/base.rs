@@ -2,9 +2,9 @@
 
 use super::chain::Anchor;
 use super::{GroupKey, files, format, is_misdated};
-use crate::backups::BackupError;
 use crate::backups::archive::Archive;
-use crate::backups::manifest::{Manifest, time_from_backup_id};
+use crate::backups::manifest::{Manifest, backup_id_for_time, time_from_backup_id};
+use crate::backups::{BackupError, timestamp};
 use sojourn_engine::clock;
 use sojourn_node_runtime::config;
 use sojourn_proto::stored::LogLink;
@@ -61,6 +61,24 @@ impl Base {
         };
         let link = group.anchor()?;
         Some(Anchor { link, backup_at: self.backup_at, manifest: self.manifest_name() })
+    }
+
+    /// Whether the location has the object that a group was last shipped in, or the earlier backup
+    /// of time `backup_at` that its next entries belong to. An idle group's last object holds that
+    /// backup's mark, and so expires before it.
+    pub(super) async fn can_follow(
+        &self,
+        object: &str,
+        backup_at: i64,
+    ) -> Result<bool, BackupError> {
+        if !object.is_empty() && self.archive.has_file(object).await? {
+            return Ok(true);
+        }
+        if backup_at >= self.backup_at {
+            return Ok(false);
+        }
+        let earlier = backup_id_for_time(timestamp(backup_at));
+        self.archive.has_file(&Archive::manifest_name(&earlier)).await
     }
 
     /// Each group's last entry, according to the newest object of each node.

@@ -26,8 +26,8 @@ pub(super) struct Evidence {
     pub anchor: Option<Anchor>,
     /// How far the replica knows the group to have been shipped.
     pub position: Option<ShippedPosition>,
-    /// Whether the location has the object that `position` names.
-    pub has_object: bool,
+    /// Whether the location has something that entries after `position` would continue.
+    pub can_follow: bool,
     /// The group's last entry according to each node's newest object.
     pub tails: Vec<LogLink>,
     /// The first index that is still in the log.
@@ -52,7 +52,7 @@ pub(super) fn resume(
     evidence: Evidence,
     lookup: impl Fn(LogLink) -> Lookup,
 ) -> Result<ShippedPosition, Gap> {
-    let Evidence { anchor, position, has_object, tails, first_index } = evidence;
+    let Evidence { anchor, position, can_follow, tails, first_index } = evidence;
     let anchor = anchor.ok_or(Gap::NoAnchor)?;
     let own = position
         .and_then(|position| Some((position.last?, position)))
@@ -91,7 +91,7 @@ pub(super) fn resume(
             position.backup_at >= anchor.backup_at
         };
         if passes_anchor && position.since <= anchor.backup_at {
-            if has_object {
+            if can_follow {
                 return Ok(position);
             }
             gap = Gap::Missing;
@@ -129,7 +129,7 @@ mod tests {
     fn evidence(position: Option<ShippedPosition>) -> Evidence {
         let manifest = "manifest".to_owned();
         let anchor = Some(Anchor { link: ours(ANCHOR), backup_at: BACKUP_AT, manifest });
-        Evidence { anchor, position, has_object: true, tails: Vec::new(), first_index: 0 }
+        Evidence { anchor, position, can_follow: true, tails: Vec::new(), first_index: 0 }
     }
 
     /// The index after which an owner with these entries in its log resumes.
@@ -161,7 +161,7 @@ mod tests {
         assert_eq!(resumes_after(evidence(Some(shipped_to(70))), 71..=90), Ok(70));
 
         // The previous backup has expired, with the object that held the mark.
-        let idle = Evidence { has_object: false, ..evidence(Some(shipped_to(ANCHOR))) };
+        let idle = Evidence { can_follow: false, ..evidence(Some(shipped_to(ANCHOR))) };
         assert_eq!(resumes_after(idle, 51..=52), Ok(ANCHOR));
     }
 
@@ -170,7 +170,7 @@ mod tests {
         assert_eq!(resumes_after(evidence(None), 45..=90), Ok(ANCHOR));
         assert_eq!(resumes_after(evidence(Some(shipped_to(20))), 45..=90), Ok(ANCHOR));
 
-        let emptied = Evidence { has_object: false, ..evidence(Some(shipped_to(70))) };
+        let emptied = Evidence { can_follow: false, ..evidence(Some(shipped_to(70))) };
         assert_eq!(resumes_after(emptied, 45..=90), Ok(ANCHOR));
     }
 
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(resumes_after(evidence(None), 60..=90), Err(Gap::Purged));
         assert_eq!(resumes_after(evidence(Some(shipped_to(70))), 72..=90), Err(Gap::Purged));
 
-        let emptied = Evidence { has_object: false, ..evidence(Some(shipped_to(70))) };
+        let emptied = Evidence { can_follow: false, ..evidence(Some(shipped_to(70))) };
         assert_eq!(resumes_after(emptied, 70..=90), Err(Gap::Missing));
 
         let restarted = ShippedPosition { since: 2_000, backup_at: 2_000, ..shipped_to(70) };

@@ -245,24 +245,24 @@ impl Shipper {
         let confirmations: Vec<_> = owned.into_iter().map(confirmed_target).collect();
         let targets: Vec<Target> = join_all(confirmations).await.into_iter().flatten().collect();
 
-        let mut present = BTreeMap::from([(String::new(), false)]);
+        let mut present = BTreeMap::<(String, i64), bool>::new();
         for Target { replica, .. } in &targets {
             if !unchecked.contains(&replica.key) {
                 continue;
             }
 
             let position = replica.position();
-            let object = position.as_ref().map(|at| at.object.clone()).unwrap_or_default();
-            let has_object = match present.get(&object).copied() {
-                Some(has_object) => has_object,
-                None => session.base.archive.has_file(&object).await?,
+            let ShippedPosition { object, backup_at, .. } = position.clone().unwrap_or_default();
+            let can_follow = match present.get(&(object.clone(), backup_at)).copied() {
+                Some(can_follow) => can_follow,
+                None => session.base.can_follow(&object, backup_at).await?,
             };
-            present.insert(object, has_object);
+            present.insert((object, backup_at), can_follow);
 
             let evidence = Evidence {
                 anchor: session.base.anchor(replica.key),
                 position,
-                has_object,
+                can_follow,
                 tails: tails.remove(&replica.key).unwrap_or_default(),
                 first_index: replica.first_index(),
             };
