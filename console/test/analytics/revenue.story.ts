@@ -258,10 +258,11 @@ test(
 
     // With that end hidden, those who have left and those who are still there have the same last step.
     await user.open(`${basePath}/paths#stages=shop&hide=left&view=waits`);
-    const last = user.page.getByRole("row", { name: /^Browsing 1 1 20% 20%$/ }).getByRole("link", { name: "1" });
+    const last = user.page.getByRole("row", { name: /^Browsing 1 1 20% 20% 1$/ }).getByRole("link", { name: "1" });
     await last.first().waitFor();
     await checkLayoutAndAccessibility(user, "revenue-drop-off");
     await expectLinkOpens(user, last.first(), ["di"]);
+    await expectLinkOpens(user, last.nth(1), ["ed"]);
     await expectLinkOpens(user, last.last(), ["ed"]);
     await user.click(user.button("Sankey"));
     await user.sees("In progress");
