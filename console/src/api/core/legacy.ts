@@ -20,7 +20,7 @@ export const changesIdentity = ({ cause }: TimelineEntry): boolean =>
 export const isRoutineCheck = (cause: unknown): boolean =>
   cause === "audiences" ||
   cause === "check for missed signals" ||
-  cause === "an account answered a notice of membership";
+  cause === "an account was told of a change of membership";
 
 /** The stored error of an action that could not be rendered. `missing` is the text that names the values that it lacked. */
 export function decodeActionError(message: string): { error: string; missing?: string } {

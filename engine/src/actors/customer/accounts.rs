@@ -96,6 +96,7 @@ pub(super) fn decide_answers(state: &PendingState, step: &stored::MembershipAnsw
         );
     }
     let change = AccountChange { member_of, ..AccountChange::default() };
+    // The console recognises this stored cause by its words, in `isRoutineCheck`.
     draft(state, "an account was told of a change of membership", change)
 }
 
