@@ -29,6 +29,8 @@ pub enum Code {
     MissingKey(&'static str),
     /// The workspace has never received a signal of this type.
     UnseenSignalType(String),
+    /// `happened` asks about a period in which signals of this type were discarded.
+    DiscardedSignals(String),
 }
 
 /// An error or warning in a journey's source.

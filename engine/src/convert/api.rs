@@ -113,13 +113,14 @@ pub fn problem_to_proto(p: &Problem) -> v1::Problem {
             Some(Code::NeedsSignal) => v1::problem::Code::NeedsSignal,
             Some(Code::MissingKey(_)) => v1::problem::Code::MissingKey,
             Some(Code::UnseenSignalType(_)) => v1::problem::Code::UnseenSignalType,
+            Some(Code::DiscardedSignals(_)) => v1::problem::Code::DiscardedSignals,
         } as i32,
         missing_keys: match p.code {
             Some(Code::MissingKey(keys)) => keys.split(' ').map(str::to_owned).collect(),
             _ => Vec::new(),
         },
         signal_type: match &p.code {
-            Some(Code::UnseenSignalType(kind)) => kind.clone(),
+            Some(Code::UnseenSignalType(kind) | Code::DiscardedSignals(kind)) => kind.clone(),
             _ => String::new(),
         },
     }

@@ -196,6 +196,9 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
         if let Some(seen) = &known.seen {
             lint::seen::lint(&builder.texts.uses, compiled, seen, &mut problems);
         }
+        if let (Some(seen), Some(now)) = (&known.seen, known.now) {
+            lint::discarded::lint(&builder.texts.uses, seen, now, &mut problems);
+        }
     }
 
     match compiled {

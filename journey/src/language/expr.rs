@@ -29,7 +29,7 @@
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
 use crate::data::signal::Signal;
-use crate::data::time::Time;
+use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 use crate::language::compiled::FactPath;
@@ -389,6 +389,11 @@ impl Expression {
     /// The signal types that the expression asks about with `happened`.
     pub fn happened_signal_types(&self) -> &BTreeSet<String> {
         &self.mentions.happened
+    }
+
+    /// The signal type and period of each call of `happened`.
+    pub(crate) fn happened_calls(&self) -> Vec<(&str, Option<Span>)> {
+        happened::calls(&self.node)
     }
 
     /// Whether the condition can become true through the passage of time alone, as

@@ -9,6 +9,7 @@ mod audience;
 mod branches;
 pub(crate) mod conversion;
 pub(crate) mod dates;
+pub(crate) mod discarded;
 pub(crate) mod email;
 mod emails_at_once;
 mod engagement;

@@ -2,6 +2,7 @@
 //! in a journey.
 
 use crate::data::signal::NUDGE_CLAIMED;
+use crate::data::time::Time;
 use crate::language::compiled::FactPath;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +41,8 @@ pub struct SeenNames {
     pub types: BTreeMap<String, Fields>,
     /// Identifiers and attributes.
     pub customer: Fields,
+    /// When a signal of each type was last discarded, because its customer was unknown.
+    pub last_discarded: BTreeMap<String, Time>,
     /// Whether a size limit kept some signal types from being recorded.
     pub incomplete: bool,
 }

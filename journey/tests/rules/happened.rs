@@ -2,9 +2,12 @@
 
 use crate::helper::{World, at, check, compile};
 use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
+use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::language::seen::SeenNames;
 use sojourn_journey::language::template::Template;
+use sojourn_journey::problem::{Code, Problem};
 
 fn journey(top: &str, transition: &str) -> String {
     format!(
@@ -154,4 +157,49 @@ fn lint_explains_misuse_of_the_happened_function() {
     ] {
         assert_eq!(problems(&journey("", fine)), "", "{fine}");
     }
+}
+
+/// The warnings on 11 March, if an `a.bought` signal was last discarded on 1 March.
+fn warnings_after_discard(condition: &str) -> Vec<Problem> {
+    let discarded_at = Time::parse("2027-03-01T09:00:00Z").unwrap();
+    let last_discarded = [("a.bought".to_owned(), discarded_at)].into();
+    let known = CompileContext {
+        seen: Some(SeenNames { last_discarded, ..SeenNames::default() }),
+        now: Some(Time::parse("2027-03-11T09:00:00Z").unwrap()),
+        ..CompileContext::default()
+    };
+    let text = journey("", &format!("after: 1h\n        when: '{condition}'"));
+    let mut warnings = Journey::compile(&text, &known).unwrap().warnings;
+    warnings.retain(|warning| matches!(warning.code, Some(Code::DiscardedSignals(_))));
+    warnings
+}
+
+#[test]
+fn only_a_period_with_discarded_signals_is_reported() {
+    for (condition, expected) in [
+        ("!happened(a.bought, 30d)", 1),
+        ("happened(a.bought, 10d)", 1),
+        ("happened(a.bought)", 1),
+        ("happened(a.bought, 9d)", 0),
+        ("happened(a.viewed)", 0),
+        ("happened(a.bought, 9d) || happened(a.viewed, 30d)", 0),
+        ("happened(a.bought, 30d) && !happened(a.bought, 9d)", 1),
+        ("customer.vip ? happened(a.bought, 30d) : !happened(a.bought, 30d)", 1),
+    ] {
+        assert_eq!(warnings_after_discard(condition).len(), expected, "{condition}");
+    }
+}
+
+#[test]
+fn the_warning_about_discarded_signals_says_when_the_gap_ends() {
+    let warning = warnings_after_discard("!happened(a.bought, 30d)").remove(0);
+    assert_eq!(warning.path, "stages[0].transitions[0].when");
+    assert_eq!(warning.code, Some(Code::DiscardedSignals("a.bought".to_owned())));
+    assert!(warning.message.contains("only since 2027-03-01T09:00:00Z"), "{warning}");
+    assert!(warning.message.contains("`happened(a.bought, 30d)` can be false"), "{warning}");
+    assert!(warning.to_string().contains("wrong answers until 2027-03-31T09:00:00Z"), "{warning}");
+
+    // Without a period, waiting does not help.
+    let help = warnings_after_discard("happened(a.bought)").remove(0).help.unwrap();
+    assert!(help.contains("import") && !help.contains("until"), "{help}");
 }

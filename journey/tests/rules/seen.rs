@@ -29,7 +29,7 @@ fn names_seen_by_shop() -> SeenNames {
     SeenNames {
         types: types.map(|(kind, data)| (kind.to_owned(), data)).into(),
         customer: fields(&["email", "name", "country"]),
-        incomplete: false,
+        ..SeenNames::default()
     }
 }
 

@@ -159,7 +159,7 @@ impl SignalTypes {
         const MAX_NAMED_TYPES: usize = 3;
         let mut found = self.store.lock().discarded_types(space);
         found.retain(|(kind, at)| counts(kind, Time(*at)));
-        let last = found.iter().map(|(_, at)| Time(at - at % 1_000_000)).max()?;
+        let last = found.iter().map(|(_, at)| whole_second(*at)).max()?;
         let names =
             Vec::from_iter(found.iter().take(MAX_NAMED_TYPES).map(|(kind, _)| kind.as_str()));
         let more = if found.len() > MAX_NAMED_TYPES { " and others" } else { "" };
@@ -200,6 +200,9 @@ impl SignalTypes {
             }
         }
 
+        let discarded = self.store.lock().discarded_types(space);
+        let last_discarded = discarded.into_iter().map(|(kind, at)| (kind, whole_second(at)));
+
         let types = listed.types.into_iter().map(|seen| {
             let fields = Fields {
                 texts: texts(&seen.data),
@@ -209,7 +212,12 @@ impl SignalTypes {
             };
             (seen.r#type, fields)
         });
-        SeenNames { types: types.collect(), customer, incomplete: listed.incomplete }
+        SeenNames {
+            types: types.collect(),
+            customer,
+            last_discarded: last_discarded.collect(),
+            incomplete: listed.incomplete,
+        }
     }
 
     /// Drops a workspace's example values and live feed up to a time, because any of them may be an
@@ -294,6 +302,11 @@ impl SignalTypes {
         *saved = all.revision;
         Ok(())
     }
+}
+
+/// The catalogue's times are accurate only to a second.
+fn whole_second(micros: i64) -> Time {
+    Time(micros - micros % 1_000_000)
 }
 
 fn load(file: &Path) -> io::Result<stored::SeenSignals> {

@@ -256,8 +256,10 @@ impl JourneyCompiler<'_> {
         self.texts.facts.extend(expression.mentioned_facts().iter().filter(is_fact).cloned());
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
-            self.texts.uses.happened.push((kind.clone(), place.clone()));
             self.features.insert(Feature::Happened);
+        }
+        for (kind, period) in expression.happened_calls() {
+            self.texts.uses.happened.push((kind.to_owned(), period, place.clone()));
         }
         for name in expression.audiences() {
             self.register_audience_reference(name, place);

@@ -82,6 +82,14 @@ pub(super) fn parse_period(function: &str, text: &str) -> Result<Span, String> {
     })
 }
 
+/// The signal type and period of each call.
+pub(super) fn calls(node: &Node) -> Vec<(&str, Option<Span>)> {
+    match node {
+        Node::Happened(call) => vec![(call.kind.as_str(), call.within)],
+        other => super::division::operands(other).into_iter().flat_map(calls).collect(),
+    }
+}
+
 /// Whether a condition can become true through the passage of time alone, as
 /// `!happened(web.login, 30d)` does.
 pub(super) fn turns_true_with_time(node: &Node, negated: bool) -> bool {

@@ -4,6 +4,7 @@
 use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use crate::data::list::TAGS_ATTRIBUTE;
 use crate::data::reading::source_attributes_of;
+use crate::data::time::Span;
 use crate::data::value::Value;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Body, CompiledJourney, FactPath};
@@ -22,8 +23,8 @@ const MAX_UNSET_ATTRIBUTES: usize = 20;
 #[derive(Debug, Default)]
 pub(crate) struct NameUses {
     pub(crate) types: Vec<(String, Location)>,
-    /// The types that `happened` asks about.
-    pub(crate) happened: Vec<(String, Location)>,
+    /// The types and periods that `happened` asks about.
+    pub(crate) happened: Vec<(String, Option<Span>, Location)>,
     /// Facts, and paths below built-in names such as `signal` and `customer`.
     pub(crate) paths: Vec<(FactPath, Location)>,
     /// The values that are read, including those inside lists and variables.
@@ -52,7 +53,8 @@ pub(crate) fn lint(
     let types = uses
         .types
         .iter()
-        .chain(&uses.happened)
+        .map(|(kind, place)| (kind, place))
+        .chain(uses.happened.iter().map(|(kind, _, place)| (kind, place)))
         .filter(|_| has_signals)
         .map(|(kind, place)| (lint.check_signal_type(kind), Some(kind), place));
     let paths = uses

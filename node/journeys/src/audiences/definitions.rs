@@ -109,14 +109,18 @@ impl UnseenNames {
             warning: true,
             ..Default::default()
         };
+        let discarded = self.discarded.clone().map(|found| v1::Problem {
+            code: v1::problem::Code::DiscardedSignals as i32,
+            ..warning(found)
+        });
         types
             .chain(self.attributes.iter().cloned())
             .chain(self.tags_and_topics.iter().cloned())
             .chain(self.misread_times.iter().cloned())
             .chain(self.untracked.iter().cloned())
-            .chain(self.discarded.clone())
-            .chain(self.expired.clone())
             .map(warning)
+            .chain(discarded)
+            .chain(self.expired.clone().map(warning))
             .collect()
     }
 }

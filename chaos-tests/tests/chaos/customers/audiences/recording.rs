@@ -18,6 +18,12 @@ cards:
   - { title: Refunds, type: number, metric: events, activities: shop.refunded }
 ";
 
+const OFFER_JOURNEY: &str = "
+journey: offer
+entry: [{ on: web.visited, when: '!happened(shop.paid, 30d) && !happened(shop.refunded, 30d)' }]
+stages: [{ stage: offered, end: done }]
+";
+
 async fn preview(server: &Server, kind: &str) -> Result<Value> {
     let file = write_audience_file(server, "some", &format!("happened({kind}, 30d)"))?;
     server.commands().json(&["audience", "preview", &file]).await
@@ -54,6 +60,38 @@ async fn signals_are_counted_or_their_loss_is_reported() -> Result<()> {
         let found = preview(server, "web.viewed").await?;
         ensure!(found["members"] == 1 && found["problems"] == json!([]), "{found}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn publishing_warns_if_happened_would_miss_discarded_signals() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let cli = server.commands();
+    let path = server.scratch().join("offer.yaml").display().to_string();
+    std::fs::write(&path, OFFER_JOURNEY)?;
+    let empty = client.validate(OFFER_JOURNEY).await?;
+    ensure!(empty.problems.is_empty(), "{empty:?}");
+
+    // Ann is unknown when she pays, but her visit has made her known by the time of her refund.
+    send(&client, signal("shop.paid", &customer("ann"), "1")).await?;
+    cli.json(&words("workspace update default --record-everything true")).await?;
+    send(&client, signal("web.visited", &customer("ann"), "2")).await?;
+    cli.json(&words("workspace update default --record-everything false")).await?;
+    send(&client, signal("shop.refunded", &customer("ann"), "3")).await?;
+
+    let checked = client.validate(OFFER_JOURNEY).await?;
+    ensure!(checked.valid && checked.problems.len() == 1, "{checked:?}");
+    ensure!(checked.problems[0].signal_type == "shop.paid", "{checked:?}");
+    for command in ["plan", "publish"] {
+        let result = cli.json(&["journey", command, &path]).await?;
+        ensure!(result["problems"][0]["code"] == "discarded_signals", "{result}");
+    }
+    let printed = cli.expect_exit(0, &["journey", "publish", &path]).await?;
+    ensure_contains(&printed, "`happened(shop.paid, 30d)` can be false")?;
+
+    let audience = preview(&server, "shop.paid").await?;
+    ensure!(audience["problems"][0]["code"] == "discarded_signals", "{audience}");
     Ok(())
 }
 
