@@ -106,7 +106,7 @@ fn entry_to_proto(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
         decision: String::new(),
         at: entry.at.0,
         occurred: entry.occurred.0,
-        cause: Some(v1::timeline_entry::Cause { cause: Some(cause), identity: false }),
+        cause: Some(v1::timeline_entry::Cause { cause: Some(cause), ..Default::default() }),
         parts: entry
             .parts
             .iter()

@@ -73,7 +73,7 @@ fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
             cause::Cause::Signal(signal) => format!("decision of {}", signal.id),
             _ => format!("decision {index}"),
         },
-        cause: Some(Cause { identity: false, cause: Some(cause) }),
+        cause: Some(Cause { cause: Some(cause), ..Cause::default() }),
         parts: vec![ExecutionEvents {
             execution: EXECUTION.into(),
             journey: "j".into(),

@@ -9,6 +9,7 @@ use anyhow::{Result, ensure};
 use futures::{StreamExt, TryStreamExt};
 use serde_json::json;
 use sojourn_chaos_tests::http;
+use sojourn_chaos_tests::invariants::timeline;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::customers_client::CustomersClient;
@@ -141,6 +142,13 @@ async fn memberships_from_each_form_of_a_signal_are_listed_on_both_sides() -> Re
     let accounts = lists.accounts("bo").await?;
     let accounts = Vec::from_iter(accounts.iter().map(|one| (&*one.account_id, one.listing())));
     assert_eq!(accounts, [("globex", wire::MemberListing::Listed)]);
+
+    let ann = parse_identifier("user=ann");
+    until("the account's answer is marked as routine", WAIT_TIMEOUT, async || {
+        let entries = timeline(&client, &ann, "").await?;
+        Ok(entries.into_iter().filter_map(|entry| entry.cause).find(|cause| cause.routine))
+    })
+    .await?;
 
     let unknown = lists.members("initech", &[], 0).await.err();
     assert_eq!(unknown.map(|status| status.code()), Some(tonic::Code::NotFound));

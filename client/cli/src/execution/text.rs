@@ -293,6 +293,7 @@ mod tests {
             occurred: 1_317_422_324_546_000,
             cause: Some(v1::timeline_entry::Cause {
                 identity: false,
+                routine: false,
                 cause: Some(v1::timeline_entry::cause::Cause::Signal(v1::Signal {
                     id: "e1".into(),
                     r#type: "bank.O_SENT".into(),

@@ -1,9 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { CardResultSchema } from "../generated/sojourn/v1/dashboards_pb";
+import { TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { EndpointStateSchema, Problem_Code, ProblemSchema } from "../generated/sojourn/v1/journeys_pb";
 import { EventSchema, NoteCode_Code, ReceiptSchema, SkipCode } from "../generated/sojourn/v1/types_pb";
-import { awaitsRestoreDecision, decodeWarnings, hasSameTimeNote, isImportSkip, unseenSignalType } from "./legacy";
+import {
+  awaitsRestoreDecision,
+  decodeWarnings,
+  hasSameTimeNote,
+  isImportSkip,
+  isRoutineCheck,
+  unseenSignalType,
+} from "./legacy";
 
 const disabledEndpoint = (error: string) => create(EndpointStateSchema, { disabled: true, error });
 
@@ -12,6 +20,16 @@ test("an endpoint awaits a restore decision only if a restore disabled it", () =
   expect(awaitsRestoreDecision(disabledEndpoint(reason))).toBe(true);
   expect(awaitsRestoreDecision(disabledEndpoint("410 Gone"))).toBe(false);
   expect(awaitsRestoreDecision({ ...disabledEndpoint("reworded"), disabledByRestore: true })).toBe(true);
+});
+
+const otherCause = (value: string, routine = false) =>
+  create(TimelineEntrySchema, { cause: { cause: { case: "other", value }, routine } });
+
+test("a routine check is recognised by its mark, or by the text of 0.5.0", () => {
+  expect(isRoutineCheck(otherCause("reworded", true))).toBe(true);
+  expect(isRoutineCheck(otherCause("audiences"))).toBe(true);
+  expect(isRoutineCheck(otherCause("check for missed signals"))).toBe(true);
+  expect(isRoutineCheck(otherCause("the account's members changed"))).toBe(false);
 });
 
 const receipt = (note: string, code?: NoteCode_Code) =>

@@ -16,11 +16,10 @@ export function decodeTransition(way: Way): Way {
 export const changesIdentity = ({ cause }: TimelineEntry): boolean =>
   cause?.cause.case === "other" && (cause.identity || /^(un)?linked /.test(cause.cause.value));
 
-/** Whether an entry's cause is a check that the server makes by itself. These causes are fixed names without a code. */
-export const isRoutineCheck = (cause: unknown): boolean =>
-  cause === "audiences" ||
-  cause === "check for missed signals" ||
-  cause === "an account was told of a change of membership";
+/** Whether an entry is a check that the server makes by itself. Nodes up to 0.5.0 say so only in its text. */
+export const isRoutineCheck = ({ cause }: TimelineEntry): boolean =>
+  cause?.cause.case === "other" &&
+  (cause.routine || cause.cause.value === "audiences" || cause.cause.value === "check for missed signals");
 
 /** The stored error of an action that could not be rendered. `missing` is the text that names the values that it lacked. */
 export function decodeActionError(message: string): { error: string; missing?: string } {

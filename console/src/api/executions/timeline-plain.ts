@@ -121,7 +121,7 @@ export function plainTimelineItems(
       }
       if (item.sourceKind === "server" && item.source === "identity")
         return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
-      if (isSilent && (cause?.case === "timer" || isRoutineCheck(cause?.value))) return [];
+      if (isSilent && (cause?.case === "timer" || item.entries.every(isRoutineCheck))) return [];
       if (cause?.case !== "signal") return item;
       const { type, source, data } = cause.value;
       if (type === ENROLLED_SIGNAL && part && broadcastOfJourney(part.journey) !== undefined) {

@@ -276,6 +276,17 @@ test("the plain timeline omits internal events and unaffected journeys", () => {
   ).toEqual(["crm.lost | New → Lost; journey ended", "Opened the email “Spring sale”"]);
 });
 
+test("the plain timeline omits a routine check whatever its text, unless it moved the customer", () => {
+  const check = (events: Events) => {
+    const checked = entry(-1, { case: "other", value: "reworded" }, events);
+    if (checked.cause) checked.cause.routine = true;
+    return checked;
+  };
+  expect(lines([check([])])).toEqual([]);
+  expect(lines([check([{ what: { case: "moved", value: { from: "new", to: "lost" } } }])])).toHaveLength(1);
+  expect(lines([entry(-1, { case: "other", value: "reworded" }, [])])).toHaveLength(1);
+});
+
 test("a sent email stays in the timeline when the only loaded result belongs to another action", () => {
   const outcome = { outcome: { case: "done", value: "" } } as const;
   expect(

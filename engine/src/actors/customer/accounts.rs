@@ -1,6 +1,6 @@
 //! Decides the steps that keep an account's list of members in line with the members' own records.
 
-use super::draft::{Response, housekeeping_cause};
+use super::draft::{Response, housekeeping_cause, routine_cause};
 use super::state::PendingState;
 use crate::accounts::erased::ErasedMemberships;
 use crate::accounts::record_hash;
@@ -15,6 +15,7 @@ use sojourn_journey::customers::accounts::membership::{AccountMembership, Listin
 use sojourn_journey::customers::audience::ChangeCause;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored;
+use sojourn_proto::stored::cause::Cause;
 use std::sync::Arc;
 
 /// Applies a member's notice to an account's list. It creates the account's record if there is
@@ -96,8 +97,8 @@ pub(super) fn decide_answers(state: &PendingState, step: &stored::MembershipAnsw
         );
     }
     let change = AccountChange { member_of, ..AccountChange::default() };
-    // The console recognises this stored cause by its words, in `isRoutineCheck`.
-    draft(state, "an account was told of a change of membership", change)
+    let cause = routine_cause(state, "an account was told of a change of membership");
+    draft_with_cause(state, cause, change)
 }
 
 /// Ends the record's memberships that involve erased records. Returns `None` if it has none.
@@ -113,8 +114,12 @@ pub(super) fn decide_erased_memberships(
 
 /// Drafts a decision that counts as activity only if it creates the record.
 fn draft(state: &PendingState, why: &str, change: AccountChange) -> Response {
+    let is_passive = state.unerased_record().is_some();
+    draft_with_cause(state, housekeeping_cause(why, is_passive), change)
+}
+
+fn draft_with_cause(state: &PendingState, cause: Cause, change: AccountChange) -> Response {
     let is_new = state.unerased_record().is_none();
-    let cause = housekeeping_cause(why, !is_new);
     let mut draft = state.empty_draft(cause, state.record_or_blank().customer);
 
     let changes = &mut *draft.changes;

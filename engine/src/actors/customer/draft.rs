@@ -1,6 +1,6 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
-use super::state::LoadStatus;
+use super::state::{LoadStatus, PendingState};
 use super::{AwakeCustomer, FatalTurnError};
 use crate::catalog::WorkspaceView;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};
@@ -59,6 +59,17 @@ pub(super) struct DecisionDraft {
 /// decision does not count as customer activity.
 pub(super) fn housekeeping_cause(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause { why: why.to_owned(), passive, ..Default::default() })
+}
+
+/// The cause of a passive housekeeping decision that a timeline can omit. Below the feature level
+/// that stores this mark, only `why` identifies it.
+pub(super) fn routine_cause(state: &PendingState, why: &str) -> Cause {
+    Cause::Sweep(stored::SweepCause {
+        why: why.to_owned(),
+        passive: true,
+        routine: state.context.has(Feature::ReasonCodes),
+        ..Default::default()
+    })
 }
 
 impl AwakeCustomer {

@@ -3,7 +3,7 @@
 
 use super::AwakeCustomer;
 use super::corrected_time::{CorrectedTime, corrected_time};
-use super::draft::{DecisionDraft, Response, housekeeping_cause};
+use super::draft::{DecisionDraft, Response, housekeeping_cause, routine_cause};
 use super::fetch::fetch_needed_data;
 use super::part::PartContext;
 use crate::catalog::{View, WorkspaceView};
@@ -307,7 +307,7 @@ impl AwakeCustomer {
             _ if !changes.parts.is_empty() => {
                 housekeeping_cause("the customer left an audience", false)
             }
-            _ => housekeeping_cause("audiences", true),
+            _ => routine_cause(&self.state, "audiences"),
         }
     }
 

@@ -352,16 +352,21 @@ fn cause_to_proto(decision: &Decision) -> v1::timeline_entry::Cause {
         From::Timer(t) => To::Timer(t.timer.clone().unwrap_or_default()),
         From::Command(c) => To::Command(format!("{} {}", c.kind, c.id)),
         From::Action(a) => To::Action(a.action),
-        // The console recognises this cause by its name.
         From::Release(_) if is_catch_up(decision) => To::Other("check for missed signals".into()),
         From::Release(_) => To::Other("release".into()),
         From::Sweep(s) => To::Other(s.why.clone()),
         From::Link(step) => To::Other(describe(step).unwrap_or_default()),
         From::Leave(_) => To::Other("leave".into()),
     };
+    let routine = match cause {
+        From::Release(_) => is_catch_up(decision),
+        From::Sweep(sweep) => sweep.routine,
+        _ => false,
+    };
     v1::timeline_entry::Cause {
         cause: Some(to),
         identity: matches!(cause, From::Link(step) if describe(step).is_some()),
+        routine,
     }
 }
 
