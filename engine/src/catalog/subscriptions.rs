@@ -2,7 +2,7 @@
 //! the suppression list or a contact policy changes, so this reads the newest state.
 
 use super::consent::CONTACT_POLICY_NAME;
-use super::suppressions::Suppressions;
+use super::suppressions::ConsentVersion;
 use super::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use super::{Catalog, CatalogState, View};
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ impl LiveCatalogHandle {
 
 /// Everything outside a customer's record that their stored subscriptions depend on.
 pub(crate) struct SubscriptionInputs {
-    list: Suppressions,
+    list: ConsentVersion,
     /// The revisions of the contact policies, and the fingerprints of the audiences.
     definitions: Vec<u64>,
     /// A record that changes while the catalog is out of touch keeps its earlier subscriptions.
@@ -63,11 +63,12 @@ impl SubscriptionInputs {
         let mut definitions =
             Vec::from_iter(state.contact_policies.all().map(|policy| policy.revision));
         definitions.extend(view.workspaces.values().map(|space| space.audiences.fingerprint()));
-        Some(SubscriptionInputs { list: state.suppressions.clone(), definitions, missed_lookups })
+        let list = state.suppressions.consent_version();
+        Some(SubscriptionInputs { list, definitions, missed_lookups })
     }
 
     pub(crate) fn is_unchanged_since(&self, earlier: &SubscriptionInputs) -> bool {
-        self.list.is_unchanged_since(&earlier.list)
+        self.list.is_same_as(&earlier.list)
             && self.definitions == earlier.definitions
             && self.missed_lookups == earlier.missed_lookups
     }

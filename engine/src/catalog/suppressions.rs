@@ -6,7 +6,7 @@ use super::topics::is_customer_choice;
 use super::wire::{self, EncodedPieces};
 use prost::Message;
 use sojourn_proto::stored::{CatalogSuppressions, SuppressionChange};
-use sojourn_proto::v1::Suppression;
+use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -25,7 +25,28 @@ pub fn entry_key(entry: &Suppression) -> EntryKey {
 /// The suppression lists of all workspaces. Cloning is cheap. Empty lists are removed, so that the
 /// state is the same after a round trip through a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Suppressions(Arc<BTreeMap<String, WorkspaceSuppressions>>);
+pub struct Suppressions {
+    lists: Arc<BTreeMap<String, WorkspaceSuppressions>>,
+    consent_version: ConsentVersion,
+}
+
+/// Identifies a state of the entries that [can affect consent](can_affect_consent). Each default
+/// value is a new version. `==` ignores the version, so that lists compare by their entries.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct ConsentVersion(Arc<()>);
+
+impl ConsentVersion {
+    pub(crate) fn is_same_as(&self, other: &ConsentVersion) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+/// Whether adding or removing an entry can change anyone's consent state or topics. A bounce, a
+/// complaint or a manual entry only blocks its address.
+fn can_affect_consent(entry: &Suppression) -> bool {
+    use SuppressionReason::{Complaint, HardBounce, Manual};
+    !entry.topic.is_empty() || !matches!(entry.reason(), HardBounce | Complaint | Manual)
+}
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct WorkspaceSuppressions {
@@ -118,7 +139,7 @@ impl Suppressions {
     fn list(&self, workspace: &str) -> &WorkspaceSuppressions {
         static EMPTY: LazyLock<WorkspaceSuppressions> =
             LazyLock::new(WorkspaceSuppressions::default);
-        self.0.get(workspace).unwrap_or(&EMPTY)
+        self.lists.get(workspace).unwrap_or(&EMPTY)
     }
 
     /// A workspace's entries in order, starting at `from`.
@@ -202,29 +223,34 @@ impl Suppressions {
         self.list(workspace).with_topic > 0
     }
 
-    /// Whether nothing has changed since `earlier` was cloned. It compares no entries.
-    pub(crate) fn is_unchanged_since(&self, earlier: &Suppressions) -> bool {
-        Arc::ptr_eq(&self.0, &earlier.0)
+    /// A version that changes with any entry that [can affect consent](can_affect_consent).
+    pub(crate) fn consent_version(&self) -> ConsentVersion {
+        self.consent_version.clone()
     }
 
     /// The number of entries in all workspaces.
     pub fn total(&self) -> usize {
-        self.0.values().map(|list| list.entries.len()).sum()
+        self.lists.values().map(|list| list.entries.len()).sum()
     }
 
     /// The workspaces that have entries.
     pub fn workspaces(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.lists.keys().map(String::as_str)
     }
 
     /// Removes all entries of a workspace.
     pub fn clear(&mut self, workspace: &str) {
-        Arc::make_mut(&mut self.0).remove(workspace);
+        self.consent_version = ConsentVersion::default();
+        Arc::make_mut(&mut self.lists).remove(workspace);
     }
 
     /// Removes entries, and then adds or replaces others.
     pub fn apply_change(&mut self, change: SuppressionChange) {
-        let lists = Arc::make_mut(&mut self.0);
+        if change.add.iter().chain(&change.remove).any(can_affect_consent) {
+            self.consent_version = ConsentVersion::default();
+        }
+
+        let lists = Arc::make_mut(&mut self.lists);
         let workspace = change.workspace;
         let list = lists.entry(workspace.clone()).or_default();
         for entry in &change.remove {
@@ -240,12 +266,12 @@ impl Suppressions {
 
     /// The size of all entries in the stored catalog.
     pub(super) fn stored_bytes(&self) -> usize {
-        self.0.values().map(|list| list.stored_bytes).sum()
+        self.lists.values().map(|list| list.stored_bytes).sum()
     }
 
     /// Encodes the field `suppressions` of the stored catalog.
     pub(super) fn encode(self) -> EncodedPieces {
-        let lists = Arc::unwrap_or_clone(self.0).into_iter();
+        let lists = Arc::unwrap_or_clone(self.lists).into_iter();
         Box::new(lists.flat_map(|(workspace, list)| {
             let entries = Vec::new();
             let name = CatalogSuppressions { workspace, entries }.encode_to_vec();
@@ -294,6 +320,34 @@ mod tests {
         list.apply_change(change("shop", &[entry(&hashed, 1)], &all[1..2]));
         assert_eq!(Vec::from_iter(list.plain_entries_for_hash("shop", &hashed)), all[2..3]);
         assert_eq!(list.for_address("shop", "ann@x").count(), 2);
+    }
+
+    #[test]
+    fn the_consent_version_changes_with_every_entry_except_a_block() {
+        use crate::catalog::topics::{REASON_JOINED, REASON_LEFT};
+        use SuppressionReason::{Complaint, HardBounce, Manual, Unsubscribed};
+
+        let listed = |reason: SuppressionReason| entry("ann@x", reason.into());
+        let cases = [
+            (vec![listed(HardBounce), listed(Complaint), listed(Manual)], true),
+            (vec![listed(HardBounce), listed(Unsubscribed)], false),
+            (vec![Suppression { topic: "news".into(), ..listed(Manual) }], false),
+            (vec![entry("ann@x", REASON_LEFT)], false),
+            (vec![entry("ann@x", REASON_JOINED)], false),
+        ];
+        let mut list = Suppressions::default();
+        for (entries, is_kept) in cases {
+            for step in [change("shop", &entries, &[]), change("shop", &[], &entries)] {
+                let before = list.consent_version();
+                list.apply_change(step);
+                assert_eq!(list.consent_version().is_same_as(&before), is_kept, "{entries:?}");
+            }
+        }
+
+        let before = list.consent_version();
+        list.clear("shop");
+        assert!(!list.consent_version().is_same_as(&before));
+        assert_eq!(list, Suppressions::default());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Tests both ports and request forwarding with real nodes on loopback. When the first node has all
 //! replicas, the others must forward.
 
+mod audiences;
 mod catalog;
 mod clients;
 mod divergence;

@@ -1,7 +1,8 @@
 //! Updates the audiences that test topics after the suppression list or a contact policy changes.
 //!
 //! A customer's own choice comes with a signal, which updates their record at once. An entry for an
-//! address or a new default names no customer, so every record is checked.
+//! address or a new default names no customer, so every record is checked. An entry that only blocks
+//! an address, such as a bounce, changes no subscription and starts no check.
 
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
