@@ -173,9 +173,15 @@ impl Files {
         if !installed.hook.contains(PROTECTION_BY_DEFAULT) {
             self.hook = self.hook.replace(PROTECTION_BY_DEFAULT, "- false");
         }
-        if !installed.preset.contains(PROFILES_ON_BY_DEFAULT) {
+        if !installed.fills_profiles_by_default() {
             self.turn_profiles_off_by_default();
         }
+    }
+
+    /// Whether [`PROFILES_SETTING`] is on by default. It never is in an integration that was created
+    /// below feature level 12, however often that is saved again.
+    pub fn fills_profiles_by_default(&self) -> bool {
+        self.preset.contains(PROFILES_ON_BY_DEFAULT)
     }
 
     fn turn_profiles_off_by_default(&mut self) {

@@ -107,6 +107,41 @@ fn ids_that_only_have_the_usual_length_are_not_linked_without_a_review() {
 }
 
 #[test]
+fn an_earlier_integrations_ids_are_linked_only_on_request_or_after_a_review() {
+    let text = "Record Id,Email\nzcrm_4876876000000624001,a@example.org";
+    let linked = ["zoho_crm_id=4876876000000624001"];
+
+    let mut scripted = open(&["zoho_crm"], text);
+    scripted.options.sources[0].links_on_request = true;
+    let question = IdColumnQuestion { column: 0, identifiers: vec!["zoho_crm_id".to_owned()] };
+    assert_eq!(proposed_ids(&scripted), [""]);
+    assert_eq!(scripted.id_questions(&ColumnHints::default()), [question]);
+
+    let mut columns = scripted.propose(&ColumnHints::default());
+    columns[0].linked_identifier = "zoho_crm_id".to_owned();
+    assert_eq!(linked_ids(&scripted, &columns), linked);
+
+    let mut reviewed = open_for_review(&["zoho_crm"], text);
+    reviewed.options.sources[0].links_on_request = true;
+    assert_eq!(proposed_ids(&reviewed), linked);
+}
+
+#[test]
+fn a_mapped_id_keeps_its_export_prefix_only_for_an_earlier_integration() {
+    for (is_earlier, expected) in
+        [(true, "zoho_crm_id=zcrm_4876876000000624001"), (false, "zoho_crm_id=4876876000000624001")]
+    {
+        let mut file =
+            open(&["zoho_crm"], "zoho_crm_id,Email\nzcrm_4876876000000624001,a@example.org");
+        file.options.sources[0].links_on_request = is_earlier;
+
+        let mut columns = file.propose(&ColumnHints::default());
+        columns[0].set_role(ColumnRole::Identifier);
+        assert_eq!(linked_ids(&file, &columns), [expected]);
+    }
+}
+
+#[test]
 fn the_export_of_another_application_is_said_to_lack_the_id() {
     let file =
         open(&["woocommerce"], "Customer ID,Email,Accepts Email Marketing\n7001,a@example.org,yes");

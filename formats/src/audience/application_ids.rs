@@ -30,6 +30,11 @@ fn applications(file: &AudienceFile) -> impl Iterator<Item = Application<'_>> {
     })
 }
 
+/// Whether imports must treat an identifier as releases before 0.6.0 did, unless the user links it.
+fn is_linked_on_request(file: &AudienceFile, identifier: &str) -> bool {
+    applications(file).any(|one| one.source.links_on_request && one.export.identifier == identifier)
+}
+
 /// What a cell in a column of IDs has.
 #[derive(Debug, PartialEq)]
 enum IdCell {
@@ -127,6 +132,7 @@ fn find_matches(file: &AudienceFile, hints: &ColumnHints) -> Matches {
     // A script may import a file from any system, so the length of its IDs must not merge people.
     let is_reviewed = file.options.propose_personal_details;
     let required_fit = if is_reviewed { Fit::Likely } else { Fit::Certain };
+    let may_link = |identifier: &str| is_reviewed || !is_linked_on_request(file, identifier);
 
     let mut matches = Matches::default();
     for (column, heading) in headings.iter().enumerate() {
@@ -139,7 +145,7 @@ fn find_matches(file: &AudienceFile, hints: &ColumnHints) -> Matches {
 
         match rivals.as_slice() {
             [] => {}
-            [(_, fit, identifier)] if *fit >= required_fit => {
+            [(_, fit, identifier)] if *fit >= required_fit && may_link(identifier) => {
                 matches.clear.push((column, identifier.clone()));
             }
             _ => matches.questions.push(IdColumnQuestion {
@@ -192,7 +198,7 @@ pub(super) fn validate_links(
     Ok(())
 }
 
-/// The value of a cell that the user has mapped to the identifier `name`, as webhooks send it.
+/// The value of a cell that the user has mapped to the identifier `name`.
 pub(super) fn mapped_id<'c>(
     file: &AudienceFile,
     name: &str,
@@ -206,6 +212,11 @@ pub(super) fn mapped_id<'c>(
             "{} is an ID that a spreadsheet has rounded; {ROUNDED_ID_ADVICE}",
             excerpt_for_error(cell)
         ));
+    }
+
+    // Customers from earlier imports have the prefix, and would be duplicated without it.
+    if is_linked_on_request(file, name) {
+        return Ok(cell);
     }
     let prefix = application.export.export_prefix.as_deref().unwrap_or_default();
     Ok(cell.strip_prefix(prefix).unwrap_or(cell))

@@ -1,5 +1,7 @@
 //! The connected applications whose exports an import can match with their webhooks.
 
+use sojourn_engine::catalog::TextKind;
+use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::exports::Exports;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
@@ -17,6 +19,7 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
         let identifier = exports.customers.identifier.clone();
         let orders = exports.orders.as_ref().filter(|_| can_import_orders);
         Some(ImportSource {
+            links_on_request: is_from_before_level_12(api, workspace, &source.name),
             name: source.name,
             preset: source.preset,
             title: source.title,
@@ -26,4 +29,12 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
         })
     });
     sources.collect()
+}
+
+/// Scripts that import beside such an integration expect their customers to keep their keys.
+fn is_from_before_level_12(api: &ApiContext, workspace: &str, name: &str) -> bool {
+    let integrations = api.catalog.texts(TextKind::Integration);
+    let saved = integrations.get(workspace, name);
+    let installed = saved.and_then(|saved| InstalledPreset::from_record(&saved.text));
+    installed.is_some_and(|installed| !installed.files.fills_profiles_by_default())
 }

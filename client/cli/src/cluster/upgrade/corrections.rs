@@ -8,7 +8,6 @@ mod tests;
 
 use super::saved_view::SavedPathView;
 use serde_json::Value;
-use sojourn_formats::presets::exports::Exports;
 use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::contact::message::has_subscribe_link;
 use sojourn_journey::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
@@ -41,7 +40,6 @@ pub(super) enum Correction {
     Totals,
     EmailExtras,
     LongBroadcasts,
-    ImportedIds,
     AccountSignals,
     EmailSignalTypes,
     JoinedAccounts,
@@ -77,7 +75,6 @@ impl Correction {
             Self::Totals => "totals",
             Self::EmailExtras => "email_extras",
             Self::LongBroadcasts => "long_broadcasts",
-            Self::ImportedIds => "imported_ids",
             Self::AccountSignals => "account_signals",
             Self::EmailSignalTypes => "email_signal_types",
             Self::JoinedAccounts => "joined_accounts",
@@ -120,10 +117,6 @@ impl Correction {
             Self::LongBroadcasts => {
                 "After --finish, a broadcast can keep sending for more than 24 hours, and one that \
                  cannot send for a day is paused instead of dropped."
-            }
-            Self::ImportedIds => {
-                "Importing this application's export of customers also links its IDs, which can \
-                 merge records. To prevent that, add `--column 'HEADING=link:none'`."
             }
             Self::AccountSignals => {
                 "After --finish, a `signal` with `to: accounts` goes to the customer's accounts, \
@@ -386,7 +379,6 @@ pub(super) fn corrections_for_integration(integration: &v1::Integration) -> Vec<
     let reports_deliveries =
         matches!(name, "amazon_ses" | "mailgun" | "postmark" | "sendgrid" | "twilio");
     applicable_corrections(&[
-        (Correction::ImportedIds, Exports::of_preset(name).is_some()),
         (Correction::JoinedAccounts, merges_contacts),
         (Correction::DeliveryFailures, reports_deliveries),
     ])

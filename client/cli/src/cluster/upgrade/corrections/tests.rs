@@ -156,10 +156,10 @@ fn a_journey_that_uses_a_name_with_a_new_meaning_is_reported() {
 }
 
 #[test]
-fn integrations_whose_exports_have_ids_are_reported() {
+fn integrations_that_merge_contacts_or_report_deliveries_are_reported() {
     for (name, expected) in [
-        ("hubspot", vec![ImportedIds, JoinedAccounts]),
-        ("stripe", vec![ImportedIds]),
+        ("hubspot", vec![JoinedAccounts]),
+        ("stripe", vec![]),
         ("postmark", vec![DeliveryFailures]),
         ("calendly", vec![]),
     ] {
