@@ -42,6 +42,7 @@ use crate::data::value::Value;
 use crate::executions::decide::{Command, CommandKind};
 use crate::executions::event::{Action, EventKind};
 use crate::executions::execution::{Execution, Status};
+use crate::executions::unaddressed::former_incident_message;
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
 use crate::language::wait;
@@ -219,6 +220,9 @@ struct StepEffects {
 #[derive(Default)]
 struct Observations {
     incidents: Vec<String>,
+    /// The incidents that 0.5.0 raised for the messages that are now skipped for lack of an address.
+    /// Its test files had to expect them, so they still satisfy `incident`.
+    former_incidents: Vec<String>,
     /// Whether a stage goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
     goal_facts: goal::GoalFacts,
@@ -240,6 +244,11 @@ impl Observations {
                 if action.is_none() || *action != result::action_failed_by_test(happened.input) =>
             {
                 self.incidents.push(format!("{place}: {message}"))
+            }
+            EventKind::Unrendered { action, error, context } if context.lacks_address => {
+                if let Some(message) = former_incident_message(error) {
+                    self.former_incidents.push(format!("{}: {message}", action.place));
+                }
             }
             EventKind::GoalReached { within, .. } => {
                 let key = happened.before.map_or_else(|| happened.key.clone(), Key::before_merges);
