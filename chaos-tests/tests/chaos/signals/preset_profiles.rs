@@ -281,5 +281,16 @@ async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_aske
     // The file does not have the setting, so applying it restores the integration's own default.
     run(0, &format!("--workspace shop apply {files}")).await?;
     ensure!(!stores_name(4).await?);
+
+    // Nor does an import link its IDs, even with the setting on.
+    run(0, &turn_on).await?;
+    run(0, "--workspace shop identity put shopify_id email").await?;
+    let export = server.scratch().join("customers.csv");
+    std::fs::write(&export, "Customer ID,Email,Accepts Email Marketing\n7001,d@example.org,yes")?;
+    let import = format!("--workspace shop customer import {} --dry-run", export.display());
+    let preview = commands.json(&Vec::from_iter(import.split(' '))).await?;
+    let id_column = &preview["columns"][0];
+    ensure!(id_column["heading"] == "Customer ID", "{preview}");
+    ensure!(id_column["linked_identifier"].is_null(), "{preview}");
     Ok(())
 }
