@@ -1,5 +1,7 @@
 //! Splits and gradual rollouts on running servers.
 
+mod lower_bounds;
+
 use crate::support::{customer, ensure_contains, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;

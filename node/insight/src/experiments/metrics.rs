@@ -1,11 +1,15 @@
 //! Computes the metrics of a split from its customers' signals.
 
 use super::signal_goal;
-use crate::paths::{PathsService, load_assignments, missing_shards_error, run_resumable};
+use crate::goals::HISTORY_MARGIN_MICROS;
+use crate::paths::{
+    AssignmentSource, PathsService, load_assignments, missing_shards_error, run_resumable,
+};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::difference_to_proto;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::split::Metric;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::reports::experiment::metric::MetricSample;
 use sojourn_journey::reports::goal::{parse_amount, period_end};
 use sojourn_node_runtime::errors;
@@ -96,6 +100,46 @@ fn set_metrics_error(experiment: &mut v1::Experiment, error: &str) {
     }
 }
 
+/// What the metrics of a request read. Asking for all of it for each split lets them share one pass
+/// over the history.
+struct MetricInputs {
+    types: Vec<String>,
+    expressions: Vec<String>,
+    /// No customer had been assigned yet at this time.
+    since: i64,
+}
+
+impl MetricInputs {
+    fn new(journey: &JourneyView, experiments: &[v1::Experiment]) -> MetricInputs {
+        let mut splits = BTreeSet::new();
+        let mut types = BTreeSet::new();
+        let mut expressions = BTreeSet::new();
+        for v1::Experiment { split, periods } in experiments {
+            for metric in periods.iter().flat_map(|period| period_metrics(journey, split, period)) {
+                splits.insert(split.as_str());
+                types.extend(metric.on.iter().cloned());
+                expressions.extend(metric.condition.iter().chain(&metric.sum).cloned());
+            }
+        }
+
+        MetricInputs {
+            types: Vec::from_iter(types),
+            expressions: Vec::from_iter(expressions),
+            since: first_publication_of_any(journey, &splits).saturating_sub(HISTORY_MARGIN_MICROS),
+        }
+    }
+}
+
+/// When the journey first had one of these splits. An unreadable version may have had them.
+fn first_publication_of_any(journey: &JourneyView, splits: &BTreeSet<&str>) -> i64 {
+    let has_split =
+        |compiled: &CompiledJourney| splits.iter().any(|name| compiled.split(name).is_some());
+    let versions = journey.versions.values();
+    let with_split =
+        versions.filter(|version| version.compiled.as_deref().ok().is_none_or(has_split));
+    with_split.map(|version| version.at).min().unwrap_or(i64::MIN)
+}
+
 async fn compute_all_metrics(
     paths: &PathsService,
     call: &CallContext,
@@ -103,23 +147,13 @@ async fn compute_all_metrics(
     journey: &JourneyView,
     experiments: &mut [v1::Experiment],
 ) {
-    // Asking for the expressions of all splits each time lets them share one pass over the history.
-    let defined = experiments.iter().flat_map(|experiment| {
-        experiment
-            .periods
-            .iter()
-            .flat_map(|period| period_metrics(journey, &experiment.split, period))
-    });
-    let expressions: BTreeSet<&String> =
-        defined.flat_map(|metric| metric.condition.iter().chain(&metric.sum)).collect();
-    let expressions: Vec<String> = expressions.into_iter().cloned().collect();
-
+    let inputs = MetricInputs::new(journey, experiments);
     for experiment in experiments {
         if experiment.periods.iter().all(|p| p.metrics.is_empty()) {
             continue;
         }
         let measuring =
-            Box::pin(compute_period_metrics(paths, call, space, journey, experiment, &expressions));
+            Box::pin(compute_period_metrics(paths, call, space, journey, experiment, &inputs));
         let measured = paths.progress.timeout_unless_long_running(call.until, measuring).await;
         match measured {
             Some(Ok(periods)) => experiment.periods = periods,
@@ -161,7 +195,7 @@ async fn compute_period_metrics(
     space: &str,
     journey: &JourneyView,
     experiment: &v1::Experiment,
-    expressions: &[String],
+    inputs: &MetricInputs,
 ) -> Result<Vec<v1::ExperimentPeriod>, Status> {
     let split = &experiment.split;
     let mut periods = Vec::new();
@@ -169,7 +203,13 @@ async fn compute_period_metrics(
         periods.push(PeriodTotals::new(period, period_metrics(journey, split, period)));
     }
 
-    let found = load_assignments(paths, call, space, &journey.name, split, expressions).await?;
+    let source = AssignmentSource {
+        journey: journey.name.clone(),
+        split: split.clone(),
+        types: inputs.types.clone(),
+    };
+    let found =
+        load_assignments(paths, call, space, (source, inputs.since), &inputs.expressions).await?;
     if !found.missing_shards.is_empty() {
         return Err(missing_shards_error());
     }

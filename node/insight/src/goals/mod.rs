@@ -29,8 +29,8 @@ use sojourn_proto::v1;
 use tonic::{Code, Status};
 use totals::GoalTotals;
 
-/// How long before a journey's first publication history is read, since the nodes' clocks differ.
-const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
+/// How long before a version's publication history is read, since the nodes' clocks differ.
+pub(crate) const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
 /// The most periods in one request.
 const MAX_PERIODS: usize = 400;
 

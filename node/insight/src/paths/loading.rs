@@ -4,11 +4,12 @@ use super::PathsService;
 use super::passes::fold_slices;
 use super::snapshot::column_indexes;
 use super::table::{
-    Column, GoalSource, LoadedLog, LogRequest, LogSource, RefreshError, RefreshedLog, Table,
-    TableKey, TableRequirements, TraceFallback, is_permanent_error,
+    AssignmentSource, Column, GoalSource, LoadedLog, LogRequest, LogSource, RefreshError,
+    RefreshedLog, Table, TableKey, TableRequirements, TraceFallback, is_permanent_error,
 };
 use crate::limits;
 use futures::future::try_join_all;
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::linking::is_linking_enabled;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::Log;
@@ -196,12 +197,12 @@ impl AssignmentLog {
 }
 
 /// Returns the customers whom a split counts, with the values of expressions in their signals.
+/// `since` is a time before the split was first published.
 pub(crate) async fn load_assignments(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    journey: &str,
-    split: &str,
+    (source, since): (AssignmentSource, i64),
     expressions: &[String],
 ) -> Result<AssignmentLog, Status> {
     let columns: Vec<_> = expressions
@@ -209,9 +210,10 @@ pub(crate) async fn load_assignments(
         .map(|text| (text.clone(), Column::for_expression(text)))
         .chain([("group".to_owned(), Column::CountedGroup)])
         .collect();
+    let owners_have_goal_tables = api.catalog.level().has(Feature::SignalGoals);
     let wanted = LogRequest {
-        source: LogSource::Assigned(journey.to_owned(), split.to_owned()),
-        since: None,
+        source: LogSource::Assigned(source),
+        since: owners_have_goal_tables.then_some(since),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
     let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;

@@ -29,7 +29,7 @@ pub(crate) use progress::last_erasure_time;
 pub(crate) use reports::{authorize_audience, expiry_warning, reports};
 pub(crate) use resumable::run_resumable;
 pub(crate) use table::{
-    GoalSource, GoalSubject, Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
+    AssignmentSource, GoalSource, GoalSubject, Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
 use prost::Message as _;

@@ -5,6 +5,7 @@
 //! A table that outgrows the node's report memory is *spilled*: its rows move to a temporary file,
 //! and its logs are built one slice of customers at a time.
 
+mod assignments;
 mod customers;
 mod early_signals;
 mod fallback;
@@ -21,6 +22,7 @@ mod stages;
 mod traces;
 mod writer;
 
+pub(crate) use assignments::AssignmentSource;
 pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(crate) use goal::{GoalSource, GoalSubject, Purchase, for_each_goal_case};
 pub(super) use messages::EMAIL_TYPES;

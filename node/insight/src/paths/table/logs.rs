@@ -1,6 +1,7 @@
 //! The logs that have been built from a table. When records change, only their customers are built
 //! again.
 
+use super::assignments::write_assignment_cases;
 use super::customers::Customers;
 use super::goal::write_goal_cases;
 use super::records::Records;
@@ -202,8 +203,6 @@ fn write_cases(
             stages::write_execution_cases(writer, customers, source, renames)
         }
         LogSource::Goal(source) => write_goal_cases(writer, customers, source, contents.workspace),
-        LogSource::Assigned(journey, split) => {
-            signals::write_split_assignments(writer, customers, journey, split)
-        }
+        LogSource::Assigned(source) => write_assignment_cases(writer, customers, source),
     }
 }

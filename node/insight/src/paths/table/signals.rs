@@ -7,14 +7,11 @@ use super::source::{Column, SignalSource, TableRequirements};
 use super::writer::LogWriter;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::table::rows::{AFTER_SPLIT_COLUMN, Row, Values};
+use sojourn_engine::table::rows::{Row, Values};
 use sojourn_journey::data::time::Time;
 use sojourn_paths::{Activity, Step};
 use sojourn_proto::v1;
 use std::borrow::Cow;
-
-/// The first event of each case in a log of assignments.
-const ASSIGNMENT_ACTIVITY: &str = "(assigned)";
 
 /// A signal's time, its index among the table's names unless it is omitted, and its values.
 pub(super) type Signal<'a> = (i64, Option<usize>, Values<'a>);
@@ -110,64 +107,6 @@ fn add_email(writer: &mut LogWriter<'_>, email: &messages::EmailRow) {
         writer.rows.add(step(activity, email.time));
     }
     writer.rows.end_signal();
-}
-
-/// Adds a case for each customer whom a split counts. Customers who were merged later count once,
-/// where they were first.
-pub(super) fn write_split_assignments(
-    writer: &mut LogWriter<'_>,
-    customers: &Customers<'_>,
-    journey: &str,
-    split: &str,
-) {
-    let column = writer.event_columns.iter().position(|column| **column == Column::CountedGroup);
-    let Ok(assigned) = writer.log.intern_activity(ASSIGNMENT_ACTIVITY) else { return };
-    let Some(column) = column else { return };
-
-    let names = writer.names;
-    let mut signals = Vec::new();
-    let mark = format!("{journey} {split}");
-    for customer in customers.iter() {
-        let counted = customer.records().flat_map(|member| {
-            let name = move |number| names[member.name_index(number)].as_str();
-            let mut current = "";
-            member.rows().filter_map(move |row| match row {
-                Row::Execution { journey, .. } => {
-                    current = name(journey);
-                    None
-                }
-                Row::Counted { split: which, group, version, time }
-                    if current == journey && name(which) == split =>
-                {
-                    Some((time, version, name(group)))
-                }
-                _ => None,
-            })
-        });
-        let Some((since, version, group)) = counted.min() else {
-            continue;
-        };
-
-        collect_signals(customer, &mut signals);
-        writer.start_case();
-        writer.rows.set(column, writer.log.intern_value(group));
-        writer.rows.add(step(assigned, since));
-        writer.rows.end_signal();
-
-        for &(time, name, values) in &signals {
-            if time <= since
-                && !{ values }.any(|value| value == (AFTER_SPLIT_COLUMN, mark.as_str()))
-            {
-                continue;
-            }
-            if let Some(activity) = name.and_then(|name| writer.activity(name)) {
-                writer.set_signal_values(values);
-                writer.rows.add(step(activity, time.max(since)));
-                writer.rows.end_signal();
-            }
-        }
-        writer.finish_case(customer, 1, version);
-    }
 }
 
 /// Names events, using the table's columns at these indexes.

@@ -1,6 +1,7 @@
 //! What a report needs from the event table: the source of its log, and the columns of its
 //! properties.
 
+use super::assignments::AssignmentSource;
 use super::goal::GoalSource;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::reports::goal::SignalGoal;
@@ -117,7 +118,7 @@ pub(in crate::paths) enum LogSource {
     /// A case for each execution of a journey.
     Stages(StageSource),
     /// A case for each customer whom a journey's split counts, from their assignment on.
-    Assigned(String, String),
+    Assigned(AssignmentSource),
     /// A case for each result of a journey's signal goal.
     Goal(Box<GoalSource>),
 }
@@ -254,8 +255,14 @@ impl LogRequest {
                 needs.stages = true;
                 needs.columns.remove(&Column::Shared);
             }
-            LogSource::Assigned(..) => {
-                needs.stages = true;
+            LogSource::Assigned(source) => {
+                // A late signal can date a split before any bound. Only a goal's table finds those
+                // customers, and reads their older history.
+                if self.since.is_some() {
+                    needs.goal = Some((source.journey.clone(), source.types.clone()));
+                } else {
+                    needs.stages = true;
+                }
                 needs.columns.remove(&Column::CountedGroup);
             }
             LogSource::Goal(source) => {
@@ -274,7 +281,8 @@ pub(in crate::paths) struct TableRequirements {
     pub columns: BTreeSet<Column>,
     pub stages: bool,
     pub messages: bool,
-    /// A journey and the signal types of its goal. Such a table has only the rows for that goal.
+    /// A journey and the signal types of its goal or its metrics. Such a table has only the rows
+    /// for those.
     pub goal: Option<(String, Vec<String>)>,
     /// The earliest time to read. `None` is all history, and sorts before every time.
     pub since: Option<i64>,
