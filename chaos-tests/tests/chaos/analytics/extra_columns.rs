@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::RunDashboardRequest;
 use sojourn_client::{Client, Command, Paths};
 use std::time::Duration;
 
@@ -16,6 +17,9 @@ stages:
   - { stage: placed, transitions: [{ to: delivered, on: shop.delivered }] }
   - { stage: delivered, end: converted }
 ";
+
+const PURCHASE: &str = "purchase: { on: shop.ordered, once_per: signal.data.order, \
+                        amount: signal.data.total, currency: signal.data.currency }";
 
 async fn start(setup: Setup) -> Result<(Server, Client)> {
     let log = "warn,sojourn_node_insight::paths::cache=debug";
@@ -86,6 +90,31 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
         check_revenue(&client, Paths::All, by, expected).await?;
     }
     ensure!(count_table_loads(&server).await? == 1, "{}", server.stderr());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broadcasts_revenue_reads_no_history_after_its_links_and_currencies() -> Result<()> {
+    let (server, client) = start(Setup::default()).await?;
+    let data = json!({ "order": "a", "total": 30, "currency": "EUR" });
+    send(&client, signal("shop.ordered", "a", "crm=ada").data(&data)?).await?;
+
+    // The broadcast's page asks for these cards separately, and in this order.
+    let broadcast = "where: { event.broadcast: news }";
+    let purchases = format!("{PURCHASE}, activities: (purchase)");
+    let clicks = "messages: true, activities: email.clicked";
+    for card in [
+        format!("type: bar, metric: events, {clicks}, by: event.url, {broadcast}"),
+        format!("type: bar, metric: events, {purchases}, by: event.purchase.currency"),
+        format!("type: emails, {purchases}, variable: event.purchase.amount, {broadcast}"),
+    ] {
+        let text = format!("dashboard: page\ncards: [{{ title: Card, {card} }}]");
+        let request = RunDashboardRequest { text, ..Default::default() };
+        let result = client.run_dashboard(request).await?;
+        let error = &result.cards.first().context("no card")?.error;
+        ensure!(error.is_empty(), "{card}: {error}");
+    }
+    ensure!(count_table_loads(&server).await? == 2, "{}", server.stderr());
     Ok(())
 }
 

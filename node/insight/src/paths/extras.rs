@@ -2,17 +2,44 @@
 //! seldom reads history again. They are ordinary columns, so the choice affects only speed and
 //! memory.
 
-use super::table::{Column, TableRequirements};
+use super::table::{Column, EMAIL_FIELDS, TableRequirements};
 use crate::limits;
+use sojourn_paths::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD};
 use sojourn_proto::v1::{ListSignalTypesResponse, SignalField};
 use std::cmp::Reverse;
 
-/// Adds the short properties in the signal catalogue, as far as there is room. Returns whether it
-/// added any.
+/// Adds the properties that later reports are likely to need. Returns whether it added any.
 pub(super) fn add_extra_columns(
     needs: &mut TableRequirements,
     catalogue: &ListSignalTypesResponse,
 ) -> bool {
+    let before = needs.columns.len();
+    add_catalogue_properties(needs, catalogue);
+    add_built_in_fields(needs);
+    needs.columns.len() > before
+}
+
+/// Adds all fields of emails and of purchases, if the table is used for them. The catalogue does
+/// not list these, but each needs a column, because a signal may have a field of the same name.
+/// Few signals do, so the columns take little memory and may exceed the limit for extra ones.
+fn add_built_in_fields(needs: &mut TableRequirements) {
+    let column = |name: &str| Column::Field(name.to_owned());
+    let mut widened = needs.clone();
+    if needs.messages {
+        widened.columns.extend(EMAIL_FIELDS.map(column));
+    }
+    let purchase_columns = [PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD].map(column);
+    if purchase_columns.iter().any(|one| needs.columns.contains(one)) {
+        widened.columns.extend(purchase_columns);
+    }
+
+    if widened.fits_one_pass() {
+        *needs = widened;
+    }
+}
+
+/// Adds the short properties in the signal catalogue, as far as there is room.
+fn add_catalogue_properties(needs: &mut TableRequirements, catalogue: &ListSignalTypesResponse) {
     let reads_history = needs.reads_history();
     let mut found = Vec::new();
     if reads_history {
@@ -33,13 +60,11 @@ pub(super) fn add_extra_columns(
         );
     }
     found.sort_by_key(|(field, _)| (nesting_depth(field), Reverse(field.last_seen)));
-    let before = needs.columns.len();
     for (_, column) in found {
         if needs.columns.len() < limits::MAX_TABLE_COLUMNS_WITH_EXTRAS {
             needs.columns.insert(column);
         }
     }
-    needs.columns.len() > before
 }
 
 fn nesting_depth(field: &SignalField) -> usize {
@@ -122,5 +147,23 @@ mod tests {
         let found = with_extras(needs(&["total"], &[]), data);
         assert_eq!(found.columns.len(), limits::MAX_TABLE_COLUMNS_WITH_EXTRAS);
         assert!(found.covers(&needs(&["total", "device"], &["city"])));
+    }
+
+    fn with_emails(needs: TableRequirements) -> TableRequirements {
+        TableRequirements { messages: true, ..needs }
+    }
+
+    #[test]
+    fn a_table_gets_all_fields_of_its_emails_and_purchases_even_if_the_catalogue_fills_it() {
+        let data = (0..200).map(|n| field(&format!("a{n}"), "number", "1")).collect();
+        let found = with_extras(with_emails(needs(&["url", "purchase.currency"], &[])), data);
+        assert!(found.covers(&needs(&["full_name", "opened", "bounced", "purchase.amount"], &[])));
+    }
+
+    #[test]
+    fn the_fields_of_emails_are_left_out_if_a_shard_could_not_read_so_many_columns() {
+        let columns = (0..95).map(|n| Column::Field(format!("a{n}"))).collect();
+        let asked = with_emails(TableRequirements { columns, ..TableRequirements::default() });
+        assert_eq!(with_extras(asked.clone(), Vec::new()).columns, asked.columns);
     }
 }

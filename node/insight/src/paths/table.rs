@@ -25,8 +25,8 @@ mod writer;
 pub(crate) use assignments::AssignmentSource;
 pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(crate) use goal::{GoalSource, GoalSubject, Purchase, for_each_goal_case};
-pub(super) use messages::EMAIL_TYPES;
 pub(crate) use messages::REQUIRED_EMAIL_FIELD;
+pub(super) use messages::{EMAIL_FIELDS, EMAIL_TYPES};
 pub(super) use slices::SlicedLog;
 pub(super) use source::{
     Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,

@@ -18,6 +18,23 @@ pub(in crate::paths) const EMAIL_TYPES: [&str; 4] =
 /// The field that is 1 for the events of required emails. Unlike `class`, it is not a name that
 /// signals use too.
 pub(crate) const REQUIRED_EMAIL_FIELD: &str = "__REQUIRED_EMAIL__";
+/// Every field that the event of an email can have.
+pub(in crate::paths) const EMAIL_FIELDS: [&str; 14] = [
+    "journey",
+    "broadcast",
+    "stage",
+    "full_name",
+    "message",
+    "template",
+    "class",
+    REQUIRED_EMAIL_FIELD,
+    "unsubscribed",
+    "bounced",
+    "complained",
+    "opened",
+    "clicked",
+    "url",
+];
 
 /// One event of the source.
 pub(super) struct EmailRow {
@@ -53,6 +70,7 @@ pub(super) fn to_email_rows(
             let Some(time) = time else { return };
             let mut fields = identifying_fields(email, workspace);
             fields.extend(own_fields);
+            debug_assert!(fields.iter().all(|(name, _)| EMAIL_FIELDS.contains(name)));
             rows.push(EmailRow {
                 activity,
                 // A quick reader can open an email before the relay's reply has been recorded.
