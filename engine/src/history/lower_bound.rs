@@ -10,9 +10,12 @@ use super::store::record_key;
 use super::{HistoryError, Store};
 use crate::convert::Unreadable;
 use crate::wire::{field, fields};
+use fjall::UserValue;
 use sojourn_journey::data::time::Time;
 
 const ERROR_CONTEXT: &str = "reading records";
+/// A search keeps the values that it reads up to this total size.
+const MAX_KEPT_BYTES: usize = 256 << 10;
 
 // Protobuf field numbers in `stored::Decision`.
 const DECIDED_AT_FIELD: u32 = 5;
@@ -89,6 +92,14 @@ pub(crate) struct HistoryStartPosition {
     pub key_index: u64,
 }
 
+/// The result of a search for a period in a customer's stored history.
+#[derive(Default)]
+pub(super) struct FoundPeriod {
+    pub start: HistoryStartPosition,
+    /// The values from `start` on, newest first, if the search has kept all of them.
+    pub values: Option<Vec<UserValue>>,
+}
+
 /// A predicate on an encoded decision.
 pub(crate) type DecisionPredicate<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
 
@@ -101,25 +112,46 @@ impl Store {
         customer: u64,
         since: Time,
     ) -> Result<Option<HistoryStartPosition>, HistoryError> {
+        Ok(self.find_period(shard, customer, since)?.map(|period| period.start))
+    }
+
+    /// Like [`Store::find_period_start`], but also returns what it has read of the period.
+    pub(super) fn find_period(
+        &self,
+        shard: u16,
+        customer: u64,
+        since: Time,
+    ) -> Result<Option<FoundPeriod>, HistoryError> {
         // The iterator is a snapshot. Open it first, so that it holds no repair that is written
         // after the check.
         let keys = record_key(shard, customer, 0)..=record_key(shard, customer, u64::MAX);
         let mut values = self.faults.run_read(ERROR_CONTEXT, || Ok(self.records.range(keys)))?;
         if !self.is_in_time_order(shard)? {
-            return Ok(Some(HistoryStartPosition::default()));
+            return Ok(Some(FoundPeriod::default()));
         }
 
         let damaged = |error: Unreadable| self.damage_error(error.to_string());
         let mut previous =
             || self.faults.run_read(ERROR_CONTEXT, || values.next_back().transpose());
         let mut start = None;
+        let mut kept = Vec::new();
+        let mut read_bytes = 0;
+        let mut read_count = 0;
+        let mut needed_count = 0;
         while let Some((_, value)) = previous()? {
+            read_count += 1;
+            read_bytes += value.len();
+            if read_bytes <= MAX_KEPT_BYTES {
+                kept.push(value.clone());
+            }
+
             let mut oldest: Option<ScannedRecord<'_>> = None;
             for record in self.records_in(&value)? {
                 let record = record?;
                 let key_index = oldest.get_or_insert(record).position.0;
                 if !is_decision_older_than(record.decision, since).map_err(damaged)? {
                     start = Some(HistoryStartPosition { index: record.position.0, key_index });
+                    needed_count = read_count;
                     break;
                 }
             }
@@ -130,7 +162,10 @@ impl Store {
                 break;
             }
         }
-        Ok(start)
+
+        kept.truncate(needed_count);
+        let kept = (kept.len() == needed_count).then_some(kept);
+        Ok(start.map(|start| FoundPeriod { start, values: kept }))
     }
 
     /// The log index of a customer's last stored decision that passes `test`.

@@ -92,26 +92,45 @@ impl Scan<'_> {
             && self.has_long_histories()
             && store.is_in_time_order(self.shard)?
         {
-            let Some(start) = store.find_period_start(self.shard, customer, since)? else {
+            // The iterator falls behind, and stepping on from there would read old history.
+            self.rows = None;
+            self.ahead = None;
+            let Some(period) = store.find_period(self.shard, customer, since)? else {
                 return Ok(());
             };
-            self.seek(customer, start.key_index)?;
+            // Seeking would find the same values again, and then read the next customer's oldest.
+            if let Some(values) = period.values {
+                let mut oldest_first = values.iter().rev();
+                return oldest_first
+                    .try_for_each(|value| self.visit_value(value, Some(since), &mut visit));
+            }
+            self.seek(customer, period.start.key_index)?;
         } else {
             self.sampled_customers += usize::from(since.is_some());
             self.move_to(customer)?;
         }
 
-        let mut visited = 0;
         while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
-            for record in store.records_in(&value)? {
-                let record = record?;
-                let is_before =
-                    |time| matches!(was_decided_before(record.decision, time), Ok(true));
-                self.skippable_records += usize::from(since.is_some_and(is_before));
-                visited += 1;
-                visit(record)?;
-            }
+            self.visit_value(&value, since, &mut visit)?;
             self.advance()?;
+        }
+        Ok(())
+    }
+
+    fn visit_value<E: From<HistoryError>>(
+        &mut self,
+        value: &[u8],
+        since: Option<Time>,
+        visit: &mut impl FnMut(ScannedRecord<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let store = self.store;
+        let mut visited = 0;
+        for record in store.records_in(value)? {
+            let record = record?;
+            let is_before = |time| matches!(was_decided_before(record.decision, time), Ok(true));
+            self.skippable_records += usize::from(since.is_some_and(is_before));
+            visited += 1;
+            visit(record)?;
         }
         store.scanned_records.fetch_add(visited, Relaxed);
         Ok(())

@@ -1,4 +1,5 @@
 use super::*;
+use crate::history::scan::Scan;
 use crate::history::{HistoryBuffer, Record, SimulatedDisk};
 use prost::Message;
 use sojourn_proto::stored::{self, cause::Cause};
@@ -142,4 +143,43 @@ fn a_scan_of_long_histories_skips_old_values_but_visits_every_recent_one() {
         assert_eq!(recent, if customer % 2 == 0 { vec![98, 99, 100] } else { Vec::new() });
     }
     assert!(old_visits < 300, "{old_visits} of 1,870 old decisions were visited");
+}
+
+/// The times of the decisions that a scan visits.
+fn visited_times(scan: &mut Scan<'_>, customer: u64, since: Option<i64>) -> Vec<i64> {
+    let mut times = Vec::new();
+    let visited = scan.visit_records(customer, since.map(Time), |record| {
+        times.push(stored::Decision::decode(record.decision).unwrap().at);
+        Ok::<(), HistoryError>(())
+    });
+    visited.unwrap();
+    times
+}
+
+#[test]
+fn a_scan_visits_exactly_the_period_whether_or_not_the_search_keeps_its_values() {
+    let store = Store::in_memory(Arc::default()).unwrap();
+    // The last five decisions are so large that a search keeps only three.
+    let large = v1::Signal { id: "x".repeat(MAX_KEPT_BYTES / 4), ..Default::default() };
+    for at in 1..=100 {
+        let signal = if at > 95 { large.clone() } else { v1::Signal::default() };
+        let decided = decision(Cause::Signal(signal), at, at);
+        write_checkpoint(&store, (0..5).map(|customer| (customer, decided.clone())));
+    }
+    for (since, kept) in [(99, Some(2)), (98, Some(3)), (97, None)] {
+        let period = store.find_period(SHARD, 0, Time(since)).unwrap().unwrap();
+        assert_eq!(period.values.map(|values| values.len()), kept, "since {since}");
+    }
+
+    let mut scan = store.scan(SHARD);
+    // The scan reads two histories in full, to learn that they are long.
+    for customer in 0..2 {
+        assert_eq!(visited_times(&mut scan, customer, Some(99)).len(), 100);
+    }
+    for (customer, since) in [(2, Some(98)), (2, None), (3, Some(97)), (3, Some(99)), (4, None)] {
+        let before = store.scanned_record_count();
+        let expected = Vec::from_iter(since.unwrap_or(1)..=100);
+        assert_eq!(visited_times(&mut scan, customer, since), expected, "{customer} {since:?}");
+        assert_eq!(store.scanned_record_count() - before, expected.len() as u64);
+    }
 }
