@@ -1,6 +1,6 @@
 //! The summary of a customer's signals: when they last did each thing that a journey
-//! [watches](ActivityWatchers), which email opens and clicks have been counted, and which batches
-//! have been applied.
+//! [watches](ActivityWatchers), which email opens and clicks have been counted, which batches
+//! have been applied, and which emails their accounts have sent them.
 
 mod filter;
 mod times;
@@ -11,6 +11,7 @@ pub use times::{ActiveTimes, ActiveTimesCollector};
 pub use watchers::{ActivityRebuilder, ActivityWatchers};
 
 use crate::customers::customer::Customer;
+use crate::customers::member_email::MemberEmailLog;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::limits;
@@ -84,6 +85,8 @@ pub struct Activity {
     /// An entry (a *mark*) for each batch operation that has been applied to this customer, in
     /// ascending order. Only the highest [`MAX_BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
+    /// The latest emails from the customer's accounts.
+    pub member_emails: MemberEmailLog,
     /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and
     /// the instance. Only the latest [`MAX_FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
@@ -115,6 +118,7 @@ impl Activity {
             && self.watchers == 0
             && self.engagements.is_empty()
             && self.batches.is_empty()
+            && self.member_emails.is_empty()
     }
 
     /// Extends the first and last times of a signal type to cover `new`.
@@ -154,6 +158,7 @@ impl Activity {
             let excess = self.batches.len().saturating_sub(MAX_BATCH_MARKS);
             self.batches.drain(..excess);
         }
+        self.member_emails.merge(&other.member_emails);
     }
 
     /// Drops the times of these types, because an unlink has taken some of their signals away. The

@@ -15,7 +15,6 @@ use crate::customers::activity::Activity;
 use crate::customers::audience::is_recent;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::early::EarlyFact;
-use crate::customers::member_email::sender_of_journey;
 use crate::customers::plan::Catalog;
 use crate::data::identifier::{ExecutionId, Origin};
 use crate::data::signal::{IMPORTED, Identifier};
@@ -77,6 +76,8 @@ pub struct MergedRuns {
     /// The names of the attributes and early facts that were dropped because the merged record is
     /// full.
     pub left_out: Vec<String>,
+    /// The other customer's executions that have an attempt in flight, for the caller to fill in.
+    pub in_flight: Vec<ExecutionId>,
     workspace: String,
     /// The goals that either customer has reached, by journey and instance.
     milestones: BTreeMap<(String, Option<String>), Vec<Milestone>>,
@@ -88,8 +89,6 @@ pub struct MergedRuns {
     adopted: Vec<ExecutionId>,
     /// The type of the signal that causes the merge, if one does.
     cause: Option<String>,
-    /// The generated journeys through which accounts have emailed both customers.
-    shared_member_journeys: BTreeSet<String>,
 }
 
 /// An active run that ends with the outcome `merged`.
@@ -235,9 +234,6 @@ pub fn merge_customer_runs(
     let mut reserved = into.forgotten;
     for slot in slots {
         let ours = into.last_run(slot).map_or(0, |run| run.run);
-        if ours > 0 && sender_of_journey(slot.0).is_some() {
-            adoption.shared_member_journeys.insert(slot.0.to_owned());
-        }
 
         let contest = CompetingRuns::new(catalog, merge, [&before, from], |run| {
             run.journey_instance() == slot

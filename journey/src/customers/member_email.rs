@@ -4,10 +4,12 @@
 //! *members.NAME*, which has the same versions as the sending journey, and whose only action is the
 //! email. So the email is the member's own, and passes the same checks as any other.
 
+mod log;
 mod preview;
 mod sender;
 mod values;
 
+pub use log::{LoggedMemberEmail, MAX_LOGGED_MEMBER_EMAILS, MemberEmailLog};
 pub use preview::add_preview_account;
 pub use sender::Sender;
 pub(crate) use values::SenderValues;

@@ -507,6 +507,7 @@ impl Turn {
             _ => {}
         }
 
+        changes.log_member_emails();
         for part in &changes.parts {
             part.update_runs(&mut changes.customer, &changes.change);
         }

@@ -86,6 +86,9 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
         cap(&mut fact.occurred);
     }
 
+    for email in record.activity.member_emails.0.values_mut() {
+        cap(&mut email.at);
+    }
     for occurrences in record.activity.signals.values_mut() {
         cap(&mut occurrences.first);
         cap(&mut occurrences.last);

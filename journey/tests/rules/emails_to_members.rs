@@ -1,9 +1,14 @@
 //! Emails and signals to an account's members, and signals to a person's accounts. The journeys and
 //! their tests are in the folder of the same name.
 
-use crate::helper::{compile, problems};
+use crate::helper::{World, compile, problems};
+use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::member_email::Sender;
+use sojourn_journey::data::member_of::MemberOf;
+use sojourn_journey::data::signal::{Identifier, MEMBER_EMAIL, MEMBER_EMAIL_SOURCE, Signal};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
+use sojourn_journey::linking::Settings;
 use sojourn_journey::testing::testfile;
 
 fn assert_tests_pass(journey: &str, tests: &str) {
@@ -27,6 +32,56 @@ fn an_email_goes_to_each_current_member_while_the_account_wants_it() {
         include_str!("emails_to_members/trial.yaml"),
         include_str!("emails_to_members/trial.test.yaml"),
     );
+}
+
+#[test]
+fn a_merge_skips_a_waiting_copy_only_if_the_other_was_sent() {
+    assert_tests_pass(
+        include_str!("emails_to_members/trial.yaml"),
+        include_str!("emails_to_members/merges.test.yaml"),
+    );
+}
+
+/// A simulation reaches all members at once, so the test delivers the late copy itself.
+#[test]
+fn a_copy_that_arrives_after_a_merge_is_not_sent_again() {
+    let identifier = |name: &str, value: &str| Identifier::new(name, value).expect("an identifier");
+    let signal_to = |key: &Identifier, source: &str, id: &str, kind: &str| Signal {
+        identifiers: vec![key.clone()],
+        ..Signal::new(source, id, kind)
+    };
+    let join = |key: &Identifier| Signal {
+        member_of: vec![MemberOf::new("acme", "", false).expect("a membership")],
+        ..signal_to(key, "app", &key.value, "a.joined")
+    };
+    let acme = identifier("account_id", "acme");
+    let ann = identifier("email", "ann@x.test");
+    let user = identifier("user", "u1");
+
+    // The stronger identifier keeps its record.
+    for names in [["user", "email"], ["email", "user"]] {
+        let mut simulation = World::new(&[email_to("{ members: all }").as_str()]).simulation;
+        let settings = Settings::new(names.map(str::to_owned).to_vec(), vec![], vec![]);
+        simulation.link_identifiers(settings.expect("settings"));
+        simulation.use_outbox(ContactPolicy::default());
+
+        simulation.signal(&join(&ann));
+        simulation.signal(&signal_to(&acme, "app", "start", "a.start"));
+        simulation.signal(&join(&user));
+        let sender = simulation.executions().find_map(Sender::of_execution).expect("a copy");
+        simulation.merge(&ann, &user).expect("a merge");
+
+        let mut another = sender.clone();
+        another.action += 1;
+        for (id, sender, total) in [("same", sender, 1), ("next", another, 2)] {
+            let mut copy = signal_to(&user, MEMBER_EMAIL_SOURCE, id, MEMBER_EMAIL);
+            copy.data.insert("sender".to_owned(), sender.to_value());
+            simulation.signal(&copy);
+
+            let sent = simulation.messages().iter().filter(|one| one.withdrawn.is_none());
+            assert_eq!(sent.count(), total, "{names:?}, {id}");
+        }
+    }
 }
 
 #[test]

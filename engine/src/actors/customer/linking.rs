@@ -26,6 +26,7 @@ use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::customers::turn::future_consent::backdate_merged_consent_if_future;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Status};
@@ -341,7 +342,7 @@ impl<'a> Linker<'a> {
                 batch::mark::copy_marks(&mut customer, ending.ends, survivor);
             }
         }
-        delay_in_flight_actions(
+        adopted.in_flight = delay_in_flight_actions(
             &self.state.customer_key.workspace,
             &mut adopted.executions,
             offer,
@@ -476,20 +477,23 @@ fn merge_refusal_reason(record: &CustomerState) -> Option<String> {
 }
 
 /// Postpones the adopted actions that have an attempt in flight, so that its result can arrive
-/// before the action is retried.
+/// before the action is retried. Returns their executions.
 fn delay_in_flight_actions(
     workspace: &str,
     adopted: &mut [Arc<Execution>],
     offer: &stored::Offer,
     now: Time,
-) {
+) -> Vec<ExecutionId> {
+    let mut delayed = Vec::new();
     for execution in adopted {
         let id = execution.id(workspace).to_string();
         for attempt in offer.in_flight.iter().filter(|attempt| attempt.execution == id) {
+            delayed.push(execution.id(workspace));
             let actions = &mut Arc::make_mut(execution).owed;
             for action in actions.iter_mut().filter(|action| action.number == attempt.action) {
                 action.next = Some(now.plus(limits::ADOPTED_ATTEMPT_WAIT));
             }
         }
     }
+    delayed
 }

@@ -12,6 +12,7 @@ use crate::executions::event::Event;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
 use crate::language::compiled::CompiledJourney;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Decides what a merge does to the merged customer's executions: superseded ones end, and the
@@ -81,8 +82,8 @@ pub fn decide_merge_events(
     changed
 }
 
-/// If both customers have the same unsent email from their account, skips one of the two. A failed
-/// email counts too, because the merge may supply the value that it lacks.
+/// Skips each unsent email from an account that either customer has been sent, and one of the two if
+/// both copies are unsent. A failed email counts too, because the merge may supply what it lacks.
 fn skip_repeated_member_emails(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -90,24 +91,21 @@ fn skip_repeated_member_emails(
     adoption: &MergedRuns,
     moment: Moment,
 ) -> Vec<(Execution, Vec<Event>)> {
-    let pending = executions.iter().filter(|e| !e.owed.is_empty());
+    // The first copy is kept. One that is in flight cannot be called back, so it comes first.
+    let mut pending = Vec::from_iter(executions.iter().filter(|e| !e.owed.is_empty()));
+    pending.sort_by_key(|e| !adoption.in_flight.contains(&e.id(&adoption.workspace)));
     let failed = executions.iter().filter(|e| e.owed.is_empty() && !e.failed.is_empty());
 
-    let mut kept: Vec<Sender> = Vec::new();
+    let mut kept = BTreeSet::new();
     let mut changed = Vec::new();
-    for execution in pending.chain(failed) {
+    for execution in pending.into_iter().chain(failed) {
         let Some(sender) = Sender::of_execution(execution) else { continue };
-        // A record does not say which emails have been sent, so one that is already counted as
-        // skipped stays so if the other customer has had any from this journey.
-        let may_have_been_sent = execution.awaits_address()
-            && adoption.shared_member_journeys.contains(&execution.journey);
-        let reason = if kept.iter().any(|other| other.is_same_action(&sender)) {
-            "the member was merged with another, who gets the same email"
-        } else if may_have_been_sent {
-            "the member was merged with another, who may have had the same email"
-        } else {
-            kept.push(sender);
+        let reason = if customer.activity.member_emails.is_sent(&sender) {
+            "the member was merged with another, who has had the same email"
+        } else if kept.insert(sender.action_hash()) {
             continue;
+        } else {
+            "the member was merged with another, who gets the same email"
         };
 
         if let Some(compiled) = catalog.version(&execution.journey, execution.version) {

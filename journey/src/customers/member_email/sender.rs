@@ -82,10 +82,20 @@ impl Sender {
         ExecutionId::new(workspace, &self.account, &self.journey, instance, self.run)
     }
 
-    /// Whether both are the same action of the same execution.
-    pub(crate) fn is_same_action(&self, other: &Sender) -> bool {
-        (&self.account, &self.journey, &self.instance, self.run, self.action)
-            == (&other.account, &other.journey, &other.instance, other.run, other.action)
+    /// Identifies the action, and is the same for every member. Records store it, so this
+    /// calculation must never change. It includes the place, because an execution that is restored
+    /// from a backup can reuse a number.
+    pub(crate) fn action_hash(&self) -> u64 {
+        let parts: [&[u8]; 7] = [
+            self.account.name.as_bytes(),
+            self.account.value.as_bytes(),
+            self.journey.as_bytes(),
+            self.instance.as_deref().unwrap_or_default().as_bytes(),
+            &self.run.to_le_bytes(),
+            &self.action.to_le_bytes(),
+            self.place.as_bytes(),
+        ];
+        parts.into_iter().fold(0, |hash, part| xxhash_rust::xxh3::xxh3_64_with_seed(part, hash))
     }
 
     /// The action as if it were still pending in the account's `execution`, without its body.

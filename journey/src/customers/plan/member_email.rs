@@ -5,11 +5,15 @@ use crate::customers::customer::Customer;
 use crate::customers::member_email::{Sender, journey_name};
 use crate::data::signal::Signal;
 
-/// The entry for a signal, if it is such an email. It has no entry rule, because it must use the
-/// version of the account's execution, and must not be refused: the journey's state is checked at the
-/// account before the email is sent.
+/// The entry for a signal, if it is such an email and the member has no copy yet, not even from a
+/// merged record. It has no entry rule, because it must use the version of the account's execution,
+/// and must not be refused: the journey's state is checked at the account before the email is sent.
 pub(super) fn entry(catalog: &dyn Catalog, member: &Customer, signal: &Signal) -> Option<PlanPart> {
     let sender = Sender::from_signal(signal)?;
+    if member.activity.member_emails.contains(&sender) {
+        return None;
+    }
+
     let journey = journey_name(&sender.journey);
     let compiled = catalog.version(&journey, sender.version)?;
     let mut stages = compiled.stages.iter();

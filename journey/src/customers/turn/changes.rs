@@ -3,6 +3,7 @@
 use super::ExecutionKey;
 use crate::customers::activity::Activity;
 use crate::customers::customer::{Customer, CustomerChange};
+use crate::customers::member_email::Sender;
 use crate::customers::replaced::ReplacedValues;
 use crate::customers::waiting::EntryChange;
 use crate::data::identifier::Origin;
@@ -99,6 +100,25 @@ impl Changes {
     pub fn add_activity(&mut self, activity: &Activity) {
         self.change.activity.merge(activity);
         Arc::make_mut(&mut self.customer).activity.merge(activity);
+    }
+
+    /// Adds the emails from accounts that this turn has started or sent to the member's log. Such
+    /// emails need [`Feature::AccountMembers`], so no earlier release meets the log.
+    pub(super) fn log_member_emails(&mut self) {
+        let mut activity = Activity::default();
+        for execution in &self.executions {
+            let Some(sender) = Sender::of_execution(execution) else { continue };
+            let parts = self
+                .parts
+                .iter()
+                .filter(|part| execution.matches_run(&part.journey, &part.instance, part.run));
+            for event in parts.flat_map(|part| &part.events) {
+                activity.member_emails.record_event(&sender, event);
+            }
+        }
+        if !activity.is_empty() {
+            self.add_activity(&activity);
+        }
     }
 
     pub(super) fn add_entries(&mut self, more: EntryChange) {
