@@ -34,7 +34,8 @@ pub enum NoteKey<'a> {
     /// The number of the newest action with an `await` name. The note's event time is the origin of
     /// its result.
     NewestAction(&'a str),
-    /// The number of the newest action that a repeat's email to members, at this place, has created.
+    /// The number of the newest action that the email to members at this place, in a repeat or a
+    /// reminder, has created. It is null once a migration has moved it to another place.
     NewestRound(&'a str),
     /// The number of a visit, and the stage before it. The number shows whether the note is stale,
     /// since not every journey version updates it.
@@ -286,9 +287,10 @@ pub(crate) fn newest_action_event(name: &str, number: u64, origin: Option<Time>)
     NoteKey::NewestAction(name).to_event(encode_number(&number), false, origin)
 }
 
-/// The event that sets [`Execution::newest_round`].
-pub(crate) fn newest_round_event(place: &str, number: u64) -> EventKind {
-    NoteKey::NewestRound(place).to_event(encode_number(&number), false, None)
+/// The event that sets or clears one of [`Execution::newest_rounds`].
+pub(crate) fn newest_round_event(place: &str, number: Option<u64>) -> EventKind {
+    let value = number.as_ref().map_or(Value::Null, encode_number);
+    NoteKey::NewestRound(place).to_event(value, false, None)
 }
 
 /// The event that sets [`Execution::visit_origin`].
@@ -377,10 +379,26 @@ impl Execution {
         self.note(NoteKey::NewestAction(name)).map(CatchUpOrigin::from_note)
     }
 
-    /// The number of the newest action of a repeat's email to members. Such an action is done while
-    /// its emails still wait, so the pending actions cannot show that a later round has run.
-    pub(crate) fn newest_round(&self, place: &str) -> Option<u64> {
-        decode_number(&self.note(NoteKey::NewestRound(place))?.value)
+    /// The current place and the newest action's number of each email to members in a repeat or
+    /// reminder. Such an action is done while its emails still wait, so the pending actions cannot
+    /// show that a later round has run.
+    pub(crate) fn newest_rounds(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.facts.iter().filter_map(|(path, note)| match NoteKey::from_path(path)? {
+            NoteKey::NewestRound(place) => Some((place, decode_number(&note.value)?)),
+            _ => None,
+        })
+    }
+
+    /// The current place of the action with this number, if it is one of the newest rounds.
+    pub(crate) fn place_of_newest_round(&self, number: u64) -> Option<&str> {
+        self.newest_rounds().find_map(|(place, newest)| (newest == number).then_some(place))
+    }
+
+    /// Whether a later round has replaced the email to members with this action number. A member's
+    /// copy knows only the place that the email had when it was written, so this goes by number.
+    pub(crate) fn is_round_for_members_replaced(&self, number: u64) -> bool {
+        self.place_of_newest_round(number).is_none()
+            && self.newest_rounds().any(|(_, newest)| newest > number)
     }
 
     /// The origin of the result that started the current visit, if one did.

@@ -93,6 +93,14 @@ fn a_later_round_replaces_the_email_that_a_member_is_waiting_for() {
 }
 
 #[test]
+fn a_members_reminder_is_still_withdrawn_after_its_stage_is_renamed() {
+    assert_tests_pass(
+        include_str!("emails_to_members/reminders.yaml"),
+        include_str!("emails_to_members/reminders.test.yaml"),
+    );
+}
+
+#[test]
 fn an_accounts_goal_waits_until_an_email_has_been_handed_to_a_member() {
     let journey = include_str!("emails_to_members/goal.yaml");
     let tests = include_str!("emails_to_members/goal.test.yaml");

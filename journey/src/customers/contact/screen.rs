@@ -274,21 +274,30 @@ impl SendScreen<'_> {
         }
     }
 
-    /// Whether a later round of the same repeat has created this message again.
+    /// Whether a later round of the same repeat has created this message again. For an email to
+    /// members, this also covers reminders, whose progress it cannot always find after a migration.
     fn is_replaced_by_later_round(&self, defined: &Action, owed: &PendingAction) -> bool {
         let options = &defined.options;
+        let can_be_replaced = match Place::parse(&owed.action.place).part {
+            Part::Repeat(_) => options.can_lapse(),
+            Part::Remind(_) => {
+                defined.is_email_to_members() && options.only_in_stage != Some(false)
+            }
+            _ => false,
+        };
+        if !can_be_replaced || owed.reminder_or_repeat_place().is_none() {
+            return false;
+        }
+        if defined.is_email_to_members() {
+            return self.execution.is_round_for_members_replaced(owed.number);
+        }
+
         let in_list = |owed: &PendingAction| Place::parse(&owed.action.place).action();
-        let is_successor = |later: &PendingAction| {
+        self.execution.owed.iter().any(|later| {
             later.number > owed.number
                 && later.reminder_or_repeat_place() == owed.reminder_or_repeat_place()
                 && (later.action.kind, in_list(later)) == (owed.action.kind, in_list(owed))
-        };
-        let newest_for_members = || self.execution.newest_round(&owed.action.place);
-        options.can_lapse()
-            && matches!(Place::parse(&owed.action.place).part, Part::Repeat(_))
-            && owed.reminder_or_repeat_place().is_some()
-            && (self.execution.owed.iter().any(is_successor)
-                || newest_for_members().is_some_and(|newest| newest > owed.number))
+        })
     }
 
     /// Whether a pending action may take long enough for later messages to overtake it.

@@ -101,7 +101,8 @@ impl Sender {
     /// The action as if it were still pending in the account's `execution`, without its body.
     pub fn to_pending_action(&self, execution: &Execution) -> PendingAction {
         let carried = (execution.version != self.version).then(|| {
-            let recurring = Place::parse(&self.place).reminder_or_repeat_place();
+            let current = execution.place_of_newest_round(self.action).unwrap_or(&self.place);
+            let recurring = Place::parse(current).reminder_or_repeat_place();
             Box::new(ActionOrigin {
                 version: self.version,
                 visit: self.visit,

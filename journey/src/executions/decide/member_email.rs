@@ -13,7 +13,7 @@ use crate::executions::notes;
 use crate::language::compiled::Action;
 use crate::language::expr::{EvalFailure, Scope};
 use crate::language::lint::templates;
-use crate::language::place::{Part, Place};
+use crate::language::place::Place;
 use crate::language::recipient_group::RecipientGroup;
 use std::collections::BTreeMap;
 
@@ -75,13 +75,13 @@ impl DecisionBuilder<'_> {
         if missing.is_empty() { Ok(()) } else { Err(EvalFailure::Unknown(missing)) }
     }
 
-    /// Lets a new round of a repeat replace the emails that members are still waiting for.
+    /// Lets a new round of a repeat or reminder replace the emails that members are still waiting for.
     pub(super) fn note_round_for_members(&mut self, action: &Action, number: u64) {
         if self.replay.is_none()
             && action.is_email_to_members()
-            && matches!(Place::parse(&action.place).part, Part::Repeat(_))
+            && Place::parse(&action.place).reminder_or_repeat_place().is_some()
         {
-            self.emit(notes::newest_round_event(&action.place, number));
+            self.emit(notes::newest_round_event(&action.place, Some(number)));
         }
     }
 

@@ -4,6 +4,7 @@
 mod actions;
 mod notes;
 mod progress;
+mod rounds;
 mod simulate;
 mod timers;
 
@@ -105,6 +106,9 @@ impl DecisionBuilder<'_> {
         })));
         for (place, progress) in &filled.notes {
             self.emit(progress.to_event(place));
+        }
+        for event in rounds::move_newest_rounds(versions, before) {
+            self.emit(event);
         }
 
         self.clear_old_version_incident();

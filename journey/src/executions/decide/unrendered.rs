@@ -151,6 +151,7 @@ impl DecisionBuilder<'_> {
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);
+        self.note_round_for_members(defined, replacement);
         self.pass_on_withdrawal_marks(number, replacement);
         if decides {
             self.await_result(defined, replacement, "pending");
