@@ -18,4 +18,4 @@ configMapGenerator:
 images:
   - name: sojourn
     newName: registry.example.org/sojourn
-    newTag: 0.5.0
+    newTag: 0.6.0
