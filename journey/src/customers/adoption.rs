@@ -280,6 +280,10 @@ pub fn merge_customer_runs(
         }
     }
 
+    // Reports on a goal skip the history of a record that can never have entered its journey.
+    if Feature::SignalGoals.is_available_at(merge.level) {
+        reserved = reserved.max(from.forgotten);
+    }
     into.forgotten = reserved;
     into.forget_excess_runs();
 
