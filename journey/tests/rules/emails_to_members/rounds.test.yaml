@@ -28,6 +28,22 @@ versions:
                 text: "{% if round == 2 %}{{ account.card }}{% endif %} Unsubscribe (unsubscribe:)"
         transitions: [{ to: lost, after: 30d }]
       - { stage: lost, end: lost }
+  with_extra: |
+    journey: rounds
+    entry: [{ on: app.payment.failed }]
+    stages:
+      - stage: failing
+        repeat:
+          - every: 5h
+            at_most: 1
+            do:
+              - email: { to: { members: all }, subject: Extra, text: "Unsubscribe (unsubscribe:)" }
+          - every: 4h
+            at_most: 2
+            do:
+              - email: { to: { members: all }, subject: "Notice {{ round }}", text: "Unsubscribe (unsubscribe:)" }
+        transitions: [{ to: lost, after: 30d }]
+      - { stage: lost, end: lost }
 tests:
   - test: a member gets only the last of the night's rounds
     customer: { account_id: acme }
@@ -77,3 +93,14 @@ tests:
       - { signal: app.changed, attributes: { card: Visa } }
       - after: 3h
         expect: { sent: [Notice 2], withdrawn: [Notice 1] }
+
+  - test: a repeat that takes the place of a removed one keeps its waiting round
+    customer: { account_id: acme }
+    version: with_extra
+    steps:
+      - { signal: app.joined, customer: { email: ann@x.test }, member_of: [{ account_id: acme }] }
+      - { at: "2026-01-06T02:00:00Z", signal: app.payment.failed }
+      - { at: "2026-01-06T07:30:00Z", expect: { actions: [email, email], sent: [] } }
+      - migrate: {}
+      - after: 2h
+        expect: { sent: [Notice 1, Extra], withdrawn: [] }

@@ -8,7 +8,8 @@ use crate::executions::notes::newest_round_event;
 use crate::language::compiled::Action;
 use std::collections::BTreeMap;
 
-/// The events that move the notes. One whose email has no counterpart stays where it is.
+/// The events that move the notes. One whose email has no counterpart stays where it is, unless
+/// another email takes that place.
 pub(super) fn move_newest_rounds(
     versions: MigrationVersions<'_>,
     before: &Execution,
@@ -19,15 +20,22 @@ pub(super) fn move_newest_rounds(
     }
 
     let places = map_email_places(versions);
-    let mut moved: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut moved: BTreeMap<String, u64> = BTreeMap::new();
     for (&place, &number) in &known {
+        let new_place = match places.get(place) {
+            Some(&counterpart) => counterpart.to_owned(),
+            // Sharing a note would make one of two different emails replace the other.
+            None if places.values().any(|taken| *taken == place) => format!("removed/{number}"),
+            None => place.to_owned(),
+        };
+
         // Two stages may map to the same one.
-        let newest = moved.entry(places.get(place).copied().unwrap_or(place)).or_default();
+        let newest = moved.entry(new_place).or_default();
         *newest = number.max(*newest);
     }
 
-    let vacated = known.keys().filter(|place| !moved.contains_key(*place));
-    let changed = moved.iter().filter(|(place, number)| known.get(*place) != Some(*number));
+    let vacated = known.keys().filter(|place| !moved.contains_key(**place));
+    let changed = moved.iter().filter(|(place, number)| known.get(place.as_str()) != Some(*number));
     vacated
         .map(|place| newest_round_event(place, None))
         .chain(changed.map(|(place, number)| newest_round_event(place, Some(*number))))
