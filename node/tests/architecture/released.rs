@@ -13,13 +13,14 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The version of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 6] = [
+const RELEASES: [(&str, usize); 7] = [
     ("0.1.0", 35),
     ("0.1.0+7", 83),
     ("0.2.0", 198),
     ("0.3.0", 279),
     ("0.4.0", 300),
     ("0.5.0", 314),
+    ("0.6.0", 337),
 ];
 
 #[path = "released/0.2.0/node.rs"]

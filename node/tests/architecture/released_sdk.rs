@@ -63,3 +63,6 @@ mod level_10;
 
 #[path = "released/0.5.0/sdk.rs"]
 mod level_11;
+
+#[path = "released/0.6.0/sdk.rs"]
+mod level_12;
