@@ -334,11 +334,26 @@ fn pack(folder: &Path, file: &Path) -> Result<()> {
     Ok(())
 }
 
+/// The oldest release and the two newest, whose data the default tier opens.
+const DEFAULT_TIER_RELEASES: [&str; 3] = ["0.1.0", "0.5.0", "0.6.0"];
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn data_from_earlier_releases_opens_with_the_same_results() -> Result<()> {
+async fn data_from_the_oldest_and_newest_releases_opens_with_the_same_results() -> Result<()> {
+    for release in DEFAULT_TIER_RELEASES {
+        check_fixture(&fixtures_dir().join(release)).await.context(release)?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn data_from_the_other_releases_opens_with_the_same_results() -> Result<()> {
     let mut kept = 0;
     for entry in std::fs::read_dir(fixtures_dir())? {
         let place = entry?.path();
+        if DEFAULT_TIER_RELEASES.iter().any(|release| place.ends_with(release)) {
+            continue;
+        }
         kept += 1;
         check_fixture(&place).await.with_context(|| place.display().to_string())?;
     }
