@@ -150,8 +150,7 @@ pub(super) fn restrictions(workspace: &Workspace, warnings: &[String], output: &
     let destinations = workspace.allowed_destinations.as_ref();
     if output.json() {
         return output.value(&serde_json::json!({
-            "attachment_hosts": workspace.attachment_hosts,
-        "allowed_senders": allow_list_entries(senders),
+            "allowed_senders": allow_list_entries(senders),
             "allowed_destinations": allow_list_entries(destinations),
             "warnings": warnings,
         }));
@@ -207,6 +206,7 @@ fn to_json(workspace: &Workspace) -> Value {
             "privacy_url": brand.privacy_url(),
         },
         "allowed_origins": workspace.allowed_origins,
+        "attachment_hosts": workspace.attachment_hosts,
         "allowed_senders": allow_list_entries(workspace.allowed_senders.as_ref()),
         "allowed_destinations": allow_list_entries(workspace.allowed_destinations.as_ref()),
         "audit_reads": workspace.audit_reads,
