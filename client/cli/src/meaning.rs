@@ -83,6 +83,9 @@ pub(super) async fn run(
             let text = sojourn_formats::read_text(&args.file)
                 .map_err(|error| CliError::failure(format!("{}: {error}", args.file.display())))?;
             let saved = client.put_meanings(&text, args.actor.name()).await?;
+            if output.json() {
+                output.value(&json!({ "changed": saved.changed, "warnings": saved.warnings }));
+            }
             for warning in saved.warnings {
                 output.talk(format_args!("warning: {warning}"));
             }
@@ -95,11 +98,17 @@ pub(super) async fn run(
                 let why = format!("the workspace has no meaning of its own for {}", args.kind);
                 return Err(CliError::failure(why));
             }
+            if output.json() {
+                output.value(&json!({ "type": args.kind, "deleted": true }));
+            }
             output.talk(format_args!("removed the workspace's own meanings of {}", args.kind));
         }
 
         MeaningCommand::Purchases(args) => {
             client.choose_purchases(&args.source, args.actor.name()).await?;
+            if output.json() {
+                output.value(&json!({ "source": unless_empty(&args.source) }));
+            }
             output.talk(match args.source.as_str() {
                 "" => "cleared the choice of purchases".to_owned(),
                 source => format!("new goals and cards will count the purchases of {source}"),
