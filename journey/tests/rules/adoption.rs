@@ -190,7 +190,7 @@ fn after_a_merge_the_reentry_wait_counts_from_the_latest_end_of_either_customer(
 
 #[test]
 fn a_merged_customer_has_forgotten_runs_if_either_record_had() {
-    let catalog = journey("after_end");
+    let catalog = journey("{ mode: after_exit, wait: 10h }");
     let ours = customer_with_run(&catalog, "a", "1h", Some("2h"));
     let mut theirs = customer_with_run(&catalog, "b", "3h", Some("4h"));
     theirs.0.forgotten = 7;
