@@ -1,11 +1,12 @@
 import type { ConsentRequirement, ConsentTotals } from "../api/messaging/consent";
-import { formatNumber, pluralise } from "../format/numbers";
+import { formatNumber } from "../format/numbers";
 
 /** Says how many of today's customers a choice leaves out. */
 export function describeLeftOut(requirement: ConsentRequirement, { subscribed, neverAsked }: ConsentTotals): string {
   if (neverAsked === 0n) return "This leaves out nobody whom you can email today.";
 
-  const people = `${formatNumber(neverAsked)} of the ${pluralise(subscribed + neverAsked, "person", "people")}`;
+  const total = subscribed + neverAsked;
+  const people = total === 1n ? "The only person" : `${formatNumber(neverAsked)} of the ${formatNumber(total)} people`;
   const subject = `${people} with a usable address ${neverAsked === 1n ? "was" : "were"} never asked`;
   switch (requirement) {
     case "none":
