@@ -123,6 +123,12 @@ fn usable_value(name: &str, value: String) -> Result<Option<String>, String> {
 }
 
 impl Definition {
+    /// The attributes that `profile` sets or fills in, unless it is switched off.
+    pub fn profile_attributes(&self) -> impl Iterator<Item = &str> {
+        let enabled = self.profile.iter().filter(|rule| rule.is_enabled);
+        enabled.flat_map(|rule| rule.set.iter().chain(&rule.fill)).map(|(name, _)| name.as_str())
+    }
+
     /// Applies `profile` to an event. A value that cannot be read is no reason to lose the event, so
     /// it is skipped and explained in `notes`.
     pub(super) fn evaluate_profile(

@@ -94,6 +94,21 @@ async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() ->
 
     let text = shop.relay.received()[0].part("text/plain");
     ensure!(text.contains("Hi Ada,") && text.contains("https://fern.test/"), "{text}");
+
+    // Nobody has a `name` yet, but Calendly's first booking will set it.
+    let greeting = "Subject: Hello\n\nHi {{ customer.name }}, or {{ customer.nickname }}.";
+    let before = client.put_template("before", greeting, None, "test").await?.warnings.join("\n");
+    ensure!(before.contains("no signal has set `customer.name`"), "{before}");
+
+    let key_file = shop.server.scratch().join("key");
+    std::fs::write(&key_file, "signing-key")?;
+    let credential = format!("webhook_secret={}", key_file.display());
+    let connect = ["integration", "add", "calendly", "--only", "incoming"];
+    shop.run(&[&connect[..], &["--credential", &credential]].concat()).await?;
+
+    let after = client.put_template("after", greeting, None, "test").await?.warnings.join("\n");
+    ensure!(!after.contains("no signal has set `customer.name`"), "{after}");
+    ensure!(after.contains("no signal has set `customer.nickname`"), "{after}");
     Ok(())
 }
 

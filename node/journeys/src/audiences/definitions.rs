@@ -2,6 +2,7 @@
 
 use super::{AudiencesService, audience_index, status, usage};
 use crate::executions::run_blocking_read;
+use crate::journeys::known_names;
 use crate::position;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to_proto;
@@ -74,7 +75,8 @@ impl UnseenNames {
         let days = api.catalog.newest_view().workspace_or_empty(space).history_days;
         let kept = days.map(|days| Span::from_seconds(i64::from(days) * 86_400));
         let expired = kept.and_then(|kept| audience.retention_warning(kept));
-        let names = seen.seen_names(space);
+        let mut names = seen.seen_names(space);
+        known_names::add_attributes(&mut names, api, space);
         UnseenNames {
             expired: expired.map(|message| {
                 (message, "shorten its period, or keep history for longer".to_owned())

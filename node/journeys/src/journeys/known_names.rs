@@ -1,12 +1,35 @@
-//! Keeps lint from taking the names in a workspace's meanings for misspellings.
+//! Keeps lint from taking the names in a workspace's meanings and profiles for misspellings.
 //!
 //! Lint compares a journey with the signals that have arrived. A meaning also names events that are
-//! still to come, and fields that only another version of the application's API has.
+//! still to come, and fields that only another version of the application's API has. A hook's
+//! profile names attributes that are still to come.
 
+use prost::Message as _;
+use sojourn_formats::hook::Definition;
 use sojourn_formats::ready::fields_read_by;
 use sojourn_journey::language::seen::{SeenNames, child_path};
 use sojourn_journey::problem::{Code, Problem};
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
+
+/// Adds the attributes that the profiles of a workspace's hooks set. This parses their documents.
+pub fn add_attributes(seen: &mut SeenNames, api: &ApiContext, space: &str) {
+    // Attributes are not checked before the first customer arrives, and adding one would end that.
+    if seen.customer.paths.is_empty() {
+        return;
+    }
+
+    let hooks = api.catalog.hooks();
+    for stored in hooks.in_workspace(space) {
+        let hook = v1::Hook::decode(stored.hook.clone()).unwrap_or_default();
+        if hook.document.contains("profile")
+            && let Ok(definition) = Definition::parse(&hook.document)
+        {
+            let paths = definition.profile_attributes().map(|name| child_path("", name));
+            seen.customer.paths.extend(paths);
+        }
+    }
+}
 
 /// Adds the fields that a meaning tests, and the alternatives to any that it has received.
 pub(super) fn add_fields(seen: &mut SeenNames, listed: &v1::ListMeaningsResponse) {

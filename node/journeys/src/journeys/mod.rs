@@ -13,7 +13,7 @@ pub mod drafts;
 pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
-mod known_names;
+pub mod known_names;
 pub mod messages;
 mod order_warnings;
 pub mod pictures;
@@ -159,6 +159,7 @@ impl JourneysService {
             let meanings = crate::meanings::list(&api, &space);
             if let Some(seen) = &mut known.seen {
                 known_names::add_fields(seen, &meanings);
+                known_names::add_attributes(seen, &api, &space);
             }
 
             let mut checked = Journey::compile(&text, &known)?;

@@ -24,6 +24,7 @@ use sojourn_journey::language::expr::EvalSettings;
 use sojourn_node_journeys::executions::{
     LookupTarget, find, find_customer, parse_target, run_blocking_read,
 };
+use sojourn_node_journeys::journeys::known_names;
 use sojourn_node_journeys::journeys::trial::acquire_trial_permit;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -314,7 +315,8 @@ impl Preview {
         };
         let Some(source) = source else { return Vec::new() };
 
-        let seen = self.api.shards.signal_types.seen_names(&self.workspace);
+        let mut seen = self.api.shards.signal_types.seen_names(&self.workspace);
+        known_names::add_attributes(&mut seen, &self.api, &self.workspace);
         let fields = senders.iter().flat_map(|sender| sender.field_warnings(&source, &seen));
         let mut warnings = source.unset_attribute_warnings(&seen);
         warnings.extend(BTreeSet::from_iter(fields));

@@ -13,7 +13,7 @@ use sojourn_journey::customers::contact::message::{
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_node_journeys::executions::run_blocking_read;
-use sojourn_node_journeys::journeys::drafts;
+use sojourn_node_journeys::journeys::{drafts, known_names};
 use sojourn_node_journeys::journeys::{figures, template_values, templates, visitor_warnings};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -147,10 +147,9 @@ impl TemplatesService {
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));
             if let Ok(source) = library.parsed_source(stored) {
-                warnings.extend(
-                    source
-                        .unset_attribute_warnings(&self.api.shards.signal_types.seen_names(space)),
-                );
+                let mut seen = self.api.shards.signal_types.seen_names(space);
+                known_names::add_attributes(&mut seen, &self.api, space);
+                warnings.extend(source.unset_attribute_warnings(&seen));
             }
         }
 
