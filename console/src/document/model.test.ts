@@ -101,3 +101,15 @@ stages:
   ]);
   expect(stage?.actions[1]?.path).toEqual(["stages", 0, "repeat", "do", 0]);
 });
+
+test("an email action is required only if it says so", () => {
+  const text = `journey: a
+stages:
+  - stage: b
+    enter:
+      - email: { template: first, required: true }
+      - email: { template: second, required: false }
+      - email: { template: third }
+`;
+  expect(journey(text).stages[0]?.actions.map((action) => action.required)).toEqual([true, undefined, undefined]);
+});

@@ -58,6 +58,8 @@ export interface Action {
   reportedAs: string;
   /** Set if it goes to an account's members, or to a person's accounts. */
   team?: TeamRecipient;
+  /** Set if it is a required email, not a marketing email. */
+  required?: true;
   /** The choices of a task. */
   outcomes: string[];
   /** The name of its result in conditions. */
@@ -261,6 +263,7 @@ function parseActions(stage: Value, stagePath: Path): Action[] {
     const awaited = actionResultName(action);
     const text = (key: string) => textOf(valueAt(action, [kind, key]));
     const team = (kind === "email" || kind === "signal") && teamRecipientOf(valueAt(action, [kind]));
+    const isRequired = kind === "email" && valueAt(action, [kind, "required"]) === true;
     return [
       {
         path: [...stagePath, ...path],
@@ -269,6 +272,7 @@ function parseActions(stage: Value, stagePath: Path): Action[] {
         ...(timing && { timing }),
         ...(awaited && { awaited }),
         ...(team && { team }),
+        ...(isRequired && { required: true as const }),
         reportedAs: (kind === "email" && (text("template") || text("subject"))) || text("to"),
         outcomes: kind === "task" ? toStringList(valueAt(action, [kind, "outcomes"])) : [],
       },

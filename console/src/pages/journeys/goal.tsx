@@ -66,6 +66,7 @@ function EmailTable({ journey, report, results }: EmailTableProps) {
   const emails = report?.messages.filter((counts) => isCredited(counts) && counts.sent > 0n) ?? [];
   if (emails.length === 0) return null;
 
+  const hasRequiredEmail = emails.some((counts) => actionOf(counts)?.required);
   const labelOf = (counts: MessageCounts) => actionOf(counts)?.label ?? fillWithSamples(counts.label);
   const columns: Column<MessageCounts>[] = [
     { key: "email", title: "Email", main: true, render: labelOf },
@@ -96,6 +97,7 @@ function EmailTable({ journey, report, results }: EmailTableProps) {
         A conversion counts for the last marketing email that the customer was sent in the{" "}
         {spellOutDuration(results.emailWindow)} before it. That may be a broadcast or another journey’s email, so these
         rows can differ from the totals.
+        {hasRequiredEmail && " Required emails get no credit, so they show no conversions."}
       </MutedText>
     </>
   );
