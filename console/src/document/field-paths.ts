@@ -1,4 +1,5 @@
 /** The keys and titles of paths in a signal's data, such as `cart["Due date"]`. */
+import { spellKnownTerms } from "./known-terms";
 import { humaniseId } from "./ids";
 
 const STRING_PATTERN = String.raw`"(?:[^"\\]|\\.)*"`;
@@ -19,11 +20,12 @@ export const wordsOf = (name: string): string[] =>
 
 /** `shipping_address.zip` as "Shipping address › zip". */
 export const pathTitle = (path: string) =>
-  humaniseId(
-    keysOfPath(path)
-      .map((key) => wordsOf(key).join(" ") || key)
-      .join(" › ")
-      .replaceAll(/\b(?:id|url|sku)\b/g, (word) => word.toUpperCase()),
+  spellKnownTerms(
+    humaniseId(
+      keysOfPath(path)
+        .map((key) => wordsOf(key).join(" ") || key)
+        .join(" › "),
+    ),
   );
 
 /** The path in an expression that is just a field of the signal's data. */

@@ -13,6 +13,7 @@ import {
   useBatch,
 } from "../../components";
 import { OperationError, clientSideError } from "../../format/api-error";
+import { spellKnownTerms } from "../../document/known-terms";
 import { humaniseId } from "../../format/states";
 import { formatRelativeTime } from "../../format/times";
 import {
@@ -162,8 +163,7 @@ function EditAttributeDialog({
 /** How many attributes are shown at first, so that the customer's journeys stay in view. */
 const INITIAL_ATTRIBUTE_COUNT = 10;
 
-const attributeLabel = (name: string) =>
-  humaniseId(name).replaceAll(/\b(id|crm|url)\b/gi, (word) => word.toUpperCase());
+const attributeLabel = (name: string) => spellKnownTerms(humaniseId(name));
 
 interface Props extends CustomerRef {
   record: GetCustomerResponse;

@@ -2,6 +2,8 @@
 import type { EndpointCredential } from "../../api";
 import type { SecretSaver, SecretFields } from "../../api/integrations/secrets";
 import { secretDraftOf, type SecretDraft, SecretField } from "../../components/secret-field";
+import { spellKnownTerms } from "../../document/known-terms";
+import { humaniseId } from "../../format/states";
 
 /** By credential name. */
 export type CredentialDrafts = Readonly<Record<string, SecretDraft>>;
@@ -30,15 +32,9 @@ export const locateCredentials = (saving: SecretSaver, needed: readonly Credenti
     }),
   );
 
-const acronymSpellings: Record<string, string> = { id: "ID", url: "URL", sid: "SID", api: "API", org: "organisation" };
-
 /** Turns `client_id` into "Client ID". */
 export const credentialLabel = (name: string) =>
-  name
-    .split("_")
-    .map((word) => acronymSpellings[word] ?? word)
-    .join(" ")
-    .replace(/^./, (first) => first.toUpperCase());
+  spellKnownTerms(humaniseId(name.replaceAll(/(?<=^|_)org(?=_|$)/g, "organisation")));
 
 interface Props {
   needed: readonly CredentialSpec[];

@@ -12,6 +12,7 @@ import {
 import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
 import { useSession } from "../../api/access/session";
 import { EmailSetup } from "../../api/messaging/email-setup";
+import { connectionTitle } from "../../api/integrations/connection-title";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
 import { generateSecret } from "../../format/secret-draft";
@@ -181,7 +182,7 @@ export function PutIntegrationDialog({
   const showsName = !isGuided || taken.includes(preset.name);
   const form = (
     <ConfirmDialog
-      title={integration ? `Edit ${name}` : `Connect ${preset.title}`}
+      title={integration ? `Edit ${connectionTitle(name, preset)}` : `Connect ${preset.title}`}
       verb={integration ? "Save integration" : "Connect"}
       wide
       ready={problem === undefined && (incoming || outgoing) && identity.isLoaded}

@@ -17,6 +17,7 @@ import {
 } from "../../../components";
 import { InlineCode } from "../../../components/inline-code";
 import { useBusinessEvents } from "../../../api/signals/meanings";
+import { connectionTitle } from "../../../api/integrations/connection-title";
 import { ConsentQuestion } from "../../../consent/question";
 import { Link } from "../../../routing";
 import { credentialLabel } from "../credentials";
@@ -192,7 +193,7 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
     </>
   );
   return (
-    <Page title={name === (preset?.name ?? "segment") ? title : `${title} (${name})`} named={title} actions={actions}>
+    <Page title={connectionTitle(name, { name: preset?.name ?? "segment", title })} named={title} actions={actions}>
       {integration?.outdated && (
         <Notice tone="warn">
           The preset has changed, and the older one may miss opt-outs or use the wrong address. To update it, choose

@@ -6,23 +6,19 @@ import { Linking } from "../../../api/customers/linking";
 import { type IdentityProposal, Integrations } from "../../../api/integrations/integrations";
 import { Checkbox, MutedText, Notice } from "../../../components";
 import { formatList } from "../../../format/numbers";
+import { spellKnownTerms } from "../../../document/known-terms";
+import { humaniseId } from "../../../format/states";
 import style from "./connection.module.css";
 
 const identifierLabels: Record<string, string> = {
   user_id: "your own user ID",
   email: "email address",
   anonymous_id: "visitor ID",
-  hubspot_id: "HubSpot ID",
-  woocommerce_id: "WooCommerce ID",
 };
 
 /** Turns `zoho_crm_id` into "Zoho CRM ID". */
 const identifierLabel = (name: string) =>
-  identifierLabels[name] ??
-  name
-    .split("_")
-    .map((word) => (["id", "crm"].includes(word) ? word.toUpperCase() : word.charAt(0).toUpperCase() + word.slice(1)))
-    .join(" ");
+  identifierLabels[name] ?? spellKnownTerms(name.split("_").map(humaniseId).join(" "));
 
 function describeProposal({ settings, mergesCustomers }: IdentityProposal) {
   const order = formatList(settings?.names.map(identifierLabel) ?? [], "and then");
