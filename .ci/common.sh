@@ -192,7 +192,8 @@ install_python() {
 install_console() {
     first_time console || return 0
     has npm || missing "npm (install Node 20.19 or later)"
-    console ci --ignore-scripts --no-audit --no-fund
+    # A cached list of a package's versions can be older than the lock file.
+    console ci --ignore-scripts --no-audit --no-fund || console ci --ignore-scripts --no-audit --no-fund --prefer-online
     console run generate
 }
 
