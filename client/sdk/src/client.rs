@@ -452,7 +452,7 @@ impl Client {
 }
 
 /// The time that must remain for another attempt after a rejection. Short deadlines use less.
-const MIN_TIME_FOR_RETRY: Duration = Duration::from_millis(400);
+pub(crate) const MIN_TIME_FOR_RETRY: Duration = Duration::from_millis(400);
 
 /// The pause before asking again for a report that is being prepared.
 const REPORT_RETRY_DELAY: Duration = Duration::from_millis(100);

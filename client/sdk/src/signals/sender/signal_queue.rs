@@ -7,6 +7,7 @@
 
 use super::lanes::Lanes;
 use super::routes::{LinkId, Routes};
+use crate::client::MIN_TIME_FOR_RETRY;
 use crate::connection::topology;
 use prost::Message as _;
 use sojourn_proto::v1;
@@ -336,8 +337,14 @@ impl SignalQueue {
             entry.avoid = (error.code() == Code::Unreachable).then_some(link);
             self.link_error.set(Some(error.clone()));
             entry.last_error = Some(error);
+
+            // A retry with too little time left could time out, and the caller would get an unknown
+            // outcome instead of this definite refusal. Such a signal waits for its deadline.
+            let retry_at = now + pause;
+            let is_too_late = !maybe && retry_at + pause.min(MIN_TIME_FOR_RETRY) >= entry.deadline;
+            let until = if is_too_late { retry_at.max(entry.deadline) } else { retry_at };
             self.remove_from_flight(number);
-            self.delay(number, now + pause);
+            self.delay(number, until);
         } else {
             self.remove_from_flight(number);
             // An earlier attempt may have succeeded even though this one failed.

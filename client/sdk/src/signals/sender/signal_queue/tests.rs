@@ -515,3 +515,24 @@ fn each_link_has_a_window_of_its_own() {
     assert_eq!(fixture.send_on(1).len(), MAX_IN_FLIGHT_SIGNALS);
     assert_eq!(fixture.ids_on(2), ["other"], "a full link holds up no other");
 }
+
+#[test]
+fn a_refused_signal_is_not_retried_just_before_its_deadline() {
+    let mut fixture = Fixture::new();
+    let mut answer = fixture.add_with_deadline("ada", "1", Duration::from_secs(2));
+    let (number, _) = fixture.send()[0].clone();
+    let refusal = v1::ItemError {
+        code: tonic::Code::Unavailable as i32,
+        retry_after_ms: 1_900,
+        ..Default::default()
+    };
+    let result = Some(v1::item_result::Result::Error(refusal));
+    fixture.queue.handle_response(ONLY_LINK, number, result, fixture.now);
+
+    fixture.advance_time(Duration::from_millis(1_990));
+    assert_eq!(fixture.ids(), Vec::<String>::new());
+
+    fixture.advance_time(Duration::from_millis(10));
+    let error = answer.try_recv().expect("an answer").expect_err("a refusal");
+    assert!(error.code() == Code::Unreachable && !error.is_unknown());
+}
