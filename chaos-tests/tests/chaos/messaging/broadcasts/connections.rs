@@ -45,7 +45,12 @@ async fn shop_with_refused_connections(refusal: ConnectionRefusal) -> Result<Sho
     let (shop, _) = open_shop_with_members(with_login, 20).await?;
     shop.relay.limit_connections(3, refusal);
     build_backlog(&shop, 20).await?;
-    let is_full = || shop.relay.refused_connections() == 5 && shop.relay.stalled() == 3;
+
+    // Until the relay has greeted the node, a hang-up is followed by a probe for TLS.
+    let max_probes = if matches!(refusal, ConnectionRefusal::HangUp) { 5 } else { 0 };
+    let refusals = 5..=5 + max_probes;
+    let is_full =
+        || refusals.contains(&shop.relay.refused_connections()) && shop.relay.stalled() == 3;
     eventually("five connections are refused", is_full).await?;
     Ok(shop)
 }
