@@ -278,12 +278,5 @@ async fn check_recovery(
 /// Waits until every shard has its preferred owner. That can be slow after many moves, so a timeout
 /// is not a violation.
 async fn wait_for_preferred_owners(nemesis: &Nemesis) {
-    let wait = until("all shards are at home", POST_FAULT_DEADLINE * 2, async || {
-        let Ok(status) = nemesis.cluster.any_status().await else {
-            return Ok(None);
-        };
-        let at_home = status.shards.iter().all(|s| s.layout.first() == Some(&s.owner));
-        Ok(at_home.then_some(()))
-    });
-    let _ = wait.await;
+    let _ = nemesis.cluster.wait_for_preferred_owners(POST_FAULT_DEADLINE * 2).await;
 }

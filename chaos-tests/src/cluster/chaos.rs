@@ -55,6 +55,18 @@ impl Cluster {
         Ok((!damage.is_empty()).then_some(damage))
     }
 
+    /// Waits until every shard has its preferred owner, after which no handover is due.
+    pub async fn wait_for_preferred_owners(&self, timeout: Duration) -> Result<()> {
+        until("all shards are at home", timeout, async || {
+            let Ok(status) = self.any_status().await else {
+                return Ok(None);
+            };
+            let at_home = status.shards.iter().all(|s| s.layout.first() == Some(&s.owner));
+            Ok(at_home.then_some(()))
+        })
+        .await
+    }
+
     /// Waits until other nodes own all shards.
     pub async fn wait_until_owns_nothing(&self, place: usize) -> Result<()> {
         until("the node has handed over its shards", HEALTHY_TIMEOUT, async || {

@@ -149,6 +149,8 @@ async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> R
     let cli = cluster.commands();
     publish(&client, ORDER_JOURNEY).await?;
     set_quota(&cli, "--moves-per-day", 12).await?;
+    // A move that a handover interrupts is decided again, and counts twice.
+    cluster.wait_for_preferred_owners(HEALTHY_TIMEOUT).await?;
     let customers: Vec<String> = (0..12).map(|n| format!("c{n}")).collect();
     let everyone = async |name: &str| {
         let sent = customers.iter().map(|who| step(&client, name, who));
@@ -168,6 +170,7 @@ async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> R
     ensure!(everyone("delivered").await?.iter().all(is_held));
     until_used(&cluster.node(busiest).commands(), "moves_per_day", 12).await?;
 
+    cluster.wait_for_preferred_owners(HEALTHY_TIMEOUT).await?;
     raise_quota(&cli, "--moves-per-day", 100).await?;
     for who in &customers {
         until_stages(&client, who, &STEPS).await?;
