@@ -1,6 +1,7 @@
 // The gallery's other paths: warnings, editing first, a journey that exists, and the examples.
 import { expect, test } from "vitest";
 import { openBusiness, workspace } from "../businesses/support/business";
+import { connectZohoBooks, connectZohoCrm } from "../businesses/support/connection";
 import { galleryCard, openGallery } from "../businesses/support/gallery";
 import { button, field } from "../support/canvas";
 import { expectFitsPhone, saveScreenshot } from "../support/screens";
@@ -82,3 +83,28 @@ test("a ready journey or an example opens as a draft", { tags: ["slow"] }, async
   await user.sees(/^\d+ tests? pass/);
   expect(user.errors).toEqual([]);
 });
+
+test(
+  "switching on knows the connected applications even if the page has not loaded them",
+  { tags: ["slow"] },
+  async () => {
+    const business = await openBusiness({ ...company, domain: "moss.test" });
+    const { user } = business;
+    const { page } = user;
+    await connectZohoCrm(business);
+    await connectZohoBooks(business);
+
+    // The requests from before the click never get an answer.
+    let isHeld = true;
+    await page.route("**/sojourn.v1.Integrations/List", (route) => (isHeld ? undefined : route.continue()));
+    await user.open(`/w/${workspace}/new-journey/onboarding`);
+    await button(page, "Switch on").click({ trial: true });
+    isHeld = false;
+    await button(page, "Switch on").click();
+
+    const isOn = page.getByRole("heading", { name: "Onboarding after a won deal is on" });
+    const findings = page.getByRole("list", { name: "Findings" }).getByRole("listitem");
+    await isOn.or(findings).first().waitFor();
+    expect(await findings.allInnerTexts()).toEqual([]);
+  },
+);

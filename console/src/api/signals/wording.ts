@@ -12,12 +12,19 @@ import { useApiQuery } from "../core/read";
 import { useTitlesByType } from "./signal-titles";
 
 /** Returns a JSON string, so that unchanged meanings compare equal and the canvas does not render again. */
-async function readMeanings(workspace: string, signal: AbortSignal) {
+async function readMeanings(workspace: string, signal?: AbortSignal) {
   // Imported on demand, so that this service's code does not delay the canvas.
   const { Meanings: service } = await import("../generated/sojourn/v1/meanings_pb");
   const { kinds, events } = await call(service.method.list, { workspace }, signal);
   return JSON.stringify(withProducts({ kinds, events }));
 }
+
+/** Asks the server instead of the cache. The meanings are empty if they cannot be read. */
+export const loadMeanings = (workspace: string): Promise<Meanings> =>
+  readMeanings(workspace).then(
+    (json) => JSON.parse(json) as Meanings,
+    () => noMeanings,
+  );
 
 /** Parts that are still loading, or that the user may not read, are empty. */
 export function useVocabulary(workspace: string): Vocabulary {

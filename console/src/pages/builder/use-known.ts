@@ -6,19 +6,13 @@ import type { KnownNames } from "../../document/complete";
 import { listTriggerSignals } from "../../document/model";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { clusterFeatureLevel } from "../../api/access/session";
-import {
-  type SignalField,
-  type SignalType,
-  fieldExpression,
-  itemFieldsOf,
-  useCatalogue,
-} from "../../api/signals/catalogue";
-import { customerFields } from "../../api/customers/customer-fields";
+import { useCatalogue } from "../../api/signals/catalogue";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { unsavedStarterEmails } from "./starters/unsaved-emails";
-import type { FieldsBySignal, ReceivedField } from "./signal-data/received";
+import { toKnownSignals } from "./known-signals";
+import type { FieldsBySignal } from "./signal-data/received";
 import { readOwnVariables, readVariables } from "./variable-signals";
 import { emailSignalTitles } from "../../document/wording/signals";
 import { useTopics } from "../../api/messaging/topics";
@@ -44,13 +38,6 @@ export interface WorkspaceVocabulary extends KnownNames {
 
 const builtInFields = ["execution.visits", "signal.source"];
 const sortedUnique = (names: readonly string[]) => [...new Set(names)].toSorted();
-
-const toReceivedField = (signal: SignalType, { path, kind, example }: SignalField): ReceivedField => ({
-  path,
-  kind,
-  example,
-  items: kind === "list" ? itemFieldsOf(signal, path) : undefined,
-});
 
 /** The fields in which awaited actions leave their results, each with its possible values. */
 function actionResultFields(value: Value): [string, string[]][] {
@@ -78,34 +65,7 @@ export function useWorkspaceVocabulary(
   const topics = useTopics(workspace);
   const tags = useTagSuggestions(workspace);
   const catalogue = useCatalogue(workspace).data;
-  const received = useMemo(() => {
-    const types = (catalogue?.types ?? []).map(({ type, data }) => {
-      const fields = data.map(({ path, example }) => ({ expression: fieldExpression("signal.data", path), example }));
-      return [type, fields] as const;
-    });
-    const all = [...customerFields(catalogue), ...types.flatMap(([, fields]) => fields)];
-    const properties = new Map(types.map(([type, fields]) => [type, fields.map(({ expression }) => expression)]));
-    const fieldsBySignal = new Map<string, ReceivedField[]>(
-      catalogue?.types.map((signal) => [signal.type, signal.data.map((field) => toReceivedField(signal, field))]),
-    );
-    // An integration's signals are offered before the first one arrives.
-    for (const { incoming, preset } of integrations ?? []) {
-      for (const { type, fields } of incoming && preset ? preset.signals : []) {
-        const declared = fields.map((field) => fieldExpression("signal.data", field));
-        properties.set(type, [...new Set([...declared, ...(properties.get(type) ?? [])])]);
-        if (!fieldsBySignal.get(type)?.length)
-          fieldsBySignal.set(
-            type,
-            fields.map((path) => ({ path, kind: "", example: "" })),
-          );
-      }
-    }
-    return {
-      properties,
-      fieldsBySignal,
-      examples: all.map(({ expression, example }): [string, string[]] => [expression, example === "" ? [] : [example]]),
-    };
-  }, [catalogue, integrations]);
+  const received = useMemo(() => toKnownSignals(catalogue, integrations), [catalogue, integrations]);
   return useMemo(() => {
     const stages = journey?.stages ?? [];
     const variables = readVariables(value).map(({ name }) => name);

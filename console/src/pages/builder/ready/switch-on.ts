@@ -1,21 +1,15 @@
 // Checks a ready journey's draft as the builder does before publishing, and publishes it.
 import { Journeys, type PublishResponse, call, callWrite } from "../../../api";
+import { loadMeanings } from "../../../api/signals/wording";
 import { parsePlainValue } from "../../../document";
 import { reviewEmailsOf } from "../../../email/journey-emails";
 import { toSentence } from "../../../format/states";
 import { changeWording } from "../change-words";
 import { type OpenedDraft, deleteDraft, openDraft } from "../drafts";
-import type { SignalDataContext } from "../signal-data/sync";
+import { loadKnownSignals } from "../known-signals";
 import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-data";
 import { countFailures } from "../tried";
 import { findProblems } from "../use-problems";
-import type { PropertiesBySignal } from "../variable-signals";
-
-/** What the builder's own checks know about the workspace. */
-interface Known {
-  properties: PropertiesBySignal;
-  signalData: SignalDataContext;
-}
 
 export interface Finding {
   text: string;
@@ -50,9 +44,16 @@ async function emailFindings(workspace: string, { text }: OpenedDraft): Promise<
   ]);
 }
 
-async function problemFindings(workspace: string, { text }: OpenedDraft, known: Known) {
+/** This runs once, so it cannot use the page's cache, which may be empty or older than the latest connection. */
+async function problemFindings(workspace: string, { text }: OpenedDraft) {
   const sent = listSentTemplates(parsePlainValue(text) ?? null);
-  const signalData = { ...known.signalData, templates: new Map(await loadTemplateTexts(workspace, sent)) };
+  const [known, meanings, templates] = await Promise.all([
+    loadKnownSignals(workspace),
+    loadMeanings(workspace),
+    loadTemplateTexts(workspace, sent),
+  ]);
+
+  const signalData = { received: known.fieldsBySignal, meanings, templates: new Map(templates) };
   const [problems, plan] = await Promise.all([
     findProblems(workspace, text, known.properties, signalData),
     call(Journeys.method.planPublish, { workspace, text }),
@@ -66,10 +67,10 @@ async function problemFindings(workspace: string, { text }: OpenedDraft, known: 
   return [...findings, ...plan.stopWarnings.map(asWarning)];
 }
 
-export async function checkDraft(workspace: string, name: string, known: Known): Promise<CheckedDraft> {
+export async function checkDraft(workspace: string, name: string): Promise<CheckedDraft> {
   const draft = await openDraft(workspace, name);
   const findings = await Promise.all([
-    problemFindings(workspace, draft, known),
+    problemFindings(workspace, draft),
     testFindings(workspace, draft),
     emailFindings(workspace, draft),
   ]);

@@ -4,8 +4,6 @@ import { callWrite, type PublishResponse, refreshAll, toApiError } from "../../.
 import { type CreateReadyJourneyResponse, ReadyJourneys } from "../../../api/journeys/ready";
 import { useWrite } from "../../../components";
 import { navigate } from "../../../routing";
-import { useSignalData } from "../signal-data/use-signal-data";
-import { useWorkspaceVocabulary } from "../use-known";
 import { allowAttachmentHosts } from "./attachment-hosts";
 import type { Answers } from "./questions";
 import { asWarning, type CheckedDraft, checkDraft, newFindings, publishDraft } from "./switch-on";
@@ -23,8 +21,6 @@ interface Request {
 }
 
 export function useSwitchOn(workspace: string, name: string) {
-  const { properties, received } = useWorkspaceVocabulary(workspace, undefined, null);
-  const signalData = useSignalData(workspace, null, received);
   // Each step is kept, so that a second attempt continues where the first one failed.
   const [created, setCreated] = useState<CreateReadyJourneyResponse>();
   const [checked, setChecked] = useState<CheckedDraft>();
@@ -40,7 +36,7 @@ export function useSwitchOn(workspace: string, name: string) {
 
   const check = async (request: Request) => {
     const { journey, warnings } = await create(request);
-    const { draft, findings } = await checkDraft(workspace, journey, { properties, signalData });
+    const { draft, findings } = await checkDraft(workspace, journey);
     const result = { draft, findings: newFindings([...warnings.map(asWarning), ...findings], request.seen) };
     setChecked(result);
     return result;
