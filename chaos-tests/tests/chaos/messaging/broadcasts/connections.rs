@@ -36,6 +36,14 @@ async fn ensure_each_is_sent_at_the_first_attempt(shop: &Shop, members: usize) -
     ensure_contains(&shop.server.http("/metrics").await?.1, "sojourn_email_relay_errors_total 0\n")
 }
 
+/// Has the relay greet the node without accepting an email. Until then, the node follows a hang-up
+/// with a probe for TLS, which the relay would count as another refused connection.
+async fn get_greeted(shop: &Shop) -> Result<()> {
+    shop.relay.refuse("nobody@", "550 5.1.1 unknown");
+    run(&shop.server.commands(), 1, "relay test --to nobody@example.org").await?;
+    Ok(())
+}
+
 /// Three emails are being sent, and five have had their connections refused.
 async fn shop_with_refused_connections(refusal: ConnectionRefusal) -> Result<Shop> {
     let with_login = setup()
@@ -43,14 +51,13 @@ async fn shop_with_refused_connections(refusal: ConnectionRefusal) -> Result<Sho
         .env("SOJOURN_EMAIL__PASSWORD_ENV", "RELAY_PASSWORD")
         .env("RELAY_PASSWORD", "secret");
     let (shop, _) = open_shop_with_members(with_login, 20).await?;
+    if matches!(refusal, ConnectionRefusal::HangUp) {
+        get_greeted(&shop).await?;
+    }
+
     shop.relay.limit_connections(3, refusal);
     build_backlog(&shop, 20).await?;
-
-    // Until the relay has greeted the node, a hang-up is followed by a probe for TLS.
-    let max_probes = if matches!(refusal, ConnectionRefusal::HangUp) { 5 } else { 0 };
-    let refusals = 5..=5 + max_probes;
-    let is_full =
-        || refusals.contains(&shop.relay.refused_connections()) && shop.relay.stalled() == 3;
+    let is_full = || shop.relay.refused_connections() == 5 && shop.relay.stalled() == 3;
     eventually("five connections are refused", is_full).await?;
     Ok(shop)
 }
