@@ -155,8 +155,8 @@ fn addresses_in(text: &str) -> BTreeSet<String> {
     words.filter_map(|word| normalize(word).ok()).collect()
 }
 
-/// Replaces JSON's `\uXXXX`, at any depth of quoting. Some encoders write `<`, `+` and accented
-/// letters this way.
+/// Replaces JSON's Unicode escapes, at any depth of quoting. Some encoders write `<`, `+` and
+/// accented letters this way.
 fn decode_unicode_escapes(text: &str) -> String {
     let mut pieces = text.split("\\u");
     let mut decoded = pieces.next().unwrap_or_default().to_owned();
