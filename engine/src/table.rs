@@ -33,7 +33,7 @@ use signals::SignalRowCollector;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{self, table_column::Kind};
-use state::{HeaderWriter, Record};
+use state::{GoalScope, HeaderWriter, Record};
 use std::time::Instant;
 
 /// Reads one page of rows, which ends when it is full or at `until`. Without `until`, reads all of
@@ -99,6 +99,7 @@ impl<'a> TableReader<'a> {
         wanted: &'a v1::TableRequest,
         with_history: bool,
     ) -> Result<TableReader<'a>, Unreadable> {
+        let goal_journey = wanted.goal.as_ref().map(|goal| goal.journey.as_str());
         Ok(TableReader {
             wanted,
             with_history,
@@ -106,7 +107,7 @@ impl<'a> TableReader<'a> {
             states: HeaderWriter {
                 workspace: &request.workspace,
                 with_links: request.paging.as_ref().is_some_and(|paging| paging.links),
-                goal_journey: wanted.goal.as_ref().map(|goal| goal.journey.as_str()),
+                goal: goal_journey.map(|journey| GoalScope { journey, since: wanted.since }),
                 values: Vec::new(),
             },
             names: NameInterner::default(),

@@ -53,6 +53,10 @@ pub struct Link {
     pub revision: u64,
     pub at: Time,
     pub cause: LinkCause,
+    /// Whether the surviving record takes over the merged one's
+    /// [`forgotten`](crate::customers::customer::Customer::forgotten), as it does from feature level
+    /// 12. Otherwise it may keep no sign of a journey that the merged record entered.
+    pub inherits_forgotten_runs: bool,
 }
 
 /// The reason that two identifiers were linked.

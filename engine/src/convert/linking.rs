@@ -85,6 +85,7 @@ pub fn link_to_proto(link: &Link) -> stored::Link {
         revision: link.revision,
         at: link.at.0,
         cause: Some(cause_to_proto(&link.cause)),
+        inherits_forgotten_runs: link.inherits_forgotten_runs,
     }
 }
 
@@ -95,6 +96,7 @@ pub fn link_from_proto(link: stored::Link) -> Result<Link, Unreadable> {
         revision: link.revision,
         at: Time(link.at),
         cause: cause_from_proto(link.cause),
+        inherits_forgotten_runs: link.inherits_forgotten_runs,
     })
 }
 

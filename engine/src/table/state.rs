@@ -2,6 +2,7 @@
 //! trace of signals.
 
 use super::columns::{Columns, put_stored_value};
+use super::earlier::MERGE_CLOCK_MARGIN_MICROS;
 use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from_proto;
@@ -23,8 +24,9 @@ pub(super) struct Record<'a> {
     pub trace: &'a [u8],
     /// Whether the table needs the customer even if they have no events.
     pub is_needed: bool,
-    /// Whether the history may matter to the goal of [`HeaderWriter::goal_journey`]: the record has
-    /// a run of that journey, has forgotten some runs, or has been merged into another.
+    /// Whether the history may matter to the goal of [`HeaderWriter::goal`]: the record has
+    /// a run of that journey, has forgotten some runs, has been merged into another, or
+    /// [may have absorbed forgotten runs](GoalScope::may_hide_entry).
     pub may_have_entered: bool,
     /// Whether it has been merged into another record, or is being merged.
     pub is_merged: bool,
@@ -40,12 +42,45 @@ impl Record<'_> {
     }
 }
 
+/// The entries that a goal's table is about.
+#[derive(Clone, Copy)]
+pub(super) struct GoalScope<'a> {
+    pub journey: &'a str,
+    /// A time before the journey, or the split that is reported on, was first published.
+    pub since: Option<i64>,
+}
+
+impl GoalScope<'_> {
+    /// Whether a merge may have brought in one of the entries without leaving a sign of it.
+    fn may_hide_entry(self, merged_at: i64, inherits_forgotten_runs: bool) -> bool {
+        let latest_entry = merged_at.saturating_add(MERGE_CLOCK_MARGIN_MICROS);
+        !inherits_forgotten_runs && self.since.is_none_or(|since| since <= latest_entry)
+    }
+
+    /// Whether any link in an encoded `stored::CustomerLinks` may hide an entry.
+    fn links_may_hide_entry(self, links: &[u8]) -> Result<bool, Unreadable> {
+        for link in fields(links) {
+            let link = link?;
+            if link.number != 1 {
+                continue;
+            }
+
+            let merged_at = field(link.bytes, 4)?.value.cast_signed();
+            let inherits_forgotten_runs = field(link.bytes, 6)?.value != 0;
+            if self.may_hide_entry(merged_at, inherits_forgotten_runs) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
 /// Writes the header rows that precede a customer's events: key, links and constant columns.
 pub(super) struct HeaderWriter<'a> {
     pub workspace: &'a str,
     pub with_links: bool,
-    /// The journey whose goal the table is for, if any.
-    pub goal_journey: Option<&'a str>,
+    /// Set if the table is for a goal.
+    pub goal: Option<GoalScope<'a>>,
     /// A buffer for the values of one customer.
     pub values: Vec<u8>,
 }
@@ -77,10 +112,12 @@ impl HeaderWriter<'_> {
             }
         }
 
-        let may_have_entered = self.goal_journey.is_some_and(|journey| {
-            customer.runs.iter().any(|run| run.journey == journey)
+        let may_have_entered = self.goal.is_some_and(|goal| {
+            let mut links = customer.links.linked.iter();
+            customer.runs.iter().any(|run| run.journey == goal.journey)
                 || customer.forgotten > 0
                 || state.pointer().is_some()
+                || links.any(|link| goal.may_hide_entry(link.at.0, link.inherits_forgotten_runs))
         });
         let links = customer.links.linked.iter().filter(|_| self.with_links);
         Some(Record {
@@ -124,8 +161,10 @@ impl HeaderWriter<'_> {
                     wants_identifier |= is_wanted(field(part.bytes, 1)?.text()?)
                 }
                 4 => put_named_value(part.bytes, &columns.attributes, &mut attributes)?,
-                5 if self.goal_journey.is_some() => {
-                    may_have_entered |= self.goal_journey == Some(field(part.bytes, 1)?.text()?);
+                5 => {
+                    if let Some(goal) = self.goal {
+                        may_have_entered |= goal.journey == field(part.bytes, 1)?.text()?;
+                    }
                 }
                 13 => may_have_entered |= part.value > 0,
                 15 => trace = part.bytes,
@@ -135,7 +174,14 @@ impl HeaderWriter<'_> {
                     may_have_entered |= is_pointer;
                     is_merged = is_pointer || is_frozen;
                 }
-                16 if self.with_links => last_merge_at = self.write_links(part.bytes, to)?,
+                16 => {
+                    if self.with_links {
+                        last_merge_at = self.write_links(part.bytes, to)?;
+                    }
+                    if let Some(goal) = self.goal {
+                        may_have_entered |= goal.links_may_hide_entry(part.bytes)?;
+                    }
+                }
                 130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
                 _ => {}
             }

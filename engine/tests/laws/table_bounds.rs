@@ -1,6 +1,7 @@
 //! An event table with a lower bound has the same rows for its period as one of all history, and
 //! reads no more as history grows.
 
+mod forgotten_runs;
 mod long_histories;
 mod rivals;
 

@@ -281,7 +281,7 @@ pub fn merge_customer_runs(
     }
 
     // Reports on a goal skip the history of a record that can never have entered its journey.
-    if Feature::SignalGoals.is_available_at(merge.level) {
+    if merge.link.inherits_forgotten_runs {
         reserved = reserved.max(from.forgotten);
     }
     into.forgotten = reserved;

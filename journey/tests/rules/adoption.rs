@@ -101,6 +101,7 @@ fn merge(
         revision: 1,
         at: at("10h"),
         cause: LinkCause::Backfill,
+        inherits_forgotten_runs: true,
     };
     let merge = MergeParameters {
         workspace: "w",

@@ -33,6 +33,7 @@ fn merge(into: &mut Customer, from: &Customer) -> Vec<String> {
         revision: 0,
         at: Time(0),
         cause: LinkCause::Backfill,
+        inherits_forgotten_runs: true,
     };
     into.absorb(from, link)
 }

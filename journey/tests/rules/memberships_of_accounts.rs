@@ -36,8 +36,14 @@ fn accounts(person: &Customer) -> String {
 fn merge(mut survivor: Customer, mut other: Customer) -> Customer {
     other.key = Identifier::new("id", "c2").expect("an identifier");
     let identifier = other.key.clone();
-    let link =
-        Link { identifier, into: key(), revision: 1, at: at("2d"), cause: LinkCause::Backfill };
+    let link = Link {
+        identifier,
+        into: key(),
+        revision: 1,
+        at: at("2d"),
+        cause: LinkCause::Backfill,
+        inherits_forgotten_runs: true,
+    };
     survivor.absorb(&other, link);
     survivor
 }

@@ -129,7 +129,14 @@ fn merged_both_ways(one: &str, other: &str) -> [Customer; 2] {
         let [mut into, from] =
             sides.map(|steps| customer_after(&Vec::from_iter(steps.split(' ')), &[0, 1, 2]));
         let cause = LinkCause::Backfill;
-        let link = Link { identifier: key(), into: key(), revision: 0, at: at("9d"), cause };
+        let link = Link {
+            identifier: key(),
+            into: key(),
+            revision: 0,
+            at: at("9d"),
+            cause,
+            inherits_forgotten_runs: true,
+        };
         into.absorb(&from, link);
         into
     })

@@ -276,7 +276,14 @@ fn a_merge_keeps_the_stricter_consent_state_unless_the_address_was_confirmed() {
             let cause = LinkCause::Backfill;
             into.absorb(
                 &from,
-                Link { identifier: ann(), into: ann(), revision: 0, at: at("9d"), cause },
+                Link {
+                    identifier: ann(),
+                    into: ann(),
+                    revision: 0,
+                    at: at("9d"),
+                    cause,
+                    inherits_forgotten_runs: true,
+                },
             );
             assert_eq!(into.consent_state(), expected, "{sides:?}");
         }
@@ -288,7 +295,14 @@ fn an_opted_out_customers_pending_sign_up_survives_a_merge_with_a_record_without
     let mut synced = History::from_steps(&[CONFIRMATION_JOURNEY], "wait");
     synced.send(r#"crm.synced attributes={"unsubscribed":false}"#, None);
     let cause = LinkCause::Backfill;
-    let link = Link { identifier: ann(), into: ann(), revision: 0, at: at("9d"), cause };
+    let link = Link {
+        identifier: ann(),
+        into: ann(),
+        revision: 0,
+        at: at("9d"),
+        cause,
+        inherits_forgotten_runs: true,
+    };
 
     let mut merged = History::from_steps(&[CONFIRMATION_JOURNEY], "no submit").customer();
     merged.absorb(&synced.customer(), link);

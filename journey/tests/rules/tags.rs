@@ -29,8 +29,14 @@ fn customer_after(values: &[(&str, &str)]) -> Customer {
 
 fn merge(mut survivor: Customer, other: &Customer) -> Customer {
     let identifier = Identifier::new("id", "c2").expect("an identifier");
-    let link =
-        Link { identifier, into: key(), revision: 1, at: at("1d"), cause: LinkCause::Backfill };
+    let link = Link {
+        identifier,
+        into: key(),
+        revision: 1,
+        at: at("1d"),
+        cause: LinkCause::Backfill,
+        inherits_forgotten_runs: true,
+    };
     survivor.absorb(other, link);
     survivor
 }

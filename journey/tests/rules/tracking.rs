@@ -134,7 +134,14 @@ fn a_merge_keeps_a_refusal_and_otherwise_an_agreement() {
         for sides in [[one, other], [other, one]] {
             let [mut into, from] = sides.map(customer_after);
             let cause = LinkCause::Backfill;
-            let link = Link { identifier: ann(), into: ann(), revision: 0, at: at("9d"), cause };
+            let link = Link {
+                identifier: ann(),
+                into: ann(),
+                revision: 0,
+                at: at("9d"),
+                cause,
+                inherits_forgotten_runs: true,
+            };
             into.absorb(&from, link);
             assert_eq!(into.tracking_choice(), expected, "{sides:?}");
         }

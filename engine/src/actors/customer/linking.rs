@@ -286,6 +286,7 @@ impl<'a> Linker<'a> {
             revision,
             at,
             cause: cause_from_proto(freeze.cause.clone()),
+            inherits_forgotten_runs: self.state.context.has(Feature::SignalGoals),
         };
         let stored_link = link_to_proto(&link);
 

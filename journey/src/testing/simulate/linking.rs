@@ -236,6 +236,7 @@ impl Simulation<'_> {
                     reason: String::new(),
                 }),
             },
+            inherits_forgotten_runs: Feature::SignalGoals.is_available_at(self.level),
         };
         let merge = MergeParameters {
             workspace: &self.workspace,

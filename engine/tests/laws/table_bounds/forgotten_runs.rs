@@ -1,0 +1,102 @@
+//! A goal's table skips the records that can never have entered the journey. A record lists only
+//! its latest runs, so after a merge the survivor may list no run of a journey that was entered.
+
+use super::{ORDER_TYPE, offer_goal, read_page, shopper};
+use crate::engine::Engine;
+use crate::generators::audiences::oracle::DAY;
+use crate::past::perform;
+use crate::script::{self, Step, object};
+use serde_json::json;
+use sojourn_engine::table::rows::{Row, Rows};
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::limits::MAX_RUNS_PER_CUSTOMER;
+
+const OFFER_JOURNEY: &str = "
+journey: offer
+entry: [{ on: shop.offer }]
+stages: [{ stage: made, end: made }]
+";
+
+const PARCEL_JOURNEY: &str = "
+journey: parcel
+entry: [{ on: shop.parcel }]
+instance_key: signal.data.parcel
+stages: [{ stage: sent, end: sent }]
+";
+
+/// No journey listens to these signals, so they are kept only because they have an attribute.
+fn send_kept_signal(engine: &mut Engine, id: &str, kind: &str, number: u64) {
+    let attributes = object(json!({ "last_signal": id }));
+    perform(
+        engine,
+        &Step::Send(Signal { attributes, ..script::signal(id, kind, &shopper(number)) }),
+    );
+}
+
+/// Shopper 0 enters `offer` and then so many other runs that their record forgets it. They are
+/// merged into shopper 1, who orders. Shopper 2 is merged into shopper 3, who orders too, but
+/// neither has entered anything.
+fn merge_and_order(level: u32) -> Engine {
+    let mut engine = Engine::start_at_level(level);
+    perform(&mut engine, &Step::Publish("offer", OFFER_JOURNEY.to_owned()));
+    perform(&mut engine, &Step::Publish("parcel", PARCEL_JOURNEY.to_owned()));
+
+    perform(&mut engine, &Step::Send(script::signal("offer", "shop.offer", &shopper(0))));
+    for parcel in 0..MAX_RUNS_PER_CUSTOMER {
+        let signal = script::signal(&format!("parcel-{parcel}"), "shop.parcel", &shopper(0));
+        let data = object(json!({ "parcel": parcel.to_string() }));
+        perform(&mut engine, &Step::Send(Signal { data, ..signal }));
+    }
+
+    for (from, into) in [(0, 1), (2, 3)] {
+        for number in [from, into] {
+            send_kept_signal(&mut engine, "view", "app.view", number);
+        }
+        perform(&mut engine, &Step::Merge { from: shopper(from), into: shopper(into) });
+        send_kept_signal(&mut engine, "order", ORDER_TYPE, into);
+    }
+    engine
+}
+
+/// The shoppers whose orders are in the table of `offer`'s goal.
+fn buyers(engine: &Engine, since: Time) -> Vec<String> {
+    let table = read_page(engine, Some(since.0), Some(offer_goal())).table.expect("rows");
+
+    let mut buyers = Vec::new();
+    let mut customer = "";
+    for row in table.rows.iter().flat_map(|rows| Rows(rows)) {
+        match row {
+            Row::Customer { name, .. } => customer = name,
+            Row::Signal { .. } => buyers.push(customer.to_owned()),
+            _ => {}
+        }
+    }
+    buyers.sort();
+    buyers
+}
+
+#[test]
+fn a_goal_table_has_the_orders_of_someone_who_absorbed_a_forgotten_entry() {
+    // Below level 12, nothing tells the two merges apart.
+    let levels = [(11, vec!["shopper-1", "shopper-3"]), (NEWEST_LEVEL, vec!["shopper-1"])];
+    for (level, expected) in levels {
+        let engine = merge_and_order(level);
+        assert_eq!(buyers(&engine, script::start()), expected, "level {level}");
+
+        engine.shard.context.state.lock().shrink();
+        assert_eq!(buyers(&engine, script::start()), expected, "level {level}, packed");
+    }
+}
+
+#[test]
+fn a_merge_from_well_before_a_goal_tables_period_adds_nobody_to_it() {
+    let mut engine = merge_and_order(11);
+    engine.advance(engine.now().plus(Span::from_seconds(2 * DAY)));
+    let since = engine.now();
+
+    send_kept_signal(&mut engine, "again", ORDER_TYPE, 3);
+    assert_eq!(buyers(&engine, since), [""; 0]);
+    assert_eq!(buyers(&engine, script::start()), ["shopper-1", "shopper-3", "shopper-3"]);
+}
