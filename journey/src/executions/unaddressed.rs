@@ -49,13 +49,6 @@ impl AddressKind {
     }
 }
 
-/// The message of the incident that is raised below feature level 12 in place of this skip.
-pub(crate) fn former_incident_message(skip_reason: &str) -> Option<String> {
-    let mut kinds = [AddressKind::Email, AddressKind::Phone].into_iter();
-    let kind = kinds.find(|kind| kind.skip_reason() == skip_reason)?;
-    Some(format!("action not owed: customer.{} has never arrived", kind.field()))
-}
-
 /// The address that the customer lacks, if that leaves a message without a recipient. Required
 /// messages and email to staff never count, because someone must learn that they were not sent.
 pub(crate) fn missing_address(

@@ -134,6 +134,11 @@ impl<'w> Simulation<'w> {
         self.stop = Some(Box::new(stop));
     }
 
+    /// Whether the check given to [`Simulation::stop_when`] asks to stop now.
+    pub(crate) fn must_stop(&self) -> bool {
+        self.stop.as_ref().is_some_and(|stop| stop().is_some())
+    }
+
     /// Passes each action to `check` when it is created. An action that fails the check fails at
     /// once, with that error.
     pub fn check_actions(&mut self, check: ActionCheck<'w>) {

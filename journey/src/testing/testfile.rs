@@ -42,7 +42,6 @@ use crate::data::value::Value;
 use crate::executions::decide::{Command, CommandKind};
 use crate::executions::event::{Action, EventKind};
 use crate::executions::execution::{Execution, Status};
-use crate::executions::unaddressed::former_incident_message;
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
 use crate::language::wait;
@@ -66,6 +65,7 @@ mod messages;
 mod next;
 mod operations;
 mod result;
+mod rules;
 mod setting;
 mod trial;
 mod write;
@@ -73,6 +73,7 @@ mod write;
 use audiences::AudienceSource;
 use form::{Step, Test};
 pub use next::{NextSignal, NextSteps};
+use rules::Rules;
 pub use setting::FileLoader;
 use setting::TestSetup;
 pub use trial::{Cause, Trial, TrialDecision, TrialStepResult, TrialTestResult, run_trial};
@@ -97,6 +98,8 @@ pub struct TestResult {
     pub steps: usize,
     /// The failed expectations.
     pub failures: Vec<Failure>,
+    /// Set if the test ran under the rules of an earlier release.
+    pub warning: Option<&'static str>,
 }
 
 /// A failed expectation.
@@ -220,9 +223,8 @@ struct StepEffects {
 #[derive(Default)]
 struct Observations {
     incidents: Vec<String>,
-    /// The incidents that 0.5.0 raised for the messages that are now skipped for lack of an address.
-    /// Its test files had to expect them, so they still satisfy `incident`.
-    former_incidents: Vec<String>,
+    /// Whether a message has been skipped for lack of an address.
+    has_skipped_unaddressed: bool,
     /// Whether a stage goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
     goal_facts: goal::GoalFacts,
@@ -245,10 +247,8 @@ impl Observations {
             {
                 self.incidents.push(format!("{place}: {message}"))
             }
-            EventKind::Unrendered { action, error, context } if context.lacks_address => {
-                if let Some(message) = former_incident_message(error) {
-                    self.former_incidents.push(format!("{}: {message}", action.place));
-                }
+            EventKind::Unrendered { context, .. } if context.lacks_address => {
+                self.has_skipped_unaddressed = true;
             }
             EventKind::GoalReached { within, .. } => {
                 let key = happened.before.map_or_else(|| happened.key.clone(), Key::before_merges);
@@ -325,18 +325,17 @@ impl<'c> TestRun<'c> {
         text: &'c str,
         setting: &'c TestSetup,
     ) -> Result<TestResult, Problem> {
-        let mut running = TestRun::begin(test, text, setting)?;
+        let begin = || TestRun::begin(test, text, setting);
+        let rules = Rules::of_test(&test.value, begin);
+        let mut running = begin()?;
+        running.simulation.set_level(rules.level());
+
         let mut failures = Vec::new();
         for (number, step) in test.value.steps.iter().enumerate() {
             let line = step.referenced.line();
             let column = step.referenced.column();
-            let from = running.simulation.actions().len();
-            let mut did =
-                running.run_step(&step.value).map_err(|message| problem(line, column, message))?;
-            did.incidents = std::mem::take(&mut running.observations.borrow_mut().incidents);
-
             let wrong = running
-                .compare(&step.value, &did, from)
+                .unmet_expectations(&step.value)
                 .map_err(|message| problem(line, column, message))?;
             let line = u32::try_from(line).unwrap_or(u32::MAX);
             failures.extend(wrong.into_iter().map(|message| Failure {
@@ -351,7 +350,16 @@ impl<'c> TestRun<'c> {
             line: u32::try_from(test.referenced.line()).unwrap_or(u32::MAX),
             steps: test.value.steps.len(),
             failures,
+            warning: rules.warning(),
         })
+    }
+
+    /// Runs a step, and describes each of its expectations that is not met.
+    fn unmet_expectations(&mut self, step: &Step) -> Result<Vec<String>, String> {
+        let from = self.simulation.actions().len();
+        let mut did = self.run_step(step)?;
+        did.incidents = std::mem::take(&mut self.observations.borrow_mut().incidents);
+        self.compare(step, &did, from)
     }
 
     fn run_step(&mut self, step: &Step) -> Result<StepEffects, String> {

@@ -1,10 +1,11 @@
 //! Messages to a customer who has no email address or phone number.
 
-use crate::helper::{World, key};
+use crate::helper::{World, compile, key};
 use sojourn_journey::data::identifier::Origin;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::reports::tally::Tally;
+use sojourn_journey::testing::testfile;
 
 const SMS: &str =
     r#"webhook: { to: sms, await: text, body: { to: "{{ customer.phone }}", text: Hi } }"#;
@@ -147,4 +148,74 @@ fn below_feature_level_12_a_missing_address_is_an_incident() {
     world.step("0s", "a.start");
     assert_eq!(counts(&world, false), (0, 1));
     assert!(world.execution().incident.is_some());
+}
+
+/// Runs a journey test in which a text message lacks its number and is retried two hours later,
+/// both as `journey test` does and as a server does. Returns the steps that fail, and whether there
+/// is a warning.
+fn test_retry(first_expectation: &str, last_step: &str) -> (Vec<usize>, bool) {
+    let journey = compile(&format!(
+        "journey: j\nentry: [{{ on: a.start }}]\nstages:
+  - {{ stage: one, enter: [{{ {SMS} }}], transitions: [{{ to: one, on: a.again }}] }}"
+    ));
+    let file = format!(
+        "tests:
+  - test: a retry sends the message
+    customer: {{ crm_id: c }}
+    steps:
+      - {{ signal: a.start, expect: {{ {first_expectation} }} }}
+      - {{ after: 2h, signal: crm.changed, attributes: {{ phone: '+447700900121' }} }}
+      - {{ retry: true }}
+      - {{ {last_step} }}"
+    );
+
+    let tested = testfile::run(&file, &journey).expect("a test file").tests.remove(0);
+    let failed = Vec::from_iter(tested.failures.iter().map(|failure| failure.step));
+
+    let trial = testfile::run_trial(&file, &journey, &[], || None, None, |step| Ok(step.failures));
+    let tried = &trial.tests[0];
+    let failed_in_trial = (1..).zip(&tried.steps).filter(|(_, failures)| !failures.is_empty());
+    assert_eq!(Vec::from_iter(failed_in_trial.map(|(step, _)| step)), failed);
+    assert_eq!((tried.steps.len(), tried.warning), (4, tested.warning));
+
+    (failed, tested.warning.is_some())
+}
+
+#[test]
+fn a_test_for_0_5_0_that_retries_an_unaddressed_message_passes_with_a_warning() {
+    let delivered = "result: { action: text, is: done }";
+    assert_eq!(test_retry("incident: customer.phone", delivered), (vec![], true));
+}
+
+#[test]
+fn a_test_for_0_5_0_fails_only_where_it_would_have_failed_then() {
+    let wrong = "after: 1m, expect: { status: completed }";
+    assert_eq!(test_retry("incident: customer.phone", wrong), (vec![4], true));
+}
+
+#[test]
+fn a_test_that_expects_no_incident_cannot_retry_an_unaddressed_message() {
+    assert_eq!(test_retry("stage: one", "after: 1m"), (vec![3], false));
+}
+
+#[test]
+fn a_test_that_expects_another_incident_keeps_the_current_rules() {
+    assert_eq!(test_retry("incident: customer.city", "after: 1m"), (vec![1, 3], false));
+}
+
+#[test]
+fn a_test_of_a_journey_that_0_5_0_could_not_run_keeps_the_current_rules() {
+    let test_with_goal = |goal: &str| {
+        let journey = format!(
+            "journey: j\n{goal}\nentry: [{{ on: a.start }}]\nstages: [{{ stage: one, enter: [{{ {SMS} }}], end: neutral }}]"
+        );
+        let file = "tests:
+  - test: the number is missing
+    customer: { crm_id: c }
+    steps: [{ signal: a.start, expect: { incident: customer.phone } }]";
+        testfile::run(file, &compile(&journey)).expect("a test file").passed()
+    };
+
+    assert!(test_with_goal(""));
+    assert!(!test_with_goal("goal: { on: a.paid, within: 1d }"));
 }

@@ -437,6 +437,10 @@ fn only_errors(mut problems: Vec<v1::Problem>) -> Vec<v1::Problem> {
 fn test_failures(tried: v1::TryResponse) -> Reply {
     let mut test_problems = tried.test_problems;
     for test in &tried.tests {
+        if !test.warning.is_empty() {
+            let problem = error_at(test.line, 1, &test.warning);
+            test_problems.push(v1::Problem { warning: true, ..problem });
+        }
         for step in &test.steps {
             let failed = |why| error_at(step.line, 1, format!("test {:?} fails: {why}", test.name));
             test_problems.extend(step.failures.iter().map(failed));

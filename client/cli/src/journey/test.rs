@@ -76,6 +76,10 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
 
         let mut tests = Vec::new();
         for test in &report.tests {
+            if let Some(warning) = test.warning {
+                output.talk(format_args!("{}:{}: warning: {warning}", path.display(), test.line));
+            }
+
             let ok = test.failures.is_empty();
             if ok {
                 passed += 1;
@@ -90,6 +94,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                     .collect();
                 tests.push(json!({
                     "test": test.name, "line": test.line, "steps": test.steps, "passed": ok, "failures": failures,
+                    "warning": test.warning,
                 }));
                 continue;
             }

@@ -178,10 +178,8 @@ async fn run_and_summarise_checks(
 
     let test_summary = if tests.trim().is_empty() {
         "It has no tests."
-    } else if client.try_journey(text, tests).await?.passed {
-        "Its tests pass."
     } else {
-        "Its tests FAIL; run test_journey for the details."
+        describe_tests(&client.try_journey(text, tests).await?)
     };
     Ok(match validation.problems.len() {
         0 => format!("{test_summary} There are no warnings."),
@@ -189,4 +187,14 @@ async fn run_and_summarise_checks(
             format!("{test_summary} plan_journey shows {}.", count_with_noun(count, "warning"))
         }
     })
+}
+
+fn describe_tests(tried: &v1::TryResponse) -> &'static str {
+    if !tried.passed {
+        "Its tests FAIL; run test_journey for the details."
+    } else if tried.tests.iter().any(|test| !test.warning.is_empty()) {
+        "Its tests pass, but some are outdated; run test_journey for the details."
+    } else {
+        "Its tests pass."
+    }
 }

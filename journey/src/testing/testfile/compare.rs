@@ -81,8 +81,7 @@ impl TestRun<'_> {
         wrong.extend(self.compare_values(expect, state)?);
         wrong.extend(self.compare_goal(expect, state)?);
 
-        let former_incidents = self.observations.borrow().former_incidents.clone();
-        wrong.extend(compare_incidents(expect, did, state, &former_incidents));
+        wrong.extend(compare_incidents(expect, did, state));
         match (&expect.refused, &did.refused) {
             (Some(part), Some(text)) if text.contains(part.as_str()) => {}
             (Some(part), Some(text)) => wrong
@@ -194,18 +193,13 @@ impl TestRun<'_> {
 
 /// Reports missing and unexpected incidents. An incident from an earlier step satisfies an
 /// expectation, but is reported as unexpected only once.
-fn compare_incidents(
-    expect: &Expect,
-    did: &StepEffects,
-    state: Option<&Execution>,
-    former_incidents: &[String],
-) -> Vec<String> {
+fn compare_incidents(expect: &Expect, did: &StepEffects, state: Option<&Execution>) -> Vec<String> {
     let Some(part) = &expect.incident else {
         return did.incidents.iter().map(|text| unexpected_incident(text)).collect();
     };
     let standing =
         state.and_then(|s| s.incident.as_ref()).map(|i| format!("{}: {}", i.place, i.message));
-    let all = did.incidents.iter().chain(&standing).chain(former_incidents);
+    let all = did.incidents.iter().chain(&standing);
     let mut wrong: Vec<String> = did
         .incidents
         .iter()
