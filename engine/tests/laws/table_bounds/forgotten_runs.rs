@@ -35,9 +35,9 @@ fn send_kept_signal(engine: &mut Engine, id: &str, kind: &str, number: u64) {
     );
 }
 
-/// Shopper 0 enters `offer` and then so many other runs that their record forgets it. They are
-/// merged into shopper 1, who orders. Shopper 2 is merged into shopper 3, who orders too, but
-/// neither has entered anything.
+/// Shopper 0 goes through `offer`, and then has enough parcels to push that execution off their
+/// record's list. They are merged into shopper 1, who places an order. For comparison, shopper 2 is
+/// merged into shopper 3, who also places an order, but neither has entered a journey.
 fn merge_and_order(level: u32) -> Engine {
     let mut engine = Engine::start_at_level(level);
     perform(&mut engine, &Step::Publish("offer", OFFER_JOURNEY.to_owned()));
