@@ -49,7 +49,6 @@ const helpersChunk = sharedChunk("helpers", [
   "components/inline-code.tsx",
   "components/submit.ts",
   "document/duration.ts",
-  "document/group-by.ts",
   "document/ids.ts",
   "document/minor-units.ts",
   "document/outcomes.ts",

@@ -6,9 +6,10 @@ export default defineConfig({
   test: {
     // No test replaces a module, and loading them again for each file takes longer than most tests.
     isolate: false,
+    // Node.js has a `localStorage` that warns when it is read. The code under test copes with having none.
+    execArgv: ["--no-experimental-webstorage"],
     projects: [
       {
-        extends: true,
         test: {
           name: "functions",
           include: ["src/**/*.test.{ts,tsx}"],
@@ -17,7 +18,6 @@ export default defineConfig({
         },
       },
       {
-        extends: true,
         test: {
           name: "stories",
           include: ["test/**/*.story.ts"],
@@ -30,9 +30,8 @@ export default defineConfig({
           fileParallelism: false,
         },
       },
-      { extends: true, test: { name: "frames", include: ["test/tools/frames.ts"], environment: "node" } },
+      { test: { name: "frames", include: ["test/tools/frames.ts"], environment: "node" } },
       {
-        extends: true,
         test: {
           name: "benchmarks",
           include: ["test/benchmarks/{shop,first-visit}.ts"],
@@ -41,11 +40,9 @@ export default defineConfig({
         },
       },
       {
-        extends: true,
         test: { name: "pictures", include: ["test/tools/pictures.ts"], environment: "node", hookTimeout: 120_000 },
       },
       {
-        extends: true,
         test: {
           name: "manual-pictures",
           include: ["test/tools/manual-pictures.ts"],

@@ -5,7 +5,6 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
   CodeGeneratorRequestSchema,
@@ -13,7 +12,7 @@ import {
   FileDescriptorSetSchema,
 } from "@bufbuild/protobuf/wkt";
 
-const consoleDirectory = dirname(dirname(fileURLToPath(import.meta.url)));
+const consoleDirectory = dirname(import.meta.dirname);
 const modules = join(consoleDirectory, "node_modules");
 const outputDirectory = join(consoleDirectory, "src/api/generated");
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;

@@ -1,5 +1,4 @@
 // Searches the choices of the picker for signals and fields.
-import { groupBy } from "../document/group-by";
 
 export interface Choice {
   value: string;
@@ -40,7 +39,7 @@ export function searchChoices(choices: readonly Choice[], typed: string, rules: 
     const text = fold([choice.label ?? choice.title, choice.group, choice.value].join(" "));
     return choice === named || words.every((word) => text.includes(word));
   });
-  const found = [...groupBy(matches, ({ group }) => group).values()].flat();
+  const found = [...Map.groupBy(matches, ({ group }) => group).values()].flat();
   if (typed === "" || named || !rules.toValue) return { found, certain: named };
 
   const own: Choice = { value: rules.toValue(typed), title: `Use “${typed}”`, group: "Not listed", isTyped: true };

@@ -1,6 +1,5 @@
 // The picker for signals and fields: a text input that searches a list of titles, and also accepts a name that is not listed.
 import { type ComponentProps, type KeyboardEvent, useEffect, useId, useLayoutEffect, useRef, useState } from "react";
-import { groupBy } from "../document/group-by";
 import { type Choice, type ChoiceRules, findExactChoice, searchChoices } from "./choices";
 import style from "./combobox.module.css";
 
@@ -88,7 +87,7 @@ function ChoiceList({ id, input, choices, active, note, choose }: ChoiceListProp
     // oxlint-disable-next-line jsx-a11y/no-static-element-interactions
     <div ref={popup} popover="manual" className={style.popup} onMouseDown={(event) => event.preventDefault()}>
       <div id={id} role="listbox" aria-label="Suggestions" className={style.list} hidden={choices.length === 0}>
-        {[...groupBy(choices, ({ group }) => group ?? "")].map(([group, own], index) =>
+        {[...Map.groupBy(choices, ({ group }) => group ?? "")].map(([group, own], index) =>
           group === "" ? (
             own.map(renderChoice)
           ) : (

@@ -5,7 +5,6 @@ import { existsSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../../src/api";
@@ -19,7 +18,7 @@ import { Workspaces } from "../../src/api/workspaces/workspaces";
 import { Linking } from "../../src/api/generated/sojourn/v1/linking_pb";
 import { Paths } from "../../src/api/generated/sojourn/v1/paths_pb";
 
-export const consoleDirectory = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+export const consoleDirectory = dirname(dirname(import.meta.dirname));
 
 /** SOJOURN_BIN, or what cargo built. */
 export function binary(): string {

@@ -1,5 +1,4 @@
 /** Converts between a rule's `on` and `where`, and the business events that they stand for. */
-import { groupBy } from "../group-by";
 import {
   type Term,
   combine,
@@ -94,7 +93,7 @@ export function printSelection({ events, types, filter }: SignalSelection): { on
   const conditions = on.map((type) => ({ type, term: types.includes(type) || acceptance(events, type) }));
   if (conditions.every(({ term }) => term === true)) return { on, where: filter };
 
-  const groups = [...groupBy(conditions, ({ term }) => termKey(term)).values()];
+  const groups = [...Map.groupBy(conditions, ({ term }) => termKey(term)).values()];
   const parts = groups.flatMap((group): Term[] => {
     const term = group[0]?.term ?? true;
     if (groups.length === 1 || term === true) return [term];

@@ -2,7 +2,6 @@
 // expression identify it, so the file needs no marker, and the builder leaves all other variables alone.
 import { type Value, type ValueMap, isMap, textOf, toStringList, valueAt } from "../../../document";
 import { maskNestedParts } from "../../../document/condition";
-import { groupBy } from "../../../document/group-by";
 import { withListsCut, withoutListsCut } from "../../../document/list-limit";
 import { NO_VALUE } from "../../../document/wording/logic";
 import type { BusinessEvent } from "../../../document/wording/vocabulary";
@@ -66,7 +65,7 @@ export function meantNamesFor(field: string, awaited?: BusinessEvent): string[] 
 }
 
 function printItem(items: ItemFields, depth = 0): string {
-  const byKey = groupBy(items, ([path]) => keysOfPath(path)[depth] ?? "");
+  const byKey = Map.groupBy(items, ([path]) => keysOfPath(path)[depth] ?? "");
   const entries = [...byKey].map(([key, fields]) => {
     const [path, field] = fields.find(([one]) => keysOfPath(one).length === depth + 1) ?? [];
     if (path === undefined) return `${JSON.stringify(key)}: ${printItem(new Map(fields), depth + 1)}`;

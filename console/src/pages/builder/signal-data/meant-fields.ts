@@ -1,7 +1,6 @@
 // The fields that a signal has by its meaning, such as an order's total, whatever its application calls them.
 import { type Path, type Value, isMap, listOf, textOf, toStringList, valueAt } from "../../../document";
 import { dataPathOf, pathsBelow } from "../../../document/field-paths";
-import { groupBy } from "../../../document/group-by";
 import { readSelection } from "../../../document/wording/events";
 import { NO_VALUE, printTypeTest, valueForType } from "../../../document/wording/logic";
 import {
@@ -37,7 +36,7 @@ export function meantFieldsOf(events: readonly BusinessEvent[], meanings = noMea
   const fields = events.flatMap((event) =>
     (kindOf(meanings, event)?.fields ?? []).filter(({ name }) => name in event.fields),
   );
-  return [...groupBy(fields, ({ name }) => name).values()].flatMap((same) => same.slice(0, 1));
+  return [...Map.groupBy(fields, ({ name }) => name).values()].flatMap((same) => same.slice(0, 1));
 }
 
 /**
@@ -51,7 +50,7 @@ export function printMeantField(
 ): string | undefined {
   const expressionFor = (type: string) =>
     events.filter(({ on }) => on.includes(type)).flatMap((event) => read(event) ?? [])[0];
-  const groups = [...groupBy(types, expressionFor)];
+  const groups = [...Map.groupBy(types, expressionFor)];
   if (groups.length <= 1) return groups[0]?.[0];
 
   const clauses = groups.flatMap(([expression, own]) =>

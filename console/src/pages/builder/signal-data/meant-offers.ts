@@ -1,7 +1,6 @@
 // Offers the fields of a journey's business events by their titles, such as "Checkout: Total".
 import { type Journey, type Path, type Transition, type Value, valueAt } from "../../../document";
 import type { FieldType } from "../../../document/field-types";
-import { groupBy } from "../../../document/group-by";
 import { findMeantField } from "../../../document/wording/fields";
 import {
   type BusinessEvent,
@@ -60,7 +59,7 @@ function listMeantSources(journey: Journey, root: Value, meanings: Meanings): Me
   const waits = journey.stages
     .flatMap(({ ways }) => ways)
     .flatMap((way) => eventsOfRules(root, [way.path], meanings).map((event) => ({ event, way })));
-  const awaited = [...groupBy(waits, ({ event }) => event)].map(([event, own]) => ({
+  const awaited = [...Map.groupBy(waits, ({ event }) => event)].map(([event, own]) => ({
     source: { isTrigger: false, types: [...event.on] },
     events: [event],
     group: event.sentence,
@@ -135,7 +134,7 @@ export function meantFieldGroups(journey: Journey, offered: readonly OfferedFiel
   const isAvailable = ({ source, meant }: OfferedField) =>
     meant && earlier && (source.isTrigger || meant.transitions.some((way) => earlier.includes(way.path.join())));
 
-  return [...groupBy(offered.filter(isAvailable), ({ meant }) => meant?.group ?? "")].map(([name, own]) => {
+  return [...Map.groupBy(offered.filter(isAvailable), ({ meant }) => meant?.group ?? "")].map(([name, own]) => {
     const currency = own.find(({ meant }) => meant?.kind === "currency");
     const money = currency ? `money: vars.${currency.name}` : "money";
     return { name, fields: own.flatMap((one) => (one.meant ? toOption(one, one.meant, money) : [])) };

@@ -1,7 +1,6 @@
 // The signal fields that the builder's pickers offer. Choosing one writes its expression; `sync.ts` does the rest.
 import { type Journey, type Path, type Value, isMap, valueAt } from "../../../document";
 import type { FieldType } from "../../../document/field-types";
-import { groupBy } from "../../../document/group-by";
 import { isStripeSignal, printDivision } from "../../../document/minor-units";
 import type { FieldGroup, FieldOption } from "../../../components/field-picker";
 import { meantFieldAlias } from "../../../document/wording/fields";
@@ -38,7 +37,7 @@ const withValues = (fields: readonly ReceivedField[]) =>
 
 function fieldsOfSource({ types }: SignalSource, received: FieldsBySignal): ReceivedField[] {
   const all = types.flatMap((type) => received.get(type) ?? []);
-  return withValues([...groupBy(all, ({ path }) => path).values()].flatMap((same) => same.slice(0, 1)));
+  return withValues([...Map.groupBy(all, ({ path }) => path).values()].flatMap((same) => same.slice(0, 1)));
 }
 
 /** Every field that some step of the journey could use. */

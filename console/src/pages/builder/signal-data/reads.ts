@@ -1,5 +1,4 @@
 // Finds out which variables a template or a journey's text reads, and how.
-import { groupBy } from "../../../document/group-by";
 import { parseHasMoreTest } from "../../../document/list-limit";
 import type { ItemFields } from "./kept-fields";
 import { STEPS_PATTERN, keysOfPath } from "./received";
@@ -93,7 +92,7 @@ const areOptional = (reads: readonly Read[]) =>
   reads.some(({ manner }) => manner === "test") || reads.every(({ manner }) => manner === "fallback");
 
 function toUse(reads: readonly Read[]): VariableUse {
-  const byItem = groupBy(reads, ({ item }) => item);
+  const byItem = Map.groupBy(reads, ({ item }) => item);
   const isOptional = areOptional(reads.filter(({ item }) => !item));
   if (byItem.has(undefined)) return { isOptional, items: undefined, limit: Infinity };
 
@@ -104,5 +103,5 @@ function toUse(reads: readonly Read[]): VariableUse {
 /** How the texts, taken together, use each variable. */
 export function findVariableUses(texts: readonly string[]): Map<string, VariableUse> {
   const reads = texts.filter((text) => text.includes("vars")).flatMap(readsInText);
-  return new Map([...groupBy(reads, ({ name }) => name)].map(([name, own]) => [name, toUse(own)]));
+  return new Map([...Map.groupBy(reads, ({ name }) => name)].map(([name, own]) => [name, toUse(own)]));
 }

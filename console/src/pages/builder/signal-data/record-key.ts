@@ -1,7 +1,6 @@
 // "Once per order": reads and writes the `instance_key` that tells, for each of a journey's signals, which record it is about.
 import { type Journey, type Value, parseJourney, textOf, toStringList, valueAt } from "../../../document";
 import { listTriggerSignals } from "../../../document/model";
-import { groupBy } from "../../../document/group-by";
 import { dataPathOf } from "../../../document/field-paths";
 import { parseTypeTest, printTypeTest, splitChoice, unwrap } from "../../../document/wording/logic";
 import { keyFieldOf, noMeanings } from "../../../document/wording/vocabulary";
@@ -43,7 +42,7 @@ function listNamedSignals(journey: Journey, root: Value): string[] {
 
 /** Other types get no key, because their `id` would be mistaken for the record's. */
 function printRecordKey(fields: RecordFields): string {
-  const clauses = [...groupBy(fields, ([, path]) => path)].map(([path, entries]) => {
+  const clauses = [...Map.groupBy(fields, ([, path]) => path)].map(([path, entries]) => {
     const value = path === null ? "null" : path.startsWith("(") ? path : joinPath("signal.data", path);
     return `${printTypeTest(entries.map(([type]) => type))} ? ${value} : `;
   });
