@@ -84,10 +84,6 @@ export function toText(value: unknown, what: string): string {
   throw new TypeError(`${what} must be a string or a safe integer, not ${value === null ? "null" : typeof value}`);
 }
 
-/** Marks a string that is to be written as a number. Node 20 lacks `JSON.rawJSON`. */
-const NUMBER_MARK = randomUUID();
-const MARKED_NUMBER = new RegExp(`"${NUMBER_MARK}(-?\\d+)"`, "g");
-
 /** Like `JSON.stringify`, but writes a BigInt exactly, and refuses the values that it would silently turn into `null` or `{}`. */
 export function toJson(json: unknown): string {
   return JSON.stringify(json, function (this: Record<string, unknown>, key, value: unknown) {
@@ -98,8 +94,8 @@ export function toJson(json: unknown): string {
     }
     if (typeof value !== "bigint") return value;
     // The server's integers have 64 bits, so a larger one keeps its digits as a string.
-    return BigInt.asIntN(64, value) === value ? `${NUMBER_MARK}${value}` : String(value);
-  }).replace(MARKED_NUMBER, "$1");
+    return BigInt.asIntN(64, value) === value ? JSON.rawJSON(String(value)) : String(value);
+  });
 }
 
 /** Replaces unpaired surrogates, such as half an emoji, in the result of `toJson`. It escapes no other surrogates. */

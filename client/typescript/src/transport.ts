@@ -69,7 +69,7 @@ export interface RetryPolicy {
 }
 
 function parseUrl(text: string): URL {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const url = URL.parse(text);
   if (url && /^https?:$/.test(url.protocol) && !url.username && !url.password && !url.search) return url;
   throw new TypeError("each URL must be the HTTP address of a node, such as https://sojourn.example.org:7411");
 }

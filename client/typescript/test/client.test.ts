@@ -5,16 +5,10 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { BatchError, RefusedError, Sojourn, SojournError, UnavailableError } from "sojourn-client";
-import type { Execution, SignalFields } from "sojourn-client";
+import type { SignalFields } from "sojourn-client";
 import { URLS, connect, env, forward, range, recorded, rejection, serve, sojourn, stage } from "./support.js";
 
 const node = (...args: string[]) => execFileSync(process.execPath, args, { encoding: "utf8" });
-
-async function all(executions: AsyncIterable<Execution>): Promise<Execution[]> {
-  const found = [];
-  for await (const execution of executions) found.push(execution);
-  return found;
-}
 
 test("the README starts an execution, and CommonJS can load the package", () => {
   const code = readFileSync("node_modules/sojourn-client/README.md", "utf8").split("```js\n")[1]!.split("```")[0]!;
@@ -45,7 +39,7 @@ test("native values arrive, and a repeated ID is a duplicate", async () => {
   assert.match((await sojourn.why("counter", { customer }))?.waitingFor[0] ?? "", /counter\.ended/);
 
   const ended = await sojourn.send("counter.ended", { customer });
-  const listed = await all(sojourn.executions({ journey: "counter", customer, status: "completed" }));
+  const listed = await Array.fromAsync(sojourn.executions({ journey: "counter", customer, status: "completed" }));
   assert.deepEqual(
     listed.map((one) => [one.stage, one.outcome, one.endedAt]),
     [["done", "finished", ended.at]],
@@ -102,7 +96,7 @@ test("a large batch is split, and listed in pages in its own workspace", async (
     receipts.map((receipt) => Number(receipt.signalId)),
     range(1010),
   );
-  const listed = await all(other.executions({ where: "vars.n < 250" }));
+  const listed = await Array.fromAsync(other.executions({ where: "vars.n < 250" }));
   assert.deepEqual(
     listed.map((one) => Number(one.variables.n)).toSorted((a, b) => a - b),
     range(250),
