@@ -83,7 +83,7 @@ def zoho_crm(_url: str, _body: str) -> Headers:
 
 def desk_token(key: rsa.RSAPrivateKey | str | None = desk_key, algorithm: str = "RS256", **changes: object) -> str:
     claims = {"iss": "orgId:60001", "aud": "webhookId:1", "iat": now, "exp": now + 600, **changes}
-    return jwt.encode(claims, key, algorithm, {"kid": "one"})
+    return jwt.encode(claims, None if key is None else jwt.Key.load(key, algorithm), algorithm, {"kid": "one"})
 
 
 def zoho_desk(_url: str, _body: str) -> Headers:
