@@ -104,7 +104,6 @@ impl Peer {
         self.check_response(asked.await)
     }
 
-    #[allow(clippy::result_large_err)] // openraft's own error
     fn check_response(
         &self,
         asked: Result<FrameBody, TransportError>,

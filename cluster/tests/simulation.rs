@@ -182,7 +182,7 @@ async fn propose(
     acknowledged: Acknowledged,
     unknown: Arc<Mutex<usize>>,
 ) {
-    for n in 0.. {
+    for n in 0..u64::MAX {
         let text = format!("{name}/{n}");
         // Some deadlines are too short on purpose.
         let deadline = Instant::now() + Duration::from_micros(200 + dice.below(40_000));

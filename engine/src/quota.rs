@@ -182,6 +182,6 @@ pub(crate) fn uses_action_quota(owed: &PendingAction) -> bool {
 fn next_midnight(zone: &TimeZone, day: u32) -> Option<Time> {
     let year = i16::try_from(day / 10_000).ok()?;
     let date = Date::new(year, (day / 100 % 100) as i8, (day % 100) as i8).ok()?;
-    let midnight = date.tomorrow().ok()?.to_zoned(zone.clone()).ok()?;
+    let midnight = date.tomorrow().ok()?.to_zoned_datetime(zone.clone()).ok()?;
     Some(Time(midnight.timestamp().as_microsecond()))
 }

@@ -48,7 +48,7 @@ pub(super) fn normalised_text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str>
         trimmed = "";
     }
     // ="007" stops a spreadsheet from reading a number, and ="=1+1" from running a formula.
-    let inner = trimmed.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
+    let inner = trimmed.strip_circumfix("=\"", '"');
     Ok(match inner.filter(|inner| !inner.replace("\"\"", "").contains('"')) {
         Some(inner) if inner.contains('"') => {
             Cow::Owned(to_nfc(inner.trim()).replace("\"\"", "\""))

@@ -45,7 +45,7 @@ pub(super) struct IsoTime {
 /// error if it is ambiguous.
 pub(super) fn to_iso_time(text: &str, order: Option<DateOrder>) -> Result<Option<IsoTime>, String> {
     // .NET writes times in JSON as `/Date(1772703000250)/`.
-    let text = text.strip_prefix("/Date(").and_then(|text| text.strip_suffix(")/")).unwrap_or(text);
+    let text = text.strip_circumfix("/Date(", ")/").unwrap_or(text);
     if let Some(number) = parse_finite_number(&text.replace(',', ".")) {
         let text = match parse_numeric_time(text, Time(Timestamp::now().as_microsecond())) {
             Some(NumericTime::Day(day)) => day.to_string(),

@@ -12,7 +12,7 @@ use std::io::{self, BufRead as _, Cursor, Read};
 use std::ops::Range;
 
 /// The separators that are detected, in order of preference.
-pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The number of non-blank rows that are searched for a header.
 pub(crate) const MAX_PREAMBLE_ROWS: usize = 20;
 /// The maximum number of bytes that are searched for a header.

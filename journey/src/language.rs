@@ -22,3 +22,4 @@ pub mod template;
 pub mod unreceived;
 pub mod visitor_text;
 pub mod wait;
+pub mod yaml;

@@ -84,7 +84,8 @@ impl Calendar {
 
     /// When a period that does not recur starts.
     pub fn period_start(&self, period: i64) -> i64 {
-        let start = self.first_day(period).and_then(|day| day.to_zoned(self.zone.clone()).ok());
+        let start =
+            self.first_day(period).and_then(|day| day.to_zoned_datetime(self.zone.clone()).ok());
         let beyond = if period < 0 { i64::MIN } else { i64::MAX };
         start.map_or(beyond, |start| start.timestamp().as_microsecond())
     }

@@ -5,6 +5,7 @@ use crate::log::{END, START};
 use crate::query::{PathEnds, Query, one_or_many};
 use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, de::Error as _};
+use sojourn_journey::language::yaml;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -187,7 +188,7 @@ impl Definition {
         if text.len() > MAX_DEFINITION_BYTES {
             return Err("it is larger than 1 MiB".to_owned());
         }
-        let read: Definition = serde_saphyr::from_str(text).map_err(|e| match line_with_no_break_space(text) {
+        let read: Definition = yaml::from_str(text).map_err(|e| match line_with_no_break_space(text) {
             Some(line) => format!("line {line} has a no-break space (U+00A0) where YAML needs an ordinary space; replace it"),
             None => e.to_string(),
         })?;

@@ -379,7 +379,6 @@ impl GroupLog {
 
     /// Reads entries `from..to` from the store and the cache. Stops at about `max_bytes`, but never
     /// before the first entry.
-    #[allow(clippy::result_large_err)] // openraft's own error
     fn read(&self, from: u64, to: u64, max_bytes: usize) -> Result<Vec<Entry>, StorageError> {
         // Hold the lock while reading the store, or a concurrent truncation could mix old and new
         // entries.

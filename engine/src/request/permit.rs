@@ -55,7 +55,7 @@ impl InFlightCounter {
             less => less.min(limit),
         };
         self.count
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| (n < limit).then_some(n + 1))
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, |n| (n < limit).then_some(n + 1))
             .is_ok()
     }
 

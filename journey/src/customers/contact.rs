@@ -31,6 +31,7 @@ use crate::data::reading;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::language::wait;
+use crate::language::yaml;
 use crate::limits;
 use jiff::Timestamp;
 use jiff::civil;
@@ -247,7 +248,7 @@ impl ContactPolicy {
     /// # Errors
     /// The policy is invalid.
     pub fn read(text: &str) -> Result<ContactPolicy, String> {
-        let policy: ContactPolicy = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
+        let policy: ContactPolicy = yaml::from_str(text).map_err(|e| e.to_string())?;
         policy.check().map(|()| policy)
     }
 
@@ -459,7 +460,7 @@ impl QuietHours {
     /// The end of the current quiet period, or `None` outside quiet hours.
     fn current_period_end(&self, now: Time, own: Option<&TimeZone>) -> Option<(Time, String)> {
         let zone = own.unwrap_or(&self.zone);
-        let local = Timestamp::from_microsecond(now.0).ok()?.to_zoned(zone.clone());
+        let local = Timestamp::from_microsecond(now.0).ok()?.to_zoned_datetime(zone.clone());
         let time = local.time();
         let over_night = self.from > self.to;
         let quiet = if over_night {
@@ -480,7 +481,7 @@ impl QuietHours {
         let why = format!(
             "quiet hours of the customer until {} ({})",
             self.to.strftime("%H:%M"),
-            end.to_zoned(zone.clone()).strftime("%:z")
+            end.to_zoned_datetime(zone.clone()).strftime("%:z")
         );
         Some((until, why))
     }
@@ -513,6 +514,12 @@ quiet:
             sent.iter().map(|(what, when)| ((*what).to_owned(), parse_time(when))).collect();
         let zone = zone.map(|zone| reading::parse_zone_name(zone).expect("a zone"));
         policy.decide_send(what, &sent, QueuePosition::default(), parse_time(now), zone.as_ref())
+    }
+
+    #[test]
+    fn a_cap_may_be_written_in_quotes() {
+        let policy = ContactPolicy::read("caps: [{ of: email, at_most: '2', within: 7d }]");
+        assert_eq!(policy.map(|policy| policy.caps[0].at_most), Ok(2));
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod json;
 
 pub use json::to_json;
 
+use super::yaml;
 use crate::data::value::Value;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
@@ -132,6 +133,7 @@ pub fn read(text: &str) -> Result<Node, SyntaxError> {
             ),
         });
     }
+    let text = &*yaml::with_standard_tags(text);
     let tree: Spanned<RawNode> =
         serde_saphyr::from_str_with_options(text, yaml_parser_options())
             .map_err(|e| find_no_break_space(text).unwrap_or_else(|| to_syntax_error(&e)))?;
@@ -151,13 +153,6 @@ pub fn find_no_break_space(text: &str) -> Option<SyntaxError> {
     Some(SyntaxError { line, column, message })
 }
 
-/// Sets the rules for unquoted scalars that all our YAML parsers share: `no` and `007` are strings.
-pub(crate) fn configure_scalars(options: &mut serde_saphyr::Options) {
-    options.strict_booleans = true;
-    options.leading_zero_numbers_as_strings = true;
-    options.underscored_numbers_as_strings = true;
-}
-
 fn yaml_parser_options() -> serde_saphyr::Options {
     let mut budget = serde_saphyr::Budget::default();
     budget.max_aliases = 0;
@@ -169,13 +164,12 @@ fn yaml_parser_options() -> serde_saphyr::Options {
     budget.max_total_scalar_bytes = MAX_DOCUMENT_BYTES;
     budget.max_reader_input_bytes = Some(MAX_DOCUMENT_BYTES);
     budget.flow_nesting_limit = MAX_DEPTH;
-    let mut options = serde_saphyr::Options::default();
+    let mut options = yaml::literal_options();
     options.budget = Some(budget);
     // We check for duplicate keys ourselves, in order to report all of them.
     options.duplicate_keys = serde_saphyr::options::DuplicateKeyPolicy::PassThrough;
     options.merge_keys = serde_saphyr::options::MergeKeyPolicy::AsOrdinary;
-    options.reject_unsupported_tags = true;
-    configure_scalars(&mut options);
+    options.tag_policy = serde_saphyr::options::TagPolicy::RejectUnsupported;
     options.with_snippet = false;
     options
 }
@@ -269,6 +263,17 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
             node.plain = word();
             NodeKind::TooLarge
         }
+        RawNode::Long => match word() {
+            // Hexadecimal of this length is an ID or a hash.
+            Some(code) if code.contains(['x', 'o', 'b']) => {
+                node.inner = Some(column);
+                NodeKind::Text(code)
+            }
+            digits => {
+                node.plain = digits;
+                NodeKind::TooLarge
+            }
+        },
         RawNode::Double(d) => {
             node.plain = word();
             let whole = node.plain.as_deref().is_some_and(|w| {
@@ -329,6 +334,8 @@ enum RawNode {
     Bool(bool),
     Int(i64),
     TooLarge,
+    /// An integer of more than 64 bits.
+    Long,
     Double(f64),
     Text(String),
     List(Vec<Spanned<RawNode>>),
@@ -375,11 +382,11 @@ impl<'de> Visitor<'de> for RawVisitor {
     }
 
     fn visit_i128<E>(self, v: i128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::Long, RawNode::Int))
     }
 
     fn visit_u128<E>(self, v: u128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::Long, RawNode::Int))
     }
 
     fn visit_f64<E: Error>(self, v: f64) -> Result<RawNode, E> {
@@ -454,6 +461,9 @@ mod tests {
             ("a: 99999999999999999999", "{a@1:1 too large@1:4}@1:1"),
             ("a: 1\na: 2", "{a@1:1 1@1:4 a@2:1 2@2:4}@1:1"),
             ("a: 007", "{a@1:1 \"007\"@1:4}@1:1"),
+            ("a: 0B10", "{a@1:1 \"0B10\"@1:4}@1:1"),
+            ("a: 0xa3f5c2d19b7e4f60a1", "{a@1:1 \"0xa3f5c2d19b7e4f60a1\"@1:4}@1:1"),
+            ("a: !str 5\nb: 6", "{a@1:1 \"5\"@1:10 b@2:1 6@2:4}@1:1"),
             ("<<: {a: 1}", "{<<@1:1 {a@1:6 1@1:9}@1:5}@1:1"),
         ];
         for (text, expected) in cases {

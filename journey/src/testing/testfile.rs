@@ -45,6 +45,7 @@ use crate::executions::execution::{Execution, Status};
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
 use crate::language::wait;
+use crate::language::yaml;
 use crate::linking::{MERGED_OUTCOME, Settings};
 use crate::problem::{Problem, Severity, shorten};
 use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation, WatchedEvent};
@@ -146,6 +147,7 @@ pub fn run_with(
     load: FileLoader<'_>,
     audiences: &[Arc<Audience>],
 ) -> Result<TestReport, Problem> {
+    let text = &*yaml::with_standard_tags(text);
     let file = read(text)?;
     let setting =
         TestSetup::from_file((&file, text), compiled, AudienceSource::Files(load, audiences))?;

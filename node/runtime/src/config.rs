@@ -390,7 +390,7 @@ impl Config {
                     MAX_CONFIG_BYTES >> 20
                 ));
             }
-            figment = figment.merge(reading::Toml::file_exact(file));
+            figment = figment.merge(reading::Toml::file(file).search(false).required(true));
         }
 
         figment = figment

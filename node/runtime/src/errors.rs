@@ -84,12 +84,11 @@ fn percent_encoded_len(text: &str) -> usize {
     text.bytes().map(|b| if plain(b) { 1 } else { 3 }).sum()
 }
 
-fn shorten(text: &str, most: usize) -> String {
+pub(crate) fn shorten(text: &str, most: usize) -> String {
     if text.len() <= most {
         return text.to_owned();
     }
-    let end = (0..=most).rev().find(|i| text.is_char_boundary(*i));
-    format!("{}…", &text[..end.unwrap_or(0)])
+    format!("{}…", &text[..text.floor_char_boundary(most)])
 }
 
 /// Reports one invalid field.

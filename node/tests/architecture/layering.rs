@@ -279,7 +279,9 @@ fn the_node_reads_the_wall_clock_in_one_place() {
         .flatten()
         .filter(|path| {
             let text = std::fs::read_to_string(path).expect("a source file");
-            ["SystemTime::now", "Timestamp::now", "Zoned::now"].iter().any(|now| text.contains(now))
+            ["SystemTime::now", "Timestamp::now", "ZonedDateTime::now"]
+                .iter()
+                .any(|now| text.contains(now))
         })
         .map(|path| {
             let name = path.strip_prefix(&root).expect("it is under the root");

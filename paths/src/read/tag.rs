@@ -43,7 +43,7 @@ impl SimpleTagOffsets {
             && value >= value_begins
             && !bytes[value_begins..value].contains(&b'"')
             && bytes[1..name].iter().all(u8::is_ascii_alphanumeric)
-            && [b'&', b'\t', b'\n', b'\r'].iter().all(|sign| !bytes.contains(sign));
+            && b"&\t\n\r".iter().all(|sign| !bytes.contains(sign));
         is_simple.then_some(SimpleTagOffsets { name, key, value })
     }
 }

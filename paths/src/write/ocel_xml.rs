@@ -72,7 +72,7 @@ fn element<'a>(name: &'a str, values: &[(&str, &str)]) -> BytesStart<'a> {
 
 impl<W: Write> OcelXmlWriter<W> {
     pub fn new(out: W, schema: LogSchema) -> io::Result<OcelXmlWriter<W>> {
-        let mut out = ElementWriter(Writer::new_with_indent(out, b' ', 1));
+        let mut out = ElementWriter(Writer::new_with_indent(out, ' ', 1));
         out.0.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         out.open("log", &[])?;
         out.open("object-types", &[])?;

@@ -24,7 +24,7 @@ pub(super) struct XesWriter<W: Write> {
 
 impl<W: Write> XesWriter<W> {
     pub fn new(out: W) -> io::Result<XesWriter<W>> {
-        let mut out = Writer::new_with_indent(out, b' ', 1);
+        let mut out = Writer::new_with_indent(out, ' ', 1);
         out.write_event(Xml::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         let log = [("xes.version", "1.0"), ("xmlns", "http://www.xes-standard.org/")];
         out.write_event(Xml::Start(BytesStart::new("log").with_attributes(log)))?;

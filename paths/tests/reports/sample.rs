@@ -2,7 +2,7 @@
 
 use super::NAMES;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -130,8 +130,8 @@ impl Sample {
         self.paths.iter().map(|path| path.last().1).max().expect("a path")
     }
 
-    pub fn local_time(&self, seconds: i64) -> Zoned {
-        time(seconds).to_zoned(self.zone.clone())
+    pub fn local_time(&self, seconds: i64) -> ZonedDateTime {
+        time(seconds).to_zoned_datetime(self.zone.clone())
     }
 
     pub fn period(&self, unit: &str, seconds: i64) -> String {

@@ -89,7 +89,8 @@ async fn a_date_entry_starts_its_journey_once_across_kills() -> Result<()> {
     // Gives a customer an anniversary this many minutes after the start. Going back four years also
     // works on 29 February.
     let set = async |who: &str, id: &str, minutes: i64| {
-        let due = jiff::Timestamp::from_microsecond(at(minutes))?.to_zoned(jiff::tz::TimeZone::UTC);
+        let due = jiff::Timestamp::from_microsecond(at(minutes))?
+            .to_zoned_datetime(jiff::tz::TimeZone::UTC);
         let since = due.checked_sub(jiff::Span::new().years(4))?.timestamp();
         let update = signal("crm.updated", &customer(who), id);
         send(&client, update.attributes(&json!({ "since": since.to_string() }))?).await

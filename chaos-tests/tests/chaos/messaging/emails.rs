@@ -295,7 +295,7 @@ async fn caps_and_quiet_hours_apply_across_journeys_and_restarts() -> Result<()>
     ensure!(shown.matches("at most 2 are allowed").count() == 6, "{shown}");
 
     // Set quiet hours around the current time. Emails must wait until they end.
-    let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let clock = |minutes: i64| -> Result<String> {
         let at = now.checked_add(jiff::Span::new().minutes(minutes))?;
         Ok(at.strftime("%H:%M").to_string())

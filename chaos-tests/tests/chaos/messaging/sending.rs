@@ -31,7 +31,7 @@ stages:
 
 /// Quiet hours from half an hour ago to half an hour from now.
 pub fn current_quiet_hours(channels: &str) -> Result<String> {
-    let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let clock = |minutes: i64| {
         anyhow::Ok(
             now.checked_add(jiff::Span::new().minutes(minutes))?.strftime("%H:%M").to_string(),

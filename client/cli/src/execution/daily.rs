@@ -50,7 +50,7 @@ pub(super) async fn run(
 
     let days = all.days.iter().map(|day| {
         let start = Timestamp::from_microsecond(day.from).unwrap_or_default();
-        (start.to_zoned(zone.clone()).date().to_string(), day)
+        (start.to_zoned_datetime(zone.clone()).date().to_string(), day)
     });
     let total = all.current.iter().map(|sum| ("total".to_owned(), sum));
     let previous = all

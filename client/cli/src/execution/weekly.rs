@@ -83,7 +83,7 @@ pub(super) async fn run(
     ]);
     for week in &all.weeks {
         let start = Timestamp::from_microsecond(week.from).unwrap_or_default();
-        let monday = start.to_zoned(zone.clone()).date().to_string();
+        let monday = start.to_zoned_datetime(zone.clone()).date().to_string();
         let total = week.total.unwrap_or_default();
         let counts = [total.entered, total.exited, total.converted, total.due];
         table.row([monday].into_iter().chain(counts.map(show::count)));

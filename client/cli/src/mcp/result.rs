@@ -54,10 +54,7 @@ pub(super) fn format_result_part(
 fn split_into_parts(mut text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     while text.len() > MAX_RESULT_PART_BYTES {
-        let mut limit = MAX_RESULT_PART_BYTES;
-        while !text.is_char_boundary(limit) {
-            limit -= 1;
-        }
+        let limit = text.floor_char_boundary(MAX_RESULT_PART_BYTES);
         let late_newline = text[..limit].rfind('\n').filter(|newline| *newline > limit / 2);
         let end = late_newline.map_or(limit, |newline| newline + 1);
         parts.push(&text[..end]);

@@ -78,11 +78,10 @@ fn normalise_attributes(element: &mut Element) {
         attributes.entry("alt".to_owned()).or_default();
     }
 
-    // `mrml` ignores a length without a unit, even zero.
+    // `mrml` ignores a size without a unit, and a padding unless single spaces separate its sides.
     for (name, value) in attributes {
         if name.split('-').any(|word| word == "padding") {
-            let sides = value.split_whitespace().map(|side| if side == "0" { "0px" } else { side });
-            *value = Vec::from_iter(sides).join(" ");
+            *value = Vec::from_iter(value.split_whitespace()).join(" ");
         } else if grammar::SIZE_ATTRIBUTES.contains(&name.as_str()) && value.parse::<f32>().is_ok()
         {
             value.push_str("px");

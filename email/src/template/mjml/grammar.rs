@@ -68,7 +68,7 @@ pub(super) const TEXT_CONTENT_ELEMENTS: [&str; 11] = [
 ];
 
 /// The attributes that would not have the effect that they have in the reference implementation.
-const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 13] = [
+const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 11] = [
     ("mjml", &["owa"]),
     ("mj-all", &["href", "alt"]),
     ("mj-raw", &["position"]),
@@ -76,12 +76,10 @@ const UNSUPPORTED_ATTRIBUTES: [(&str, &[&str]); 13] = [
     ("mj-wrapper", &["gap", "gutter"]),
     ("mj-section", &["gutter"]),
     ("mj-accordion-title", &["font-weight"]),
-    ("mj-social", &["border"]),
     ("mj-hero", &["border-radius"]),
     ("mj-button", &["title"]),
-    ("mj-table", &["role"]),
     ("mj-image", &["sizes", "border-left", "border-right", "border-top", "border-bottom"]),
-    ("mj-social-element", &["icon-position", "srcset", "sizes", "border"]),
+    ("mj-social-element", &["icon-position", "srcset", "sizes"]),
 ];
 
 /// The attributes that hold one length, from which others are calculated.

@@ -187,8 +187,8 @@ impl<'a> Reader<'a> {
             return String::new();
         }
         let pieces = slice.split('"').map(|piece| {
-            let start = piece.as_ptr().addr() - self.masked.as_ptr().addr();
-            &self.source[start..start + piece.len()]
+            let range = self.masked.substr_range(piece).expect("a slice of the masked text");
+            &self.source[range]
         });
         Vec::from_iter(pieces).join("&quot;")
     }

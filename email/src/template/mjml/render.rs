@@ -6,8 +6,10 @@ use super::cascade::AttributeDefaults;
 use super::inline_styles::{InlineStyles, is_inline_style};
 use super::{Document, Element, SyntaxError};
 use mrml::prelude::render::RenderOptions;
+use regex::Regex;
 use sojourn_journey::language::template::MAX_MARKUP_BYTES;
 use std::collections::HashMap;
+use std::sync::LazyLock;
 
 /// Encloses the number of a placeholder. `mrml` never writes this character itself.
 const PLACEHOLDER_DELIMITER: char = '`';
@@ -15,6 +17,12 @@ const PLACEHOLDER_DELIMITER: char = '`';
 const MAX_INLINE_ATTRIBUTE_VALUE_BYTES: usize = 64;
 const OUTLOOK_ONLY_START: &str = "<!--[if mso | IE]>";
 const OUTLOOK_ONLY_END: &str = "<![endif]-->";
+
+/// Captures the `class` of `<body>`, and the text up to the role of the email's outermost `<div>`.
+static BODY_CLASS: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r#"(?s)(?<body><body[^>]*)(?<class> class="[^"]*")(?<rest>.*?) role="article""#;
+    Regex::new(pattern).expect("the pattern is valid")
+});
 
 /// The HTML of a document without its preamble, with Liquid left as it is written.
 pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
@@ -32,6 +40,8 @@ pub(super) fn to_html(document: Document) -> Result<String, SyntaxError> {
     // An unknown language would hide the one that is set when the email is sent.
     let html = html.replace(" lang=\"und\"", "").replace(" dir=\"auto\"", "");
     let html = html.replace(&[OUTLOOK_ONLY_END, OUTLOOK_ONLY_START].concat(), "");
+    // Saved style sheets expect the `css-class` of `mj-body` on that `<div>`, as in MJML 4.
+    let html = BODY_CLASS.replace(&html, "${body}${rest}${class} role=\"article\"");
     let html = inline_styles.add_ranking_sheets(skeleton.fill_placeholders(&html)?);
     check_size(&html)?;
     Ok(html)

@@ -115,6 +115,12 @@ fn html_and_attributes_come_out_as_in_the_reference_implementation() {
         ("<mj-text><b>A</b> <i>B</i><br><p>C & `D`</mj-text>", "<b>A</b> <i>B</i><br><p>C & `D`"),
         ("<mj-image src='a' alt='\"e\u{301}\" \\' />", "alt=\"&quot;e\u{301}&quot; \\\""),
         ("<mj-image src='a' padding='0 50px' />", "width=\"500\""),
+        ("<mj-image src='a' padding='0  0 0\t50px' />", "width=\"550\""),
+        ("<mj-table role='presentation' />", "role=\"presentation\" width=\"100%\""),
+        (
+            "<mj-social border='2px solid'><mj-social-element name='x' /></mj-social>",
+            "border:2px solid",
+        ),
         ("<mj-image src='a' width='120' />", "width=\"120\""),
         ("<mj-button mj-class='a b'>Go</mj-button>", "href=\"tel:2\""),
     ] {
@@ -122,6 +128,16 @@ fn html_and_attributes_come_out_as_in_the_reference_implementation() {
         assert!(html(&content).contains(expected), "{blocks}: {content:?}");
         assert!(!html(&content).contains("googleapis"));
     }
+}
+
+#[test]
+fn the_class_of_the_body_is_on_the_outermost_div() {
+    let text = template("<mj-preview>Hi</mj-preview>", "<mj-text css-class='inner'>A</mj-text>");
+    let content = render(&text.replace("<mj-body>", "<mj-body css-class='page {{ 1 }}'>"), "");
+
+    let html = html(&content);
+    assert!(html.contains("class=\"page 1\" role=\"article\""), "{html}");
+    assert_eq!(html.matches("page 1").count(), 1, "{html}");
 }
 
 #[test]

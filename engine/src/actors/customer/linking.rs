@@ -389,7 +389,11 @@ impl<'a> Linker<'a> {
     fn finish_merge(&self, finish: &stored::Finish) -> Result<Response, Unreadable> {
         let command_id = match &self.record.linking.state {
             RecordState::Frozen(freeze) if self.record.linking.revision == finish.revision => {
-                Some(&freeze.command_id).filter(|_| finish.adopted).cloned().unwrap_or_default()
+                if finish.adopted {
+                    freeze.command_id.clone()
+                } else {
+                    Default::default()
+                }
             }
             _ => return Ok(Answer::No.into()),
         };

@@ -21,7 +21,8 @@ pub struct HashRanges(Vec<RangeInclusive<u64>>);
 
 impl HashRanges {
     pub fn all() -> HashRanges {
-        HashRanges(vec![0..=u64::MAX])
+        let every_hash = 0..=u64::MAX;
+        HashRanges(vec![every_hash])
     }
 
     /// Covers these sorted hashes, and everything from the higher hash `rest` on.

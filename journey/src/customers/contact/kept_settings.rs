@@ -1,6 +1,7 @@
 //! The settings of a contact policy that a new text keeps unless it names them. Saving an older file
 //! must not quietly send messages to more people.
 
+use crate::language::yaml;
 use serde_json::{Map, Value};
 
 /// The keys of these settings, whose values are single words.
@@ -8,7 +9,7 @@ const KEPT_SETTINGS: [&str; 2] = ["require_consent", "tracking"];
 
 /// A policy's top-level keys; `None` if the text is not a mapping.
 fn read_keys(text: &str) -> Option<Map<String, Value>> {
-    let keys: Option<Map<String, Value>> = serde_saphyr::from_str(text).ok()?;
+    let keys: Option<Map<String, Value>> = yaml::from_str(text).ok()?;
     Some(keys.unwrap_or_default())
 }
 

@@ -76,7 +76,7 @@ pub fn parse_zone_name(name: &str) -> Result<TimeZone, String> {
 
 /// Reads a time that names its zone, such as `2026-03-05T09:30[Europe/Oslo]`.
 pub fn parse_zoned_time(text: &str) -> Option<jiff::Timestamp> {
-    let zoned = DateTimeParser::new().parse_zoned_with(&ZONES, text).ok()?;
+    let zoned = DateTimeParser::new().parse_zoned_datetime_with(&ZONES, text).ok()?;
     Some(zoned.timestamp())
 }
 

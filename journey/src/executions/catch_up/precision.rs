@@ -25,7 +25,7 @@ fn end_of_day_if_midnight(compiled: &CompiledJourney, time: Time) -> Option<Time
     let midnight = [&TimeZone::UTC, &base.zone]
         .into_iter()
         .chain(&base.formats.workspace_zone)
-        .map(|zone| instant.to_zoned(zone.clone()))
+        .map(|zone| instant.to_zoned_datetime(zone.clone()))
         .find(|local| local.time() == jiff::civil::Time::midnight())?;
     Some(Time(midnight.tomorrow().ok()?.timestamp().as_microsecond()))
 }

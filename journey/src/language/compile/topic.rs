@@ -69,7 +69,7 @@ impl JourneyCompiler<'_> {
             return;
         } else if check_name(&name).is_ok() {
             self.register_topic_reference(&name, at);
-            options.topic = Some(name).filter(|_| !is_exempt);
+            options.topic = (!is_exempt).then_some(name);
         } else {
             let what = "`topic` is not a valid topic name";
             let help = "write a fixed name in lower case, such as promotions";

@@ -362,7 +362,7 @@ fn substring(text: &str, from: i64, to: Option<i64>) -> Result<Value, EvalFailur
 fn time_part(time: Time, part: TimePart, zone: jiff::tz::TimeZone) -> Result<Value, EvalFailure> {
     let instant = jiff::Timestamp::from_microsecond(time.0)
         .map_err(|_| EvalFailure::Error("a time is out of range".to_owned()))?;
-    let t = instant.to_zoned(zone);
+    let t = instant.to_zoned_datetime(zone);
     Ok(Value::Int(match part {
         TimePart::Year => i64::from(t.year()),
         TimePart::Month => i64::from(t.month()) - 1,

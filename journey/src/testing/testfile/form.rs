@@ -5,6 +5,7 @@ use super::problem;
 use crate::customers::contact::ContactPolicy;
 use crate::data::signal::Identifier;
 use crate::language::document::{self, LocatedValue};
+use crate::language::yaml;
 use crate::linking::Settings;
 use crate::problem::Problem;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -359,9 +360,7 @@ pub(super) fn read(text: &str) -> Result<File, Problem> {
 }
 
 fn options() -> serde_saphyr::Options {
-    let mut options = serde_saphyr::options! {
-        budget: serde_saphyr::budget! { max_aliases: 0, max_depth: 64, max_documents: 1 },
-    };
-    document::configure_scalars(&mut options);
+    let mut options = yaml::literal_options();
+    options.budget = serde_saphyr::budget! { max_aliases: 0, max_depth: 64, max_documents: 1 };
     options
 }

@@ -268,7 +268,7 @@ impl TestRun<'_> {
                     AwaitedTrigger::Time { .. } | AwaitedTrigger::Condition => {}
                 }
             }
-            let to = Some(way.to.as_str()).filter(|_| !way.stays);
+            let to = (!way.stays).then_some(way.to.as_str());
             signals.suggest_for_facts(state, conditions, to);
         }
 

@@ -15,6 +15,7 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::why::{Explanation, why};
 use crate::language::compiled::CompiledJourney;
+use crate::language::yaml;
 use crate::problem::Problem;
 use crate::testing::simulate::{
     ActionCheck, Key, PartOutcome, RecordedAction, SIMULATED_SKIP_REASON, WatchedEvent,
@@ -195,6 +196,7 @@ pub fn run_trial<S>(
     check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TrialStepResult<'_>) -> Result<S, String>,
 ) -> Trial<S> {
+    let text = &*yaml::with_standard_tags(text);
     let mut trial = Trial { tests: Vec::new(), problems: Vec::new(), as_test: String::new() };
     let supply = AudienceSource::Workspace(audiences);
     let with_setting = |file| Ok((TestSetup::from_file((&file, text), compiled, supply)?, file));

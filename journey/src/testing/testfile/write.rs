@@ -1,6 +1,7 @@
 //! Writes a test file in the format that `form` reads. Comments are not preserved.
 
 use super::form::{Step, Test};
+use crate::language::yaml;
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,7 +12,7 @@ pub(super) type Fields = Vec<(&'static str, Json)>;
 /// Starts a new test file with the top-level settings of the file in `text`.
 pub(super) fn file_header(text: &str) -> String {
     let mut out = String::new();
-    let file = serde_saphyr::from_str::<BTreeMap<String, Json>>(text);
+    let file = yaml::from_str::<BTreeMap<String, Json>>(text);
     for (key, value) in file.iter().flatten().filter(|(key, _)| *key != "tests") {
         let _ = writeln!(out, "{key}: {}", flow_style(value));
     }

@@ -3,6 +3,7 @@
 use super::definition::ActivityNames;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sojourn_journey::language::yaml;
 use sojourn_paths::{PURCHASE_ACTIVITY, Property};
 use std::collections::BTreeMap;
 
@@ -159,11 +160,7 @@ impl Step {
 /// texts, as they are in journeys. The rest of the file keeps YAML's older rules, so that
 /// `wide: yes` stays valid.
 pub(super) fn restore_literal_strings(dashboard: &mut Value, text: &str) {
-    let mut options = serde_saphyr::Options::default();
-    options.strict_booleans = true;
-    options.leading_zero_numbers_as_strings = true;
-    options.underscored_numbers_as_strings = true;
-    if let Ok(strict) = serde_saphyr::from_str_with_options::<Value>(text, options) {
+    if let Ok(strict) = yaml::from_str_literally::<Value>(text) {
         copy_conditions(dashboard, &strict);
     }
 }

@@ -9,6 +9,7 @@ use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
+use sojourn_journey::language::yaml;
 use sojourn_paths::{Credit, Property, PurchaseRule, Query, is_revenue};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -214,7 +215,7 @@ impl Dashboard {
         }
 
         let dashboard: Dashboard =
-            serde_saphyr::from_str(text).map_err(|error| syntax::describe_error(text, &error))?;
+            yaml::from_str(text).map_err(|error| syntax::describe_error(text, &error))?;
         let cards = dashboard.cards.len();
         let limit = limits::MAX_DASHBOARD_CARDS;
         if cards > limit {

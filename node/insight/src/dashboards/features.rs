@@ -5,6 +5,7 @@ use super::conditions::{Step, measured_property};
 use super::definition::{Card, Dashboard, Kind, Metric};
 use serde_json::Value;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::language::yaml;
 use sojourn_paths::Property;
 
 const CALCULATION_KEYS: [&str; 4] = ["compare", "formula", "terms", "unit"];
@@ -16,7 +17,7 @@ const REPORT_OPTION_FILTER_KEYS: [&str; 5] = ["same", "credit", "finished", "sum
 
 /// Older nodes reject a key even if it is empty, which only the dashboard's `text` shows.
 pub(super) fn required_features(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
-    let file = serde_saphyr::from_str::<Value>(text).ok();
+    let file = yaml::from_str::<Value>(text).ok();
     let has_any = |keys: &[&str]| {
         file.as_ref().is_none_or(|file| {
             file["cards"]

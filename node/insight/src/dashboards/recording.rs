@@ -128,6 +128,6 @@ pub(super) fn expiry_warning(api: &ApiContext, plan: &CardPlan) -> Option<String
 fn period_start_micros(plan: &CardPlan) -> i64 {
     let first = plan.context.period.first;
     let zone = &plan.context.zone;
-    let start = first.and_then(|day| day.to_zoned(zone.clone()).ok());
+    let start = first.and_then(|day| day.to_zoned_datetime(zone.clone()).ok());
     start.map_or(i64::MIN, |start| start.timestamp().as_microsecond())
 }

@@ -151,11 +151,11 @@ fn empty_response(request: &v1::CountByWeekRequest) -> Result<CountByWeekRespons
 }
 
 fn build_periods(at: i64, zone: &TimeZone, weeks: i64) -> Result<CountByWeekResponse, jiff::Error> {
-    let now = Timestamp::from_microsecond(at)?.to_zoned(zone.clone());
+    let now = Timestamp::from_microsecond(at)?.to_zoned_datetime(zone.clone());
     let weekday = i64::from(now.weekday().to_monday_zero_offset());
     let monday = now.date().checked_sub(weekday.days())?;
     let start = |week: i64| -> Result<i64, jiff::Error> {
-        let day = monday.checked_add(week.weeks())?.to_zoned(zone.clone())?;
+        let day = monday.checked_add(week.weeks())?.to_zoned_datetime(zone.clone())?;
         Ok(day.timestamp().as_microsecond())
     };
     let period = |from, to| PeriodCounts {

@@ -162,9 +162,9 @@ fn build_periods(
     days: i64,
 ) -> Result<GetDailyCountsResponse, jiff::Error> {
     let full_hour = |time: i64| time + (-time).rem_euclid(HOUR);
-    let now = Timestamp::from_microsecond(at)?.to_zoned(zone.clone());
+    let now = Timestamp::from_microsecond(at)?.to_zoned_datetime(zone.clone());
     let start = |day: i64| -> Result<i64, jiff::Error> {
-        let midnight = now.date().checked_add(day.days())?.to_zoned(zone.clone())?;
+        let midnight = now.date().checked_add(day.days())?.to_zoned_datetime(zone.clone())?;
         Ok(full_hour(midnight.timestamp().as_microsecond()))
     };
     let period = |from: i64, to: i64| DailyPeriod {

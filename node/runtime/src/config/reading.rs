@@ -48,7 +48,8 @@ pub(super) fn deserialize_optional_address<'de, D: Deserializer<'de>>(
 }
 
 pub(super) fn describe_config_error(error: figment::Error) -> String {
-    let source = error.metadata.as_ref().map_or_else(String::new, |from| match &from.source {
+    let origin = error.origins().last().map(|origin| &origin.metadata);
+    let source = origin.map_or_else(String::new, |from| match &from.source {
         Some(figment::Source::File(file)) => format!("{}: ", file.display()),
         _ => format!("{}: ", from.name),
     });

@@ -83,9 +83,9 @@ pub fn to_deprecated_metrics(current: &Scrape) -> Scrape {
         for &(what, name) in quantities {
             for metric in current.0.get(name).iter().flat_map(|f| f.get_metric()) {
                 let mut labels = vec![("what", what)];
-                labels.extend(metric.get_label().iter().map(|label| match label.get_name() {
-                    "webhook" => ("endpoint", label.get_value()),
-                    name => (name, label.get_value()),
+                labels.extend(metric.get_label().iter().map(|label| match label.name() {
+                    "webhook" => ("endpoint", label.value()),
+                    name => (name, label.value()),
                 }));
                 let value = if name.ends_with("_total") {
                     metric.get_counter().get_value()

@@ -1,6 +1,8 @@
 //! Collects the values that are read at scrape time.
 
-use prometheus::proto::{Bucket, LabelPair, Metric, MetricFamily, MetricType};
+use prometheus::proto::{
+    Bucket, Counter, Gauge, Histogram, LabelPair, Metric, MetricFamily, MetricType,
+};
 use std::collections::BTreeMap;
 
 /// A metric's name, help text and value. A name that ends in `_total` is a counter, and any other
@@ -21,20 +23,16 @@ impl Scrape {
 
     /// Adds one sample, which may be negative.
     pub fn add_one(&mut self, name: &'static str, help: &str, labels: &[(&str, &str)], value: f64) {
-        let mut metric = Metric::default();
-        let mut labels = labels.to_vec();
-        labels.sort_unstable();
-        for (name, value) in labels {
-            let mut label = LabelPair::default();
-            label.set_name(name.to_owned());
-            label.set_value(value.to_owned());
-            metric.mut_label().push(label);
-        }
+        let mut metric = Metric::from_label(sorted_label_pairs(labels));
         if name.ends_with("_total") {
-            metric.mut_counter().set_value(value);
+            let mut counter = Counter::default();
+            counter.set_value(value);
+            metric.set_counter(counter);
             self.push(name, help, MetricType::COUNTER, metric);
         } else {
-            metric.mut_gauge().set_value(value);
+            let mut gauge = Gauge::default();
+            gauge.set_value(value);
+            metric.set_gauge(gauge);
             self.push(name, help, MetricType::GAUGE, metric);
         }
     }
@@ -48,18 +46,23 @@ impl Scrape {
         counts: &[u64],
         sum: f64,
     ) {
-        let mut metric = Metric::default();
-        let histogram = metric.mut_histogram();
+        let mut buckets = Vec::new();
         let mut cumulative = 0;
         for (&bound, count) in bounds.iter().zip(counts) {
             cumulative += count;
             let mut bucket = Bucket::default();
             bucket.set_upper_bound(bound);
             bucket.set_cumulative_count(cumulative);
-            histogram.mut_bucket().push(bucket);
+            buckets.push(bucket);
         }
+
+        let mut histogram = Histogram::default();
+        histogram.set_bucket(buckets);
         histogram.set_sample_count(counts.iter().sum());
         histogram.set_sample_sum(sum);
+
+        let mut metric = Metric::default();
+        metric.set_histogram(histogram);
         self.push(name, help, MetricType::HISTOGRAM, metric);
     }
 
@@ -73,4 +76,16 @@ impl Scrape {
         });
         family.mut_metric().push(metric);
     }
+}
+
+fn sorted_label_pairs(labels: &[(&str, &str)]) -> Vec<LabelPair> {
+    let mut labels = labels.to_vec();
+    labels.sort_unstable();
+    let to_pair = |(name, value): (&str, &str)| {
+        let mut pair = LabelPair::default();
+        pair.set_name(name.to_owned());
+        pair.set_value(value.to_owned());
+        pair
+    };
+    labels.into_iter().map(to_pair).collect()
 }

@@ -1,6 +1,6 @@
 //! Describes a signal as a catalogue entry.
 
-use crate::limits;
+use crate::{errors, limits};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::language::compiled::FactPath;
@@ -231,7 +231,7 @@ fn shorten_value(value: &Value) -> Value {
             Value::List(kept.map(shorten_value).collect())
         }
         Value::String(text) => {
-            Value::String(cut_off(text, limits::MAX_SHORTENED_EXAMPLE_TEXT_BYTES))
+            Value::String(errors::shorten(text, limits::MAX_SHORTENED_EXAMPLE_TEXT_BYTES))
         }
         other => other.clone(),
     }
@@ -257,16 +257,5 @@ fn format_example(value: &Value) -> String {
 }
 
 fn shorten(text: &str) -> String {
-    cut_off(text, limits::MAX_CATALOGUE_VALUE_BYTES)
-}
-
-fn cut_off(text: &str, most_bytes: usize) -> String {
-    let mut end = most_bytes;
-    if text.len() <= end {
-        return text.to_owned();
-    }
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    format!("{}…", &text[..end])
+    errors::shorten(text, limits::MAX_CATALOGUE_VALUE_BYTES)
 }

@@ -26,7 +26,8 @@ pub(super) fn check_format(format: &str) -> Result<(), String> {
                 .to_owned(),
         );
     }
-    strftime(&Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC), format, Locale::ENGLISH).map(drop)
+    strftime(&Timestamp::UNIX_EPOCH.to_zoned_datetime(TimeZone::UTC), format, Locale::ENGLISH)
+        .map(drop)
 }
 
 /// The `date` filter. As in Liquid, a value that is not a date passes through unchanged.
@@ -54,7 +55,7 @@ pub(super) fn date(a: &Arguments<'_>) -> FilterResult {
     };
     let time = in_range
         .ok_or("needs a date before the year 10000, or Unix time in seconds or milliseconds")?;
-    string_result(strftime(&time.to_zoned(zone), format, locale)?)
+    string_result(strftime(&time.to_zoned_datetime(zone), format, locale)?)
 }
 
 /// Formats a calendar date, such as a birthday, without converting it to another time zone. Returns
@@ -75,7 +76,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
     let print = |day: Date, unit: i8| {
         let time = day.at(unit, unit, unit, i32::from(unit) * 10_000_000);
         let zone = TimeZone::fixed(Offset::from_hours(-unit).ok()?);
-        strftime(&time.to_zoned(zone).ok()?, format, locale).ok()
+        strftime(&time.to_zoned_datetime(zone).ok()?, format, locale).ok()
     };
     // If changing the time, the zone and any missing year leaves the output unchanged, the format
     // uses none of them.

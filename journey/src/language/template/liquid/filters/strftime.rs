@@ -1,12 +1,16 @@
 //! Formats a time with the `%` codes of Liquid, and with the month and day names of a locale.
 
 use super::locale::Locale;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 /// The maximum width of one field, in characters.
 const MAX_WIDTH: usize = 64;
 
-pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<String, String> {
+pub(super) fn strftime(
+    time: &ZonedDateTime,
+    format: &str,
+    locale: Locale,
+) -> Result<String, String> {
     // Some languages use a different form of the month's name when the date includes a day.
     let has_day = ["%d", "%-d", "%e", "%-e", "%_d"].iter().any(|day| format.contains(day));
     let mut written = String::new();
@@ -65,7 +69,7 @@ fn split_prefix_while(text: &str, belongs: fn(char) -> bool) -> (&str, &str) {
 }
 
 /// A numeric field with its usual width and padding.
-fn numeric_field(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
+fn numeric_field(time: &ZonedDateTime, code: char) -> Option<(i64, usize, char)> {
     let year = i64::from(time.year());
     let week = |weekday: i8| (i64::from(time.day_of_year()) + 6 - i64::from(weekday)) / 7;
     let (number, width) = match code {
@@ -92,7 +96,12 @@ fn numeric_field(time: &Zoned, code: char) -> Option<(i64, usize, char)> {
     Some((number, width, if "ekl".contains(code) { ' ' } else { '0' }))
 }
 
-fn text_field(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<String, String> {
+fn text_field(
+    time: &ZonedDateTime,
+    code: char,
+    locale: Locale,
+    has_day: bool,
+) -> Result<String, String> {
     let name =
         |names: &[&str], at: i8| names.get(at as usize).map_or("", |name| name.trim()).to_owned();
     let month = time.month() - 1;
