@@ -125,6 +125,16 @@ has() {
     command -v "$1" >/dev/null
 }
 
+# require_version NAME OLDEST FOUND: ends the script unless the version that was found is recent enough.
+require_version() {
+    printf '%s\n' "$2" "$3" | sort --version-sort --check=quiet || missing "$1 $2 or later (found ${3:-none})"
+}
+
+require_node() {
+    require_version Node.js 26 "$(node --version 2>/dev/null | tr -d v)"
+    has npm || missing "npm (it comes with Node.js)"
+}
+
 as_root() {
     if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
 }
@@ -174,8 +184,8 @@ first_time() {
 
 install_rust() {
     first_time rust || return 0
-    has cargo || missing "cargo (install Rust 1.95 or later from rustup.rs)"
-    has npm || missing "npm (install Node 20.19 or later)"
+    require_version Rust 1.100 "$(rustc --version 2>/dev/null | cut -d' ' -f2)"
+    require_node
     has cc || apt_install gcc libc6-dev
     cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
     cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
@@ -191,7 +201,7 @@ install_python() {
 
 install_console() {
     first_time console || return 0
-    has npm || missing "npm (install Node 20.19 or later)"
+    require_node
     # A cached list of a package's versions can be older than the lock file.
     console ci --ignore-scripts --no-audit --no-fund || console ci --ignore-scripts --no-audit --no-fund --prefer-online
     console run generate

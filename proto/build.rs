@@ -6,7 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+#[path = "build/toolchain.rs"]
+mod toolchain;
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    if cfg!(feature = "check-node") {
+        toolchain::check_node();
+    }
+
     let set = schemas()?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("descriptors.bin"), set.encode_to_vec())?;

@@ -1,7 +1,8 @@
 //! Builds the console with Node and npm, in the target directory, and embeds its files.
 //!
 //! `SOJOURN_CONSOLE=off` leaves the console out, and `require` makes a failed build an error. By
-//! default, a failure prints a warning and the program is built without the console.
+//! default, a failure prints a warning and the program is built without the console. An outdated
+//! Node.js has already stopped the build, in proto/build/toolchain.rs.
 //!
 //! A packaged crate cannot read outside its own directory, so `examples` and
 //! `embed/descriptors.bin` are symbolic links, which `cargo package` replaces with copies.
@@ -67,10 +68,10 @@ pub(crate) fn embedding_code(wanted: &str, here: &Path, out: &Path) -> String {
 }
 
 /// Returns the console's build directory, which all builds of a profile share. `out` is
-/// `PROFILE/build/sojourn-console-HASH/out`, and the hash differs between `cargo build -p` and a
+/// `PROFILE/build/sojourn-console/HASH/out`, and the hash differs between `cargo build -p` and a
 /// workspace build.
 fn build_directory(out: &Path) -> PathBuf {
-    out.ancestors().nth(3).unwrap_or(out).join("console")
+    out.ancestors().nth(4).unwrap_or(out).join("console")
 }
 
 /// Copies the sources to `work`, builds them if they have changed, and returns the output
@@ -155,7 +156,7 @@ fn copy(from: &Path, path: &Path, to: &Path) -> std::io::Result<u64> {
 }
 
 fn npm(work: &Path, schemas: &Path, args: &[&str]) -> Result<(), String> {
-    const HELP: &str = "building the console needs Node 20.19 or later with npm";
+    const HELP: &str = "building the console needs Node.js 26 or later with npm";
     let program = if cfg!(windows) { "npm.cmd" } else { "npm" };
     let output = Command::new(program)
         .args(args)

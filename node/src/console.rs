@@ -20,7 +20,7 @@ const SECURITY_HEADERS: [(HeaderName, &str); 3] = [
 pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if let Some(why) = sojourn_console::missing() {
         let text = format!(
-            "This program was built without the web console: {why}.\n\nBuild it on a machine with Node 20.19 or later \
+            "This program was built without the web console: {why}.\n\nBuild it on a machine with Node.js 26 or later \
              and npm, and without SOJOURN_CONSOLE=off.\nYou can also use the command line: sojourn --help\n"
         );
         return (StatusCode::NOT_FOUND, SECURITY_HEADERS, text).into_response();

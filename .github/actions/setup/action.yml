@@ -11,12 +11,12 @@ runs:
   steps:
     # Keep this in step with rust-version in Cargo.toml.
     - run: |
-        rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt
-        rustup default 1.95.0
+        rustup toolchain install 1.100.1 --profile minimal --component clippy,rustfmt
+        rustup default 1.100.1
       shell: bash
     - uses: actions/setup-node@v4
       with:
-        node-version: 22
+        node-version: 26
     - if: inputs.checks == 'true'
       uses: actions/setup-python@v5
       with:

@@ -12,6 +12,7 @@ mod packaging;
 mod released;
 mod released_sdk;
 mod rust_sdk;
+mod toolchain;
 mod vectors;
 
 use std::path::{Path, PathBuf};
