@@ -51,7 +51,7 @@ pub(crate) fn align_to_tick(deadline: Instant) -> Instant {
 ///
 /// openraft 0.9 gives an append one heartbeat interval and a vote one election timeout, and has no
 /// separate settings. Both wait for the other node's disk, so with slow syncs no read would be
-/// confirmed and no election won. In 0.9.25, these are its only timeouts below a second.
+/// confirmed and no election won. In 0.9.26, these are its only timeouts below a second.
 pub(crate) fn extend_raft_timeout(timeout: Duration) -> Duration {
     const APPEND_TIMEOUT: Duration = Duration::from_secs(1);
     const VOTE_TIMEOUT: Duration = Duration::from_secs(10);

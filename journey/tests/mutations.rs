@@ -91,8 +91,8 @@ proptest! {
     ) {
         let mut text = COLOUR_JOURNEY.to_owned();
         for (at, cut, piece) in slips {
-            let start = (0..=at.min(text.len())).rev().find(|i| text.is_char_boundary(*i)).unwrap_or(0);
-            let end = (start + cut..=text.len()).find(|i| text.is_char_boundary(*i)).unwrap_or(text.len());
+            let start = text.floor_char_boundary(at);
+            let end = text.ceil_char_boundary(start + cut);
             text.replace_range(start..end, YAML_FRAGMENTS[piece]);
         }
         if let Err(problems) = Journey::compile(&text, &CompileContext::default()) {

@@ -71,12 +71,13 @@ fn embedded_manual() -> Manual {
 fn init_logging(command: &AnyCommand) {
     // openraft logs every failed append, and the node already reports what an operator needs to
     // know. ractor enters two spans for each message, which would cost more than handling the
-    // message.
+    // message. `lsm_tree::tree` warns about a cache size that an operator cannot change.
     let default = match command {
         AnyCommand::Server(ServerCommand::Serve(_)) => {
-            "info,openraft=off,ractor=warn,raft_engine=warn,sled=warn,fjall=warn,lsm_tree=warn"
+            "info,openraft=off,ractor=warn,raft_engine=warn,sled=warn,fjall=warn,lsm_tree=warn,\
+             lsm_tree::tree=error"
         }
-        AnyCommand::Server(_) => "warn,sojourn::action=info,openraft=off",
+        AnyCommand::Server(_) => "warn,sojourn::action=info,openraft=off,lsm_tree::tree=error",
         _ => "error",
     };
     let format = match command {

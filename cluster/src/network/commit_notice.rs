@@ -6,7 +6,7 @@
 //! replaces it.
 //!
 //! Linearizable reads are not affected: openraft checks its leadership through new network clients,
-//! which have no earlier confirmation to answer from (0.9.25,
+//! which have no earlier confirmation to answer from (0.9.26,
 //! `RaftCore::handle_check_is_leader_request`).
 
 use crate::types::{LogId, TypeConfig, Vote};

@@ -1,5 +1,5 @@
 //! Checks a workbook before calamine loads it. A few bytes of XML can become a large value in
-//! memory, so this module reads the same parts with the same parser, and adds up what calamine 0.40
+//! memory, so this module reads the same parts with the same parser, and adds up what calamine 0.41
 //! would build from them.
 
 use super::archive::{self, Archive};

@@ -249,6 +249,10 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
     let word = || slice.map(|s| s.trim_end().to_owned());
 
     let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
+    if let Some(code) = slice.map(str::trim_end).filter(|word| raw.value.is_code(word)) {
+        return Node { inner: Some(column), kind: NodeKind::Text(code.to_owned()), ..node };
+    }
+
     node.kind = match raw.value {
         RawNode::Null => NodeKind::Null,
         RawNode::Bool(b) => {
@@ -259,21 +263,10 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
             node.plain = word();
             NodeKind::Int(i)
         }
-        RawNode::TooLarge => {
+        RawNode::TooLarge | RawNode::Over64Bits => {
             node.plain = word();
             NodeKind::TooLarge
         }
-        RawNode::Long => match word() {
-            // Hexadecimal of this length is an ID or a hash.
-            Some(code) if code.contains(['x', 'o', 'b']) => {
-                node.inner = Some(column);
-                NodeKind::Text(code)
-            }
-            digits => {
-                node.plain = digits;
-                NodeKind::TooLarge
-            }
-        },
         RawNode::Double(d) => {
             node.plain = word();
             let whole = node.plain.as_deref().is_some_and(|w| {
@@ -333,13 +326,24 @@ enum RawNode {
     Null,
     Bool(bool),
     Int(i64),
+    /// An integer that fits in a `u64`, but not in an `i64`.
     TooLarge,
-    /// An integer of more than 64 bits.
-    Long,
+    Over64Bits,
     Double(f64),
     Text(String),
     List(Vec<Spanned<RawNode>>),
     Map(Vec<(Spanned<String>, Spanned<RawNode>)>),
+}
+
+impl RawNode {
+    /// Whether this is a number to the parser, but its source text `word` is an ID or a hash to us.
+    fn is_code(&self, word: &str) -> bool {
+        match self {
+            RawNode::Int(_) | RawNode::TooLarge | RawNode::Double(_) => word.contains('_'),
+            RawNode::Over64Bits => word.contains(['_', 'x', 'o', 'b']),
+            _ => false,
+        }
+    }
 }
 
 impl<'de> Deserialize<'de> for RawNode {
@@ -382,11 +386,11 @@ impl<'de> Visitor<'de> for RawVisitor {
     }
 
     fn visit_i128<E>(self, v: i128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::Long, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::Over64Bits, RawNode::Int))
     }
 
     fn visit_u128<E>(self, v: u128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::Long, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::Over64Bits, RawNode::Int))
     }
 
     fn visit_f64<E: Error>(self, v: f64) -> Result<RawNode, E> {

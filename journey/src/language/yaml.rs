@@ -1,8 +1,8 @@
 //! The settings of the YAML parser, for every kind of definition.
 //!
 //! Definitions are stored as text and parsed again when a node starts, so a text must keep its
-//! meaning when the parser changes. This module fixes each rule that the parser's own defaults
-//! would read differently.
+//! meaning when the parser changes. This module overrides the parser's defaults where they
+//! would change it.
 
 use serde::de::DeserializeOwned;
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Span};
@@ -78,7 +78,7 @@ fn with_long_integers_quoted(text: &str) -> Cow<'_, str> {
     insert(text, '"', long_integers.flat_map(|word| [word.start, word.end]))
 }
 
-/// Whether the parser reads `word` as an integer that needs more than 64 bits.
+/// Whether `word` is an integer that needs more than 64 bits.
 fn is_long_integer(word: &str) -> bool {
     let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
     let (digits, radix) = match unsigned.split_at_checked(2) {
@@ -87,8 +87,13 @@ fn is_long_integer(word: &str) -> bool {
         Some(("0b", digits)) => (digits, 2),
         _ => (unsigned, 10),
     };
+    let digits = digits.replace('_', "");
+    if digits.is_empty() || !digits.chars().all(|digit| digit.is_digit(radix)) {
+        return false;
+    }
+
     let limit = if word.starts_with('-') { i64::MIN.unsigned_abs() } else { u64::MAX };
-    u128::from_str_radix(&digits.replace('_', ""), radix).is_ok_and(|size| size > limit.into())
+    !u64::from_str_radix(&digits, radix).is_ok_and(|size| size <= limit)
 }
 
 /// The parser's events, up to the first syntax error. Reading the text reports that error.
@@ -134,6 +139,7 @@ mod tests {
             "0B10",
             "0X12",
             "94001118992231974284",
+            "9400111899223197428494001118992231974284",
             "-9223372036854775809",
             "99_999_999_999_999_999_999",
             "0xa3f5c2d19b7e4f60a1b2c3d4e5f60718",

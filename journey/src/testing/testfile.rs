@@ -50,6 +50,7 @@ use crate::linking::{MERGED_OUTCOME, Settings};
 use crate::problem::{Problem, Severity, shorten};
 use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation, WatchedEvent};
 use serde_saphyr::Spanned;
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -147,8 +148,8 @@ pub fn run_with(
     load: FileLoader<'_>,
     audiences: &[Arc<Audience>],
 ) -> Result<TestReport, Problem> {
-    let text = &*yaml::with_standard_tags(text);
-    let file = read(text)?;
+    let (file, text) = read(text)?;
+    let text = &*text;
     let setting =
         TestSetup::from_file((&file, text), compiled, AudienceSource::Files(load, audiences))?;
     let mut tests = Vec::new();
@@ -164,7 +165,8 @@ pub fn schema_text() -> String {
     crate::language::schema::format_for_editors(schema, "A Sojourn journey test file")
 }
 
-fn read(text: &str) -> Result<form::File, Problem> {
+/// Parses a test file, and returns it with the text that its locations refer to.
+fn read(text: &str) -> Result<(form::File, Cow<'_, str>), Problem> {
     if text.len() > MAX_TEST_FILE_BYTES {
         return Err(problem(
             1,
@@ -172,7 +174,8 @@ fn read(text: &str) -> Result<form::File, Problem> {
             format!("{} bytes: expected at most {MAX_TEST_FILE_BYTES}", text.len()),
         ));
     }
-    form::read(text)
+    let text = yaml::with_standard_tags(text);
+    Ok((form::read(&text)?, text))
 }
 
 fn problem(line: u64, column: u64, message: String) -> Problem {

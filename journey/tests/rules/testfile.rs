@@ -190,6 +190,10 @@ fn a_test_file_reads_values_as_a_journey_does() {
         ("off", "'off'"),
         ("007", "'007'"),
         ("1_000", "'1_000'"),
+        ("1_0.5", "'1_0.5'"),
+        ("0B10", "'0B10'"),
+        ("0xa3f5c2d19b7e4f60a1", "'0xa3f5c2d19b7e4f60a1'"),
+        ("[!str 5, 1_000]", "['5', '1_000']"),
         ("true", "true"),
         ("[1, 2.5, {a: yes}]", "[1, 2.5, {a: 'yes'}]"),
         ("9223372036854775807", "9223372036854775807"),
@@ -206,6 +210,16 @@ fn a_test_file_reads_values_as_a_journey_does() {
             assert!(problem.message.contains("fit in 64 bits"), "{problem}");
             assert!(problem.message.contains(number), "{problem}");
         }
+    }
+}
+
+#[test]
+fn a_cap_in_a_test_file_may_have_quotes_or_underscores() {
+    let compiled = compile(TWO_STAGE_JOURNEY);
+    for cap in ["'1000'", "1_000"] {
+        let policy = format!("contact: {{ caps: [{{ of: email, at_most: {cap}, within: 7d }}] }}");
+        let report = testfile::run(&format!("{policy}{TEST_FILE}"), &compiled).expect(cap);
+        assert!(report.passed(), "{cap}: {report:#?}");
     }
 }
 

@@ -168,8 +168,14 @@ fn describe_error(error: &XmlError) -> String {
             "found an & that does not start an entity; write it as &amp;".to_owned()
         }
         XmlError::Encoding(_) => "the text is not utf-8".to_owned(),
-        other => format!("invalid XML: {other}"),
+        other => format!("invalid XML: {}", describe_causes(other)),
     }
+}
+
+/// The details of an error, whose own message names only its kind.
+pub(super) fn describe_causes(error: &XmlError) -> String {
+    let causes = std::iter::successors(std::error::Error::source(error), |cause| cause.source());
+    Vec::from_iter(causes.map(ToString::to_string)).join(": ")
 }
 
 /// A reader that counts lines, and fails if a single piece exceeds [`MAX_ELEMENT_BYTES`].

@@ -1,6 +1,7 @@
 //! An XML start tag, with its name and attributes.
 
 use super::Error;
+use super::markup::describe_causes;
 use quick_xml::XmlVersion::Implicit1_0;
 use quick_xml::events::BytesStart;
 
@@ -95,9 +96,9 @@ impl<'a> Tag<'a> {
             let attribute = attribute.map_err(|e| to_error(&e))?;
             let name = attribute.key.local_name();
             if let Some(at) = names.iter().position(|wanted| *wanted == name.as_ref()) {
-                let value = attribute
-                    .normalized_value(Implicit1_0)
-                    .map_err(|e| to_error(&format!("{:?}: {e}", attribute.value)))?;
+                let value = attribute.normalized_value(Implicit1_0).map_err(|e| {
+                    to_error(&format!("{:?}: {}", attribute.value, describe_causes(&e)))
+                })?;
                 values[at] = Some(value.into_owned());
             }
         }

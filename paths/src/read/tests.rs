@@ -144,7 +144,10 @@ fn invalid_or_truncated_xes_is_rejected_with_a_line_number() {
         ("<log>\n</trace>", "line 2: </trace> closes an element that is not open, expected </log>"),
         ("<log/>\n</log>", "line 2: </log> closes an element that is not open"),
         ("<log><trace>\n<string value=\"a\"/>", "line 2: <string> has no key"),
-        ("<log><trace>\n<int key=\"a&b\"/>", "line 2: <int> cannot be read: \"a&b\": "),
+        (
+            "<log><trace>\n<int key=\"a&b\"/>",
+            "line 2: <int> cannot be read: \"a&b\": at 1..3: entity or character reference not closed",
+        ),
         ("<log>\n&x;</log>", "line 2: unknown entity &x;"),
         (
             "<log>\nA & B</log>",

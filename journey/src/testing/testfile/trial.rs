@@ -15,7 +15,6 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::why::{Explanation, why};
 use crate::language::compiled::CompiledJourney;
-use crate::language::yaml;
 use crate::problem::Problem;
 use crate::testing::simulate::{
     ActionCheck, Key, PartOutcome, RecordedAction, SIMULATED_SKIP_REASON, WatchedEvent,
@@ -196,17 +195,19 @@ pub fn run_trial<S>(
     check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TrialStepResult<'_>) -> Result<S, String>,
 ) -> Trial<S> {
-    let text = &*yaml::with_standard_tags(text);
     let mut trial = Trial { tests: Vec::new(), problems: Vec::new(), as_test: String::new() };
     let supply = AudienceSource::Workspace(audiences);
-    let with_setting = |file| Ok((TestSetup::from_file((&file, text), compiled, supply)?, file));
-    let (setting, file) = match read(text).and_then(with_setting) {
+    let with_setting = read(text).and_then(|(file, text)| {
+        Ok((TestSetup::from_file((&file, &text), compiled, supply)?, file, text))
+    });
+    let (setting, file, text) = match with_setting {
         Ok(file) => file,
         Err(problem) => {
             trial.problems.push(problem);
             return trial;
         }
     };
+    let text = &*text;
 
     let mut again = write::file_header(text);
     let mut bytes = 0;
