@@ -29,7 +29,7 @@ test("the journey diagram shows counts per stage and lists a stage's customers, 
   await user.click(waiting);
   expect(user.clicks).toBe(2);
   await user.sees(`${here} records`);
-  expect(await user.page.locator("tbody tr").count()).toBe(here);
+  await expect.poll(() => user.page.locator("tbody tr").count()).toBe(here);
 
   await user.page.goBack();
   await user.button("Stages").click();
