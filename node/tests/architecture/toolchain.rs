@@ -1,6 +1,6 @@
 //! Every file that names a toolchain asks for the same one, and an outdated Node.js is refused.
 
-#[expect(dead_code, reason = "only the build script runs Node.js")]
+#[expect(dead_code, clippy::print_stdout, reason = "only the build script calls `check_node`")]
 #[path = "../../../proto/build/toolchain.rs"]
 mod build_check;
 
