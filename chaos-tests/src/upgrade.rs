@@ -32,13 +32,14 @@ stages:
 ";
 
 /// Upgrades every node, rolls one back and forward again, and finishes the upgrade. Replicas are
-/// compared after each step.
+/// compared after each step. Between builds of the same feature level, there is nothing to finish.
 ///
 /// # Errors
 /// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens
 /// a folder at the end.
 pub async fn run_rolling_upgrade(cluster: &mut Cluster) -> Result<()> {
     let old = cluster.initial_binary().context("no binary to upgrade from")?.to_owned();
+    let raises_level = !has_newest_level(&old).await?;
     let cli = cluster.commands();
     cli.expect_exit(0, &["cluster", "upgrade", "--check"]).await?;
     let client =
@@ -58,8 +59,10 @@ pub async fn run_rolling_upgrade(cluster: &mut Cluster) -> Result<()> {
     for place in 0..cluster.node_count() {
         // Every node must refuse to finish the upgrade early. Ask each, because old and new nodes
         // handle the request differently, and either kind may own the catalog.
-        for asked in 0..cluster.node_count() {
-            finish_is_refused(&cluster.node(asked).commands()).await?;
+        if raises_level {
+            for asked in 0..cluster.node_count() {
+                finish_is_refused(&cluster.node(asked).commands()).await?;
+            }
         }
         restart(cluster, place, None).await?;
         use_released_features(&cli, &format!("upgraded_{place}")).await?;
@@ -70,14 +73,30 @@ pub async fn run_rolling_upgrade(cluster: &mut Cluster) -> Result<()> {
     let rolled_back = restart(cluster, place, Some(&old)).await;
     rolled_back.context("the rollback")?;
     use_released_features(&cli, "rolled_back").await?;
-    finish_is_refused(&cluster.node((place + 1) % cluster.node_count()).commands()).await?;
+    if raises_level {
+        finish_is_refused(&cluster.node((place + 1) % cluster.node_count()).commands()).await?;
+    }
     restart(cluster, place, None).await?;
 
     let finished = cli.json(&["cluster", "upgrade", "--finish"]).await?;
-    ensure!(finished["level"] == NEWEST_LEVEL && finished["changed"] == true, "{finished}");
+    ensure!(finished["level"] == NEWEST_LEVEL && finished["changed"] == raises_level, "{finished}");
+    if raises_level {
+        old_binary_refuses_every_folder(cluster, &old).await?;
+    }
+    check_load(&client, load).await
+}
+
+async fn has_newest_level(binary: &Path) -> Result<bool> {
+    let mut version = Command::new(binary);
+    version.arg("--version");
+    let printed = output(version).await?.stdout;
+    Ok(String::from_utf8_lossy(&printed).contains(&format!("(feature level {NEWEST_LEVEL})")))
+}
+
+async fn old_binary_refuses_every_folder(cluster: &mut Cluster, old: &Path) -> Result<()> {
     for place in 0..cluster.node_count() {
         cluster.stop(place).await?;
-        cluster.set_binary(place, Some(&old));
+        cluster.set_binary(place, Some(old));
         let stderr = cluster.expect_restart_refused(place).await?;
         ensure!(
             stderr.contains(&format!("it is at feature level {NEWEST_LEVEL},")),
@@ -87,7 +106,7 @@ pub async fn run_rolling_upgrade(cluster: &mut Cluster) -> Result<()> {
         cluster.restart(place).await?;
         cluster.wait_until_healthy(cluster.node_count()).await?;
     }
-    check_load(&client, load).await
+    Ok(())
 }
 
 async fn restart(cluster: &mut Cluster, place: usize, binary: Option<&Path>) -> Result<()> {
