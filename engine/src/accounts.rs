@@ -8,9 +8,10 @@
 pub mod erased;
 pub mod notices;
 
-use crate::linking::{JitteredBackoff, Records, Step};
+use crate::linking::{JitteredBackoff, Step};
 use crate::record_id::RecordId;
 use crate::request::linking::Answer;
+use crate::request::linking::Records;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use sojourn_journey::customers::accounts::member_list::{MemberEntry, RecordHash};
 use sojourn_journey::customers::accounts::membership::AccountMembership;

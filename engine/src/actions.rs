@@ -38,6 +38,3 @@ mod webhook;
 pub mod work_board;
 
 pub use webhook::{EndpointTestCall, Notice, NoticeError};
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::messages::recipients;

@@ -14,9 +14,6 @@ use sojourn_proto::stored::AuditRecord;
 use sojourn_proto::v1::AuditRow;
 use std::sync::Arc;
 
-#[doc(hidden)] // the paths in earlier releases
-pub use crate::history::audit::chain::{DEFAULT_RETENTION_DAYS, OK_OUTCOME};
-
 /// The object type of people. Rows store their IDs, and their names are looked up when a row is
 /// read.
 pub const USER_OBJECT_TYPE: &str = "user";

@@ -17,6 +17,7 @@ pub mod event_streams;
 pub mod hook_data;
 pub mod hooks;
 pub mod identities;
+pub mod level;
 pub mod machine;
 pub mod named_relays;
 mod packed;
@@ -46,6 +47,3 @@ pub use path_definitions::PathDefinitions;
 pub use revised::{SavedTexts, SavedViews, TextKind};
 pub use titles::Titles;
 pub use view::{JourneyView, VersionView, View, WorkspaceView};
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::secrets::stored as secrets;

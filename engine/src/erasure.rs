@@ -7,26 +7,18 @@
 //! went. [`mentions`] removes the customer from other customers' conflicts, and [`offline`] erases
 //! them from a restore.
 //!
+//! [`mentions`]: crate::shard::replica::mentions
 //! [tombstone]: crate::shard::replica::tombstone
 //! [record ID]: crate::record_id::RecordId
 
 pub mod addresses;
 mod fields;
+pub mod hook_events;
 pub mod inactivity;
 pub mod inspect;
 pub mod late;
 pub mod matcher;
-pub mod mentions;
 pub mod offline;
 pub mod old_rows;
 pub mod quotes;
 pub(crate) mod unconfirmed;
-
-#[doc(hidden)] // the paths in earlier releases
-pub use crate::record_id::{RecordId, hash_of};
-
-#[doc(hidden)] // the paths in earlier releases
-pub use crate::catalog::address::{hashed_address, is_hashed};
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::shard::replica::tombstone;

@@ -5,10 +5,6 @@
 //! Every replica then trims its own history. `docs/decisions/0005-customers-that-leave.md` explains
 //! the design.
 
-mod trim;
-
-pub(crate) use trim::HistoryTrim;
-
 use crate::convert::Unreadable;
 use crate::convert::activity::{activity_from_proto, activity_to_proto};
 use crate::limits::{MAX_EVENTS_PER_TRACE, STREAM_RETENTION};
@@ -19,7 +15,7 @@ use crate::shard::decision::outline::DecisionOutline;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{ReadError, records_while};
 use crate::shard::replica::customer::{CustomerState, unpack_merged};
-use crate::shard::replica::state::ShardState;
+use crate::shard::replica::trim::HistoryTrim;
 use sojourn_journey::customers::activity::HistoryCollector;
 use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
 use sojourn_journey::customers::notice::is_internal;
@@ -169,23 +165,5 @@ fn collect_execution_ids(
             unpack_merged(&adopt.packed)?.executions.iter().map(|e| e.id(&decision.workspace)),
         );
     }
-    Ok(())
-}
-
-/// Applies an expiry to the record at `place` in its bucket.
-pub(crate) fn apply(
-    state: &mut ShardState,
-    index: u64,
-    decision: &Decision,
-    place: usize,
-) -> Result<(), Unreadable> {
-    let after = trim::record_stored_in_expiry(decision)?;
-    if index > state.history_up_to {
-        state.history_buffer.record_trim(decision.hash, HistoryTrim::new(&after));
-    }
-    let record = &mut state.bucket_mut(decision.hash)?[place];
-    record.trace = after.trace;
-    record.recent = after.recent;
-    record.expired = after.expired;
     Ok(())
 }

@@ -40,8 +40,6 @@ pub use fault::HistoryError;
 pub use store::Store;
 pub use unmatched::UnmatchedRows;
 pub use waiting::{HistoryBuffer, IndexRow, Receipts, RunKey};
-#[doc(hidden)] // the names in earlier releases
-pub use {receive as take, send as give};
 
 /// Retention limits. The receipt index is bounded by both age and size.
 #[derive(Clone, Copy, Debug)]

@@ -29,7 +29,6 @@ pub mod export;
 pub mod hashing;
 pub mod history;
 pub mod journal;
-pub mod level;
 pub mod limits;
 pub mod linking;
 pub mod messages;

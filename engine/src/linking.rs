@@ -6,19 +6,18 @@
 //! ([`owed`]), so any owner of A completes a merge. The node that receives a signal follows
 //! pointers and starts merges ([`route`]), with a shortcut for identifiers that have no record
 //! ([`claim`]). `docs/decisions/0012-linking.md` explains the design.
+//!
+//! [`record`]: crate::shard::replica::link_record
 
 pub mod audit;
 pub mod claim;
 pub mod forwarding;
 pub mod owed;
-pub mod progress;
-pub mod record;
 pub mod route;
 
+use crate::request::linking::{Answer, Records};
 use crate::request::{CustomerInput, CustomerKey, Reply};
-use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
-use sojourn_proto::v1::{TimelineRequest, TimelineResponse};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -26,29 +25,9 @@ use tokio::time::Instant;
 /// A request to one specific record, such as a step of a merge, as it travels between nodes.
 pub use sojourn_proto::stored::record_request::Step;
 
-#[doc(hidden)] // the paths in earlier releases
-pub use crate::request::linking::{Answer, Routing};
-
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
 pub const MERGE_IN_PROGRESS: Reply =
     Reply::Overloaded { cause: "merging", retry_after: Duration::from_millis(100) };
-
-/// Delivers signals and steps to records, on whichever node owns them.
-pub trait Records: Send + Sync {
-    /// Sends an input to exactly this record and waits for the reply, at most until `until`.
-    fn ask(
-        &self,
-        record: CustomerKey,
-        input: Arc<CustomerInput>,
-        until: Instant,
-    ) -> BoxFuture<'_, Reply>;
-
-    /// Reads a page of the timeline of `request.record`, which is empty if that record does not
-    /// exist. Returns `None` if it cannot be read now.
-    fn timeline(&self, _request: TimelineRequest) -> BoxFuture<'_, Option<TimelineResponse>> {
-        Box::pin(async { None })
-    }
-}
 
 /// Exponential backoff with jitter, so that competing merges stop colliding.
 pub struct JitteredBackoff {

@@ -2,6 +2,7 @@
 //! and ends as soon as ownership is lost.
 
 mod audiences;
+pub mod batches;
 mod expiry;
 mod future_consent;
 mod handover;
@@ -24,9 +25,9 @@ use crate::actors::session::LeaderSession;
 use crate::actors::shard::{ShardActor, ShardArgs};
 use crate::catalog::View;
 use crate::catalog::broadcasts::ends_hold;
+use crate::catalog::level::ClusterLevel;
 use crate::decision_id::DecisionId;
 use crate::history::Store;
-use crate::level::ClusterLevel;
 use crate::panics::panic_text;
 use crate::request::Request;
 use crate::shard::leader::confirm;
@@ -116,9 +117,6 @@ pub struct ShardParts {
     /// How long to wait for an entry before its outcome counts as unknown.
     pub deadline: Duration,
 }
-
-#[doc(hidden)] // the name in earlier releases
-pub use ShardParts as Parts;
 
 impl Shard {
     /// Creates a replica, which [`Shard::run`] starts.
@@ -352,7 +350,7 @@ impl Shard {
         parts.push(Box::pin(retention::run(self.context.clone(), self.customers.clone())));
         let settle = transition_counts::run(&self.context, &self.group);
         parts.push(Box::pin(settle));
-        parts.push(Box::pin(crate::batch::runner::run(&self)));
+        parts.push(Box::pin(batches::runner::run(&self)));
         parts.push(Box::pin(self.clone().run_discards()));
         parts.push(Box::pin(time_repair::run(&self, &session)));
         parts.push(Box::pin(audiences::run(&self)));

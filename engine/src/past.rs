@@ -5,7 +5,6 @@
 //! at a time. Audiences and the activity summary read them once, when their definitions change.
 //! `docs/decisions/0030-one-history.md` explains the design.
 
-pub(crate) mod old_ids;
 pub(crate) mod page;
 pub mod recall;
 

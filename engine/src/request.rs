@@ -367,9 +367,6 @@ pub struct ReturnPath {
     pub until: Instant,
 }
 
-#[doc(hidden)] // the name in earlier releases
-pub use ReturnPath as Back;
-
 /// A signal and its receipt.
 #[derive(Clone, Copy)]
 pub struct SignalWithReceipt<'a> {

@@ -4,8 +4,9 @@
 
 use super::{Unreachable, ask_customer, record_hash};
 use crate::convert::accounts::{listing_to_proto, member_to_proto};
-use crate::linking::{Records, Step};
+use crate::linking::Step;
 use crate::request::linking::Answer;
+use crate::request::linking::Records;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use sojourn_journey::customers::accounts::member_list::{MemberEntry, MemberStatus};
 use sojourn_journey::customers::accounts::membership::{AccountMembership, Listing};

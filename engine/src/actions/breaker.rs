@@ -63,9 +63,6 @@ pub enum BreakerState {
     Disabled,
 }
 
-#[doc(hidden)] // the name in earlier releases
-pub use BreakerState as State;
-
 impl Breaker {
     pub fn state(&self) -> BreakerState {
         self.state

@@ -69,9 +69,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-#[doc(hidden)] // the paths in earlier releases
-pub use sojourn_email::{content_checks, pictures, template};
-
 /// How long a message waits for the key that signs its links.
 const SIGNING_KEY_RETRY_DELAY: Span = Span::from_seconds(1);
 

@@ -14,8 +14,9 @@ pub use forecast::{Forecast, Prediction, Refusal};
 
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use crate::batch::recipients::Recipients;
+use crate::batch::withdrawal::withdrawal_reason;
 use crate::catalog::View;
-use crate::catalog::broadcasts::{hold_reason, withdrawal_reason};
+use crate::catalog::broadcasts::hold_reason;
 use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
 use crate::clock;

@@ -5,7 +5,7 @@ use super::attempt::{ActionContext, Attempt, defer_during_outage};
 use super::backoff::Backoff;
 use crate::convert::signal::Violation;
 use crate::erasure::late::is_customer_erased;
-use crate::linking::Records;
+use crate::request::linking::Records;
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::queries::read;

@@ -11,15 +11,6 @@ pub mod restore_list;
 
 use sojourn_proto::stored::ConsentSpan;
 
-#[doc(hidden)] // the path in earlier releases
-pub use crate::journal;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::catalog::consent::list_changes;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::shard::replica::consent_changes as shard_changes;
-
 /// The consent logs that apply when one backup is restored.
 #[derive(Default)]
 pub struct ConsentLogs {

@@ -16,9 +16,6 @@ use sojourn_proto::stored::{BackupEntry, BackupMark, SeenSignals};
 use sojourn_proto::v1;
 use tokio::time::Instant;
 
-#[doc(hidden)] // the paths in earlier releases
-pub use crate::owner::merge_pause::{pause_merges, resume_merges};
-
 /// The target size of a page, before compression.
 const PAGE_BYTES: usize = 1 << 20;
 /// zstd's fastest standard level, which leaves the CPU for signals.

@@ -8,9 +8,9 @@
 use crate::catalog::{CatalogMachine, CatalogParts};
 use crate::convert::linking::merge_from_proto;
 use crate::history::Store;
-use crate::linking::record::{Record, RecordState};
 use crate::panics::panic_text;
 use crate::record_id::RecordId;
+use crate::shard::replica::link_record::{Record, RecordState};
 use crate::shard::replica::machine::ShardMachine;
 use crate::shard::replica::restoring::Restore;
 use bytes::Bytes;

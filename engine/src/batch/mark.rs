@@ -5,8 +5,8 @@
 //! A mark has the batch's number in its high 28 bits, so that the oldest sort first. A hash of its
 //! subject and the outcome follow. Marks are stored, so this layout must not change.
 
-use super::list::Entry;
 use crate::shard::leader::context::ShardContext;
+use crate::shard::replica::batch_list::Entry;
 use sojourn_journey::customers::activity::{Activity, BATCH_NUMBER_SHIFT};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;

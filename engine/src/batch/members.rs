@@ -4,7 +4,6 @@
 //! records still enters once, because a merge also combines the records' notes of which batches
 //! have processed them ([`super::mark`]).
 
-use super::list::Entry;
 use super::recipients::{RecipientVerdict, Recipients};
 use super::selection::BATCH_SIGNAL_SOURCE;
 use crate::audience;
@@ -12,6 +11,7 @@ use crate::convert::value::identifier_to_proto;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::queries::scan::{self, HashRanges, RecordDetail};
+use crate::shard::replica::batch_list::Entry;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::ENROLLED_SIGNAL_TYPE;
@@ -122,7 +122,7 @@ fn next_page(
 ///
 /// # Errors
 /// The list is not complete by `until`, or the audience is not ready.
-pub(super) fn list(
+pub(crate) fn list(
     context: &ShardContext,
     batch: u64,
     (workspace, recipients): (&str, Recipients<'_>),

@@ -3,7 +3,7 @@
 
 use super::once;
 use crate::audience::with_current_memberships;
-use crate::catalog::WorkspaceView;
+use crate::catalog::{CatalogState, WorkspaceView};
 use crate::messages::{broadcast_events_request, fold_into_records, requested_events};
 use crate::past::page;
 use crate::shard::leader::context::ShardContext;
@@ -263,4 +263,34 @@ fn original_broadcast<'a>(space: &'a WorkspaceView, mut name: &'a str) -> &'a st
         }
     }
     name
+}
+
+/// The name of an unfinished broadcast that goes to an audience or excludes it.
+pub fn broadcast_using_audience<'a>(
+    state: &'a CatalogState,
+    workspace: &str,
+    audience: &str,
+) -> Option<&'a str> {
+    let mut unfinished = state.broadcasts.unfinished(workspace);
+    let found =
+        unfinished.find(|b| Recipients::for_broadcast(b).audiences().any(|name| name == audience));
+    found.map(|broadcast| broadcast.name.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::catalog::broadcasts::BroadcastStep;
+    use crate::catalog::broadcasts::tests::{apply_step, catalog_with_broadcast};
+
+    #[test]
+    fn a_broadcast_uses_its_audience_until_it_ends() {
+        let mut state = catalog_with_broadcast();
+        apply_step(&mut state, BroadcastStep::Start, 1);
+        assert_eq!(broadcast_using_audience(&state, "shop", "pro"), Some("news"));
+        assert_eq!(broadcast_using_audience(&state, "sho", "pro"), None);
+
+        apply_step(&mut state, BroadcastStep::Cancel, 2);
+        assert_eq!(broadcast_using_audience(&state, "shop", "pro"), None);
+    }
 }

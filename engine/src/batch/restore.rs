@@ -1,8 +1,8 @@
 //! Pauses the batches of a restored cluster. Its shards and its catalog are from different moments,
 //! so a batch's record is first brought in line with the lists that the shards have.
 
-use super::list::BatchLists;
 use crate::catalog::batches::has_ended;
+use crate::shard::replica::batch_list::BatchLists;
 use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
 use sojourn_proto::v1::BatchState;
 

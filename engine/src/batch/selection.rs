@@ -1,6 +1,5 @@
 //! A batch's operation, and the test of which executions it applies to.
 
-use super::list::Entry;
 use super::mark::was_changed_by;
 use crate::catalog::View;
 use crate::convert::event::status_from_proto;
@@ -9,6 +8,7 @@ use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::filter::Criteria;
 use crate::shard::queries::read::ReadError;
 use crate::shard::queries::read_visits::path_matches;
+use crate::shard::replica::batch_list::Entry;
 use crate::shard::replica::customer::Slot;
 use crate::shard::replica::state::ShardState;
 use sojourn_journey::customers::customer::Customer;
@@ -86,7 +86,7 @@ impl Snapshot {
 #[derive(Debug)]
 pub struct Selection {
     pub operation: Operation,
-    pub(super) workspace: String,
+    pub(crate) workspace: String,
     criteria: Criteria,
     customers: BTreeSet<u64>,
     executions: BTreeSet<ExecutionId>,

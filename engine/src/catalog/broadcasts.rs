@@ -12,17 +12,13 @@ pub mod subject_test;
 
 use super::batches::{self, BatchControl, Batches};
 use super::{CatalogState, SavedTexts};
-use crate::batch::once;
-use crate::batch::recipients::Recipients;
 use sojourn_email::template::{layout_name, own_email_as_template};
 use sojourn_journey::customers::broadcast::{
     MAX_SEND_DELAY, Schedule, journey_name, own_email_name,
 };
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{BroadcastChange, CatalogBatch, CatalogBatches, CatalogBroadcast};
 use sojourn_proto::v1::batch_operation::Enrol;
 use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};
@@ -129,14 +125,6 @@ impl Broadcasts {
 }
 
 impl CatalogState {
-    /// The name of an unfinished broadcast that goes to an audience or excludes it.
-    pub fn broadcast_using_audience(&self, workspace: &str, audience: &str) -> Option<&str> {
-        let mut unfinished = self.broadcasts.unfinished(workspace);
-        let found = unfinished
-            .find(|b| Recipients::for_broadcast(b).audiences().any(|name| name == audience));
-        found.map(|broadcast| broadcast.name.as_str())
-    }
-
     /// The name of an unfinished broadcast that sends a template, or whose own email has it as its
     /// layout.
     pub fn broadcast_using_template(&self, workspace: &str, template: &str) -> Option<&str> {
@@ -237,42 +225,6 @@ pub(crate) fn ends_hold(old: &CatalogBroadcast, new: &CatalogBroadcast, now: Tim
     is_decided || (old.progress_at != new.progress_at && is_stalled(old, now))
 }
 
-/// Why a broadcast's pending email must never be sent.
-pub(crate) fn withdrawal_reason(
-    broadcast: &CatalogBroadcast,
-    customer: &Customer,
-    execution: &Execution,
-    now: Time,
-) -> Option<SkipReason> {
-    let latest =
-        customer.runs.iter().filter(|r| r.journey == execution.journey).map(|r| r.run).max();
-    let archived = customer.archived_execution(broadcast.batch, &execution.journey);
-    match broadcast.state() {
-        BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled".into()),
-        _ if is_past_end_time(broadcast, now) => {
-            Some("withdrawn: the broadcast's end time has passed".into())
-        }
-        BroadcastState::Dropped => Some(SkipReason::too_late()),
-        _ if broadcast.closed => {
-            Some("withdrawn: the broadcast had ended before the restore".into())
-        }
-        _ if archived.is_some() || latest.is_some_and(|latest| latest != execution.run) => {
-            Some("withdrawn: the customer was merged with another recipient".into())
-        }
-        _ if once::has_unassigned_address(broadcast, customer, execution) => {
-            Some("withdrawn: the address changed after the recipients were selected".into())
-        }
-        BroadcastState::Paused => None,
-        _ if Recipients::for_broadcast(broadcast).lacks_tag(customer) => {
-            Some("withdrawn: the tag was removed".into())
-        }
-        _ if Recipients::for_broadcast(broadcast).excludes(customer, now) => {
-            Some("withdrawn: the customer is in an excluded audience".into())
-        }
-        _ => is_late(broadcast, schedule(broadcast).due(customer), now).then(SkipReason::too_late),
-    }
-}
-
 /// A change of a broadcast's state.
 #[derive(Clone, Copy, Debug)]
 pub enum BroadcastStep {
@@ -296,9 +248,6 @@ pub enum BroadcastStep {
         has_sent: bool,
     },
 }
-
-#[doc(hidden)] // the name in earlier releases
-pub use BroadcastStep as Step;
 
 impl BroadcastStep {
     /// Returns the change to the broadcast and its batch, or `None` if there is nothing to change.
@@ -466,4 +415,4 @@ pub fn pause_after_restore(
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

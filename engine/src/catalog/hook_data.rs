@@ -7,12 +7,10 @@
 mod erase;
 mod events;
 mod records;
-mod search;
 
 pub use erase::erasure_cutoff;
 pub use events::{EventList, event_count_in};
 pub use records::MAX_LINKS_PER_RECORD;
-pub use search::SearchableEvent;
 
 use super::erasures::Erasures;
 use super::hooks::Hooks;
@@ -322,4 +320,4 @@ impl HookData {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

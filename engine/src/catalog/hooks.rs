@@ -1,14 +1,12 @@
 //! Hooks in the catalog. A hook's URL secret is not stored. It is derived from the cluster's key,
 //! the hook's name and its renewal count, so anyone who can read the hook can retrieve its URL.
 
+use crate::hashing::keyed_hash;
 use prost::Message;
 use sojourn_proto::stored::{CatalogHook, HookChange};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::hashing::keyed_hash;
 
 /// The prefix of hook tokens, by which secret scanners can recognise them.
 const TOKEN_PREFIX: &str = "sjw_";

@@ -1,12 +1,12 @@
 //! Applies erasures to shards that are being restored, before they are stored. All functions here
 //! block.
 
-use super::mentions::ErasedRecords;
 use crate::decision_id::DecisionId;
 use crate::record_id::RecordId;
 use crate::shard::queries::read;
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::mentions::ErasedRecords;
 use crate::shard::replica::restoring::Restore;
 use crate::shard::replica::state::Verdict;
 use crate::shard::replica::tombstone;

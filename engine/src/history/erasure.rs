@@ -10,8 +10,8 @@ use super::index::{decode_unmatched_value, encode_unmatched_value, ended_key, ev
 use super::scrub::{CUSTOMER_SPACES, Matcher};
 use super::store::{pack, read_u64_be, record_key, unpack};
 use super::{HistoryError, Record, Store};
-use crate::erasure::mentions::ErasedRecords;
 use crate::record_id::RecordId;
+use crate::shard::replica::mentions::ErasedRecords;
 use prost::Message;
 use sojourn_cluster::ring::shard_of;
 use sojourn_proto::stored;

@@ -10,7 +10,7 @@ use super::engine::Batch;
 use super::index::ended_key;
 use super::store::{pack, read_u64_be, record_key, unpack};
 use super::{HistoryError, Record, Store};
-use crate::expiry::HistoryTrim;
+use crate::shard::replica::trim::HistoryTrim;
 use prost::Message;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;

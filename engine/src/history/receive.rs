@@ -43,9 +43,6 @@ pub trait HistoryCheck {
     fn mark(&self, mark: &stored::HistoryMark) -> Result<(), String>;
 }
 
-#[doc(hidden)] // the name in earlier releases
-pub use HistoryCheck as Check;
-
 /// The state behind a shard's writer lock, which every write to its history must hold.
 #[derive(Default)]
 pub(super) struct ShardWriter {

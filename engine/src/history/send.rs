@@ -40,9 +40,6 @@ pub struct OutgoingHistory {
     newest: [Option<super::Record>; 2],
 }
 
-#[doc(hidden)] // the name in earlier releases
-pub use OutgoingHistory as Giving;
-
 /// The current phase of a transfer.
 enum TransferPhase {
     /// Sending customers' records. Also holds the hash of the current customer, whose index entries

@@ -2,8 +2,8 @@
 
 use super::stream_index::StreamPosition;
 use super::{Record, UnmatchedRows};
-use crate::expiry::HistoryTrim;
 use crate::hashing::HashMap;
+use crate::shard::replica::trim::HistoryTrim;
 use bytes::{Buf, Bytes};
 use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;

@@ -1,10 +1,10 @@
 //! Finds merges and unlinks that two shards disagree about. That happens only if the shards were
 //! copied at different moments, as in a restore from one node's data directory.
 
-use super::record::RecordState;
 use crate::convert::linking::merge_from_proto;
 use crate::shard::queries::read::{self, ReadError, Replica};
 use crate::shard::replica::customer::{CustomerState, unpack_merged};
+use crate::shard::replica::link_record::RecordState;
 use sojourn_journey::data::signal::Identifier;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,9 +5,9 @@
 //! signal. The decisions are those of any other merge, and the record's owner still completes it if
 //! the router does not.
 
-use super::{Records, Step, owed, send_step, step_to_input};
+use super::{Step, owed, send_step, step_to_input};
 use crate::convert::linking::{cause_to_proto, merge_to_proto};
-use crate::request::linking::{Answer, ResolvedCustomer};
+use crate::request::linking::{Answer, Claim, Records, ResolvedCustomer};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use sojourn_journey::customers::customer::Customer;
@@ -15,9 +15,6 @@ use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::linking::{LinkCause, Route, Settings};
 use sojourn_proto::stored::{self, cause::Cause, link_step};
 use tokio::time::Instant;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::request::linking::Claim;
 
 /// The revision of a claimed record, which has had exactly one step: its freeze.
 const CLAIMED_REVISION: u64 = 1;

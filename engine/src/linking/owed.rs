@@ -2,12 +2,12 @@
 //! Each request is retried until it is answered or the leadership ends. The next owner resumes
 //! unfinished merges and unlinks from the replicated state.
 
-use super::{JitteredBackoff, Records, Step, send_step, step_to_input};
+use super::{JitteredBackoff, Step, send_step, step_to_input};
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_from_proto;
 use crate::limits;
 use crate::request::CustomerKey;
-use crate::request::linking::Answer;
+use crate::request::linking::{Answer, Records};
 use sojourn_proto::stored;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -7,10 +7,10 @@
 mod commands;
 
 use super::claim;
-use super::{JitteredBackoff, MERGE_IN_PROGRESS, Records, Step, send_step, step_to_input};
+use super::{JitteredBackoff, MERGE_IN_PROGRESS, Step, send_step, step_to_input};
 use crate::bugs;
 use crate::convert::linking::merge_to_proto;
-use crate::request::linking::{Answer, Claim, Routing};
+use crate::request::linking::{Answer, Claim, Records, ResolvedCustomer, Routing};
 use crate::request::{CustomerInput, CustomerKey, Reply};
 use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -20,9 +20,6 @@ use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::request::linking::ResolvedCustomer;
 
 const MAX_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// No request is sent with less than this time left before its deadline, because its outcome would

@@ -4,11 +4,12 @@
 use super::Shard;
 use super::audiences::submit_all;
 use crate::actions::scheduler::turns;
-use crate::expiry::{self, HistoryTrim};
+use crate::expiry;
 use crate::linking::route::Router;
 use crate::request::{CustomerInput, CustomerKey};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
+use crate::shard::replica::trim::HistoryTrim;
 use crate::{audience, limits};
 use sojourn_journey::customers::customer::Run;
 use sojourn_journey::data::identifier::ExecutionId;

@@ -1,14 +1,17 @@
-//! The routing instructions that a signal carries in a workspace that links identifiers, and a
-//! record's answers to the steps of a merge.
+//! The routing instructions that a signal carries in a workspace that links identifiers, a record's
+//! answers to the steps of a merge, and the trait that delivers both.
 
+use super::{CustomerInput, CustomerKey, Reply};
+use futures::future::BoxFuture;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::linking::Conflict;
 use sojourn_proto::stored::PastPage;
-use sojourn_proto::v1::Receipt;
+use sojourn_proto::v1::{Receipt, TimelineRequest, TimelineResponse};
 use std::sync::Arc;
+use tokio::time::Instant;
 
 /// The routing node's instructions for a signal in a workspace that links identifiers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,4 +73,21 @@ pub struct ResolvedCustomer {
     /// The time of the record's last decision, or 0 if it has been evicted and has no signals in
     /// its history.
     pub last_at: Time,
+}
+
+/// Delivers signals and steps to records, on whichever node owns them.
+pub trait Records: Send + Sync {
+    /// Sends an input to exactly this record and waits for the reply, at most until `until`.
+    fn ask(
+        &self,
+        record: CustomerKey,
+        input: Arc<CustomerInput>,
+        until: Instant,
+    ) -> BoxFuture<'_, Reply>;
+
+    /// Reads a page of the timeline of `request.record`, which is empty if that record does not
+    /// exist. Returns `None` if it cannot be read now.
+    fn timeline(&self, _request: TimelineRequest) -> BoxFuture<'_, Option<TimelineResponse>> {
+        Box::pin(async { None })
+    }
 }

@@ -4,6 +4,8 @@
 pub mod confirm;
 pub mod context;
 pub mod lag;
+pub mod listings;
+pub mod merges;
 pub mod outlet;
 pub mod pace;
 pub mod pending;

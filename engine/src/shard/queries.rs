@@ -4,6 +4,7 @@ pub mod census;
 pub mod filter;
 pub mod indexes;
 pub mod journal;
+pub(crate) mod old_ids;
 pub mod read;
 pub mod read_backfill;
 pub mod read_links;

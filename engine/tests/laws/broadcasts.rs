@@ -2,8 +2,8 @@
 
 use crate::engine::Engine;
 use crate::script::{self, Step, WORKSPACE};
-use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::broadcasts;
+use sojourn_engine::owner::batches;
 use sojourn_engine::request::{CustomerInput, ExecutionKey};
 use sojourn_engine::shard::replica::customer::{pack, unpack};
 use sojourn_journey::customers::broadcast::{journey_name, journey_text};
@@ -45,7 +45,7 @@ pub fn send(engine: &mut Engine, name: &str) {
     };
     let listed = engine.run(async {
         let until = Instant::now() + Duration::from_secs(60);
-        owner::handle_batch_request(&engine.shard, &request, &Semaphore::new(1), until).await
+        batches::handle_batch_request(&engine.shard, &request, &Semaphore::new(1), until).await
     });
     batch.attempt = 1;
     batch.total = Some(listed.unwrap().total);

@@ -8,40 +8,13 @@ use std::collections::BTreeSet;
 /// The imports that still go against the order, as the importing module and the imported path.
 /// This list may only shrink: instead of adding to it, move the shared item to a lower module.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    // History redacts and trims the decisions that it stores.
-    ("history", "erasure::mentions::ErasedRecords"),
-    ("history", "expiry::HistoryTrim"),
-    // The level follows the state of the catalog, which in turn checks the level.
-    ("level", "catalog::ClusterState"),
-    // The catalog keeps parsed batches, and decides whether a broadcast's email is still wanted.
-    ("catalog", "batch::once"),
-    ("catalog", "batch::recipients::Recipients"),
+    // History redacts and trims the decisions that it stores, whose contents only a shard can read.
+    ("history", "shard::replica::mentions::ErasedRecords"),
+    ("history", "shard::replica::trim::HistoryTrim"),
+    // A view keeps the parsed batches, so that each is parsed once for all shards.
     ("catalog", "batch::selection::Selection"),
-    // Applying an erasure searches the events that hooks have kept.
-    ("catalog", "erasure::matcher::MatchStrength"),
-    ("catalog", "erasure::matcher::PersonMatcher"),
-    ("catalog", "erasure::matcher::SearchableContent"),
-    // A shard holds and applies the state of merges, batches and expiry, and its reads follow
-    // merges.
-    ("shard", "batch::list::BatchLists"),
-    ("shard", "batch::listings::Listings"),
-    ("shard", "expiry::HistoryTrim"),
-    ("shard", "expiry::apply"),
-    ("shard", "linking::Records"),
-    ("shard", "linking::progress::MergeTracker"),
-    ("shard", "linking::record"),
-    ("shard", "linking::record::Record"),
-    ("shard", "linking::record::RecordState"),
-    ("shard", "linking::record::record_from_proto"),
-    ("shard", "linking::record::record_to_proto"),
+    // Reading the visits from before a merge follows pointers across shards.
     ("shard", "linking::route::Router"),
-    // The owner's context caches the IDs of old signals.
-    ("shard", "past::old_ids::OldSignalIdCache"),
-    // A merge step can remove the conflicts that name erased customers.
-    ("linking", "erasure::mentions::ErasedRecords"),
-    // A batch runs on a shard's owner, which starts it.
-    ("batch", "owner::Shard"),
-    ("batch", "owner::merge_pause::pause_merges"),
 ];
 
 /// One module's reference to a path in the engine.

@@ -26,9 +26,6 @@ use sojourn_journey::language::template::{Budget, Syntax};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-#[doc(hidden)] // the path in earlier releases
-pub use sojourn_email::template::blank_execution;
-
 /// The warning that a preview shows if the customer has unsubscribed.
 pub const UNSUBSCRIBED_WARNING: &str =
     "the customer has unsubscribed, so this message is skipped unless it is `required`";

@@ -12,12 +12,12 @@ use crate::convert::linking::{
 };
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
-use crate::erasure::mentions::ErasedRecords;
-use crate::linking::record::{self, RecordState};
 use crate::past::PastSignalScan;
 use crate::request::linking::Answer;
 use crate::request::{MergeStep, Reply};
 use crate::shard::replica::customer::{CustomerState, pack_for_merge, unpack_merged};
+use crate::shard::replica::link_record::{self, RecordState};
+use crate::shard::replica::mentions::ErasedRecords;
 use crate::{batch, limits};
 use prost::Message;
 use sojourn_journey::customers::adoption::{self, MergeParameters, RunPosition};
@@ -455,7 +455,7 @@ impl<'a> Linker<'a> {
     fn draft_step(&self, step: link_step::Step, command_id: &str) -> Result<Response, Unreadable> {
         let step = stored::LinkStep { command_id: command_id.to_owned(), step: Some(step) };
         let mut record = self.record.clone();
-        record::apply(&mut record, &step, &mut Tally::default())?;
+        link_record::apply(&mut record, &step, &mut Tally::default())?;
 
         let mut draft =
             self.state.empty_draft(stored::cause::Cause::Link(step), record.customer.clone());

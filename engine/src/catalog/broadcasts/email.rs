@@ -3,12 +3,10 @@
 use super::Broadcasts;
 use crate::catalog::SavedTexts;
 use prost::Message;
+use sojourn_email::template::own_email_as_template;
 use sojourn_journey::customers::broadcast::own_email_name;
 use sojourn_proto::stored::CatalogBroadcast;
 use std::cmp::Reverse;
-
-#[doc(hidden)] // the path in earlier releases
-pub use sojourn_email::template::own_email_as_template;
 
 /// The most bytes of finished broadcasts' emails that a workspace keeps. Replicas must agree on
 /// it, so changing it needs a feature level.

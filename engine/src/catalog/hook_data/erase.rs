@@ -2,15 +2,15 @@
 //!
 //! A dropped event has no known customer, so an erasure deletes all of the workspace's dropped
 //! events. Waiting events are usually delivered moments later, so they are deleted only if they
-//! would be routed to the erased customer, or if [`HookData::plan_erasure`] finds the customer in
-//! their content. The remaining waiting events are marked as disposable: if they time out, they are
-//! deleted rather than kept for replay.
+//! would be routed to the erased customer, or if [`crate::erasure::hook_events`] finds the customer
+//! in their content. The remaining waiting events are marked as disposable: if they time out, they
+//! are deleted rather than kept for replay.
 
 use super::{HookData, HookState};
 use crate::catalog::address::hashed_address;
 use crate::record_id::RecordId;
 use sojourn_journey::feature::Feature;
-use sojourn_proto::stored::{Erasure, KeptEvent};
+use sojourn_proto::stored::{Erasure, HookDataChange, KeptEvent};
 use std::collections::BTreeSet;
 
 /// The latest time of the data that an erasure deletes. Anything newer was received after the
@@ -92,15 +92,11 @@ impl HookData {
         }
     }
 
-    /// Applies erasures to a catalog that is being restored, and deletes the events that match
-    /// them. Blocks.
-    pub fn erase_offline(&mut self, erasures: &[Erasure]) {
-        self.erase(&Vec::from_iter(erasures), Feature::ErasureMatching.min_level());
-        for change in self.plan_erasure(erasures).0 {
-            if let Some(data) = self.0.get_mut(&(change.workspace, change.hook)) {
-                for number in change.remove {
-                    data.waiting.remove(number);
-                }
+    /// Deletes the waiting events that `change` removes, in a catalog that is being restored.
+    pub(crate) fn remove_waiting_events(&mut self, change: HookDataChange) {
+        if let Some(data) = self.0.get_mut(&(change.workspace, change.hook)) {
+            for number in change.remove {
+                data.waiting.remove(number);
             }
         }
     }

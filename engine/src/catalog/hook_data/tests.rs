@@ -43,8 +43,8 @@ fn waiting_event_change(record: u8, at: i64, data: &'static str) -> HookDataChan
 }
 
 #[derive(Default)]
-struct Store {
-    data: HookData,
+pub(crate) struct Store {
+    pub data: HookData,
     erasures: Erasures,
 }
 
@@ -153,8 +153,7 @@ fn events_and_records_are_bounded_in_number_and_age() {
     assert_eq!((store.data.stored_bytes(), store.waiting_and_dropped_counts()), (0, (0, 0)));
 }
 
-#[test]
-fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
+pub(crate) fn store_with_events_of_ann_and_bob() -> Store {
     let mut store = Store::default();
     store.apply(link(1, "=ann", 1), 1);
     store.apply(link(2, "=bob", 1), 1);
@@ -166,8 +165,11 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         ..HookDataChange::default()
     };
     store.apply(dropped, 2);
+    store
+}
 
-    let erasure = Erasure {
+pub(crate) fn erasure_of_ann() -> Erasure {
+    Erasure {
         id: "1".to_owned(),
         workspace: WORKSPACE.to_owned(),
         pseudonym: "someone".to_owned(),
@@ -176,7 +178,13 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         records: vec![RecordId::from_stored_key(WORKSPACE, Some(&customer("ann"))).to_string()],
         addresses: vec![hashed_address(WORKSPACE, "ann@example.org")],
         ..Erasure::default()
-    };
+    }
+}
+
+#[test]
+fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
+    let mut store = store_with_events_of_ann_and_bob();
+    let erasure = erasure_of_ann();
     let retention = Erasure { inactive_before: Some(1), ..erasure.clone() };
 
     store.apply(link(8, "=ann", 9), 9);
@@ -185,10 +193,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
     assert_eq!(store.waiting_and_dropped_counts(), (3, 1));
     assert_eq!(store.recipients(1, 5), "erased");
 
-    let mut restored = store.data.clone();
-    restored.erase_offline(std::slice::from_ref(&erasure));
     store.data.erase(&[&erasure], 9);
-    assert_eq!(restored.to_stored(), store.data.to_stored());
 
     store.erasures.put(erasure);
     store.apply(link(6, "=ann", 9), 12);

@@ -1,20 +1,20 @@
 //! The context of a shard's decisions: its state, its history, the catalog and the rest of the
 //! cluster.
 
-use crate::batch::listings::Listings;
 use crate::catalog::View;
+use crate::catalog::level::ClusterLevel;
 use crate::catalog::subscriptions::SubscriptionInputs;
 use crate::history::Store;
-use crate::level::ClusterLevel;
 use crate::limits;
-use crate::linking::Records;
-use crate::linking::progress::MergeTracker;
-use crate::past::old_ids::OldSignalIdCache;
 use crate::request::CustomerKey;
+use crate::request::linking::Records;
 use crate::shard::env::ShardEnv;
 use crate::shard::leader::lag::Lag;
+use crate::shard::leader::listings::Listings;
+use crate::shard::leader::merges::MergeTracker;
 use crate::shard::leader::outlet::AttemptTracker;
 use crate::shard::leader::pending::PendingDecisions;
+use crate::shard::queries::old_ids::OldSignalIdCache;
 use crate::shard::queries::read::Replica;
 use crate::shard::queries::read_stages::StagePaths;
 use crate::shard::queries::read_visits::PreMergeStageCache;

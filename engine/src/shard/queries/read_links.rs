@@ -1,9 +1,9 @@
 //! Scans a shard's customers, including evicted ones, for their links and conflicts.
 
-use crate::linking::record::RecordState;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::queries::scan::{self, RecordDetail};
 use crate::shard::replica::customer::{CustomerState, customer_of};
+use crate::shard::replica::link_record::RecordState;
 use crate::shard::replica::state::Lookup;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;

@@ -4,12 +4,12 @@
 //! journal lists as changed. Once both are exhausted in the same batch, its copy is exact at that
 //! log position. It can later continue from its cursor, and then reads only the changes.
 
-use crate::expiry::HistoryTrim;
 use crate::history::Record;
 use crate::history::scan::Scan;
 use crate::limits::TRACE_PAGE_BYTES;
 use crate::shard::queries::read::{ReadError, Replica};
 use crate::shard::replica::customer::{Slot, packed_chain_hash};
+use crate::shard::replica::trim::HistoryTrim;
 use bytes::Bytes;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1;

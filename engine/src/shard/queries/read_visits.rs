@@ -6,8 +6,8 @@
 
 use crate::convert::event::status_to_proto;
 use crate::convert::value::identifier_to_proto;
-use crate::linking::Records;
 use crate::linking::route::Router;
+use crate::request::linking::Records;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::{self, ReadError};
 use crate::shard::queries::read_stages::{end_label, local_stages};

@@ -11,13 +11,14 @@ use crate::convert::state::{execution_from_proto, execution_to_proto};
 use crate::convert::value::identifier_to_proto;
 use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
-use crate::linking::record;
+use crate::panics::panic_text;
 use crate::shard::decision::delivery::is_untracked_email;
 use crate::shard::decision::{DecidedState, Decision, DecisionPart};
 use crate::shard::queries::census::findings;
 use crate::shard::replica::customer::{
     CustomerState, Quarantine, RecentSignalId, Slot, idle_since,
 };
+use crate::shard::replica::link_record;
 use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use prost::Message;
@@ -33,9 +34,6 @@ use sojourn_journey::reports::tally::hourly::HourlyEvent;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::panics::panic_text;
 
 /// Applies one decision.
 ///
@@ -118,7 +116,7 @@ pub fn apply(
     let awaited = customer.customer.awaited_journeys();
 
     let link_result = match &decision.cause {
-        Cause::Link(step) => record::apply(customer, step, &mut counters).map(Some),
+        Cause::Link(step) => link_record::apply(customer, step, &mut counters).map(Some),
         _ => Ok(None),
     };
     let customers_added = match link_result {
@@ -185,7 +183,7 @@ pub fn apply(
     }
 
     if decision.expires_by_age() {
-        crate::expiry::apply(state, index, decision, place)?;
+        crate::shard::replica::trim::apply_expiry(state, index, decision, place)?;
     }
     if should_evict {
         state.evict(decision.hash, index);

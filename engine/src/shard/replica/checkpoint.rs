@@ -1,13 +1,13 @@
 //! Checkpoints a shard. Pointers to the changed state are captured between two entries, and are
 //! then packed and written while apply continues.
 
-use crate::batch::list::BatchLists;
 use crate::clock::Clock;
 use crate::convert::Unreadable;
 use crate::convert::hourly::{hourly_from_proto, hourly_to_proto};
 use crate::convert::tally::{tally_from_proto, tally_to_proto};
 use crate::history::waiting::Batch;
 use crate::history::{RetentionLimits, Store};
+use crate::shard::replica::batch_list::BatchLists;
 use crate::shard::replica::customer::Slot;
 use crate::shard::replica::state::{ShardState, SharedState};
 use crate::shard::replica::traces::Traces;

@@ -12,8 +12,9 @@ use crate::convert::state::{
     customer_from_proto, customer_to_proto, execution_from_proto, execution_to_proto,
 };
 use crate::convert::{Unreadable, require_field};
-use crate::linking::record::{Record, record_from_proto, record_to_proto};
+use crate::decision_id::DecisionId;
 use crate::request::CustomerKey;
+use crate::shard::replica::link_record::{Record, record_from_proto, record_to_proto};
 use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -24,9 +25,6 @@ use sojourn_paths::Trace;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
 use std::sync::Arc;
-
-#[doc(hidden)] // the path in earlier releases
-pub use crate::decision_id::DecisionId;
 
 /// How many signal ids a customer record keeps itself; older ones are in the receipt index.
 pub const MAX_RECENT_IDS: usize = 8;

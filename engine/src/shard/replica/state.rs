@@ -3,7 +3,6 @@
 
 pub use super::opened::UnpackedCache;
 
-use crate::batch::list::BatchLists;
 use crate::convert::Unreadable;
 use crate::hashing::HashSet;
 use crate::history::HistoryBuffer;
@@ -13,6 +12,7 @@ use crate::shard::queries::indexes::Observer;
 use crate::shard::queries::journal::Journals;
 use crate::shard::replica::audiences::{AudienceState, DueRecords};
 use crate::shard::replica::awake::AwakeBuckets;
+use crate::shard::replica::batch_list::BatchLists;
 use crate::shard::replica::buckets::Buckets;
 use crate::shard::replica::customer::{
     Bucket, CustomerState, Slot, bucket_chain_hash, customer_of, pack,
@@ -294,9 +294,6 @@ pub enum Lookup {
         waiting: Option<Arc<[u8]>>,
     },
 }
-
-#[doc(hidden)] // the name in earlier releases
-pub use Lookup as Look;
 
 /// The result of applying a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The feature level in effect on this node.
 
-use crate::catalog::ClusterState;
+use super::ClusterState;
 use sojourn_journey::feature::Feature;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};

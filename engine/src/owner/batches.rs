@@ -1,17 +1,20 @@
 //! Answers requests about batches on a shard's owner: makes its list, and reads progress and
 //! results.
 
-use super::list::{self, Entry, PAGE_ENTRIES};
-use super::recipients::Recipients;
-use super::selection::{Operation, Snapshot};
-use super::{commit, members, once};
+pub(super) mod runner;
+
+use super::Shard;
+use super::merge_pause::pause_merges;
+use crate::batch::recipients::Recipients;
+use crate::batch::selection::{Operation, Snapshot};
+use crate::batch::{members, once};
 use crate::catalog::View;
 use crate::catalog::batches::enrolment;
 use crate::convert::value::identifier_to_proto;
-use crate::owner::Shard;
-use crate::owner::merge_pause::pause_merges;
 use crate::shard::leader::context::ShardContext;
+use crate::shard::leader::proposer;
 use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::batch_list::{self, Entry, PAGE_ENTRIES};
 use crate::shard::replica::customer::CustomerState;
 use crate::{expiry, limits};
 use sojourn_cluster::runtime::Rng;
@@ -122,7 +125,7 @@ fn projected_list_bytes(view: &View, batch: u64, head: &stored::BatchListHead) -
         Some(once::is_once_per_address(broadcast))
     });
     let choices = if is_once == Some(true) { head.total as usize } else { 0 };
-    list::list_size_bytes(head) + choices * size_of::<u64>()
+    batch_list::list_size_bytes(head) + choices * size_of::<u64>()
 }
 
 async fn make_list(
@@ -174,7 +177,10 @@ async fn make_list(
         let page = stored::BatchPage {
             head: Some(head),
             number: (start / PAGE_ENTRIES) as u64,
-            entries: list::encode(&head, &entries[start..entries.len().min(start + PAGE_ENTRIES)]),
+            entries: batch_list::encode(
+                &head,
+                &entries[start..entries.len().min(start + PAGE_ENTRIES)],
+            ),
         };
         commit(shard, batch, batch_step::Step::Page(page)).await?;
     }
@@ -286,4 +292,14 @@ fn read_results_page(
         });
     }
     Ok(answer)
+}
+
+/// Proposes a change to a shard's list, and waits until it has been applied or ignored.
+async fn commit(shard: &Shard, batch: u64, step: Step) -> Result<(), String> {
+    let step = Some(step);
+    let entry = stored::CatalogAt {
+        batch: Some(stored::BatchStep { batch, step }),
+        ..stored::CatalogAt::default()
+    };
+    proposer::commit(&shard.group, entry).await
 }

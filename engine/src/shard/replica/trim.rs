@@ -1,10 +1,12 @@
-//! Reduces an old decision to the events of the executions that are kept. Reads apply the same
-//! rule, so they give the same result before and after the data is deleted from disk.
+//! Applies an expiry of history, which reduces each old decision to the events of the executions
+//! that are kept. Reads apply the same rule, so they give the same result before and after the data
+//! is deleted from disk.
 
 use crate::convert::{Unreadable, require_field};
 use crate::history::Record;
 use crate::shard::decision::Decision;
 use crate::shard::replica::customer::{CustomerState, pack_for_merge, unpack_merged};
+use crate::shard::replica::state::ShardState;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -102,6 +104,24 @@ fn is_routine_bookkeeping(event: &Event) -> bool {
 }
 
 /// The customer's state after an expiry, which is stored in the expiry's decision.
-pub(super) fn record_stored_in_expiry(expiry: &Decision) -> Result<CustomerState, Unreadable> {
+fn record_stored_in_expiry(expiry: &Decision) -> Result<CustomerState, Unreadable> {
     unpack_merged(require_field(expiry.returned.as_deref(), "the record of an expiry")?)
+}
+
+/// Applies an expiry to the record at `place` in its bucket.
+pub(super) fn apply_expiry(
+    state: &mut ShardState,
+    index: u64,
+    decision: &Decision,
+    place: usize,
+) -> Result<(), Unreadable> {
+    let after = record_stored_in_expiry(decision)?;
+    if index > state.history_up_to {
+        state.history_buffer.record_trim(decision.hash, HistoryTrim::new(&after));
+    }
+    let record = &mut state.bucket_mut(decision.hash)?[place];
+    record.trace = after.trace;
+    record.recent = after.recent;
+    record.expired = after.expired;
+    Ok(())
 }

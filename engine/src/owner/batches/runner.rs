@@ -2,7 +2,6 @@
 //! commits their results. After a crash, the next owner sends the same page again.
 
 use super::commit;
-use super::list::{Entry, List};
 use crate::catalog::View;
 use crate::convert::reason::skip_code_to_proto;
 use crate::limits;
@@ -11,6 +10,7 @@ use crate::owner::Shard;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, CustomerKey, Reply, Responder};
 use crate::shard::queries::read;
+use crate::shard::replica::batch_list::{Entry, List};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use sojourn_proto::stored::{self, BatchVerdict, CatalogBatch, batch_step};

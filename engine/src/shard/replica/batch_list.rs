@@ -1,16 +1,18 @@
 //! The replicated lists of a shard: the executions of each batch, and their results.
 
+use crate::limits;
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::stored::{self, BatchListHead, BatchVerdict, batch_step::Step};
-use sojourn_proto::v1::{BatchOutcome, BatchReason};
+use sojourn_proto::v1::{BatchCounts, BatchOutcome, BatchReason};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The number of entries in each page except the last. This is part of the storage format, so it
 /// must not change.
-pub(super) const PAGE_ENTRIES: usize = 4_096;
+pub(crate) const PAGE_ENTRIES: usize = 4_096;
 const ENTRY_BYTES: usize = 28;
 /// The size of an entry in a compact list, which enrolments use. Such an entry is only the hash of
 /// the customer's record.
@@ -41,12 +43,12 @@ fn entry_bytes(head: &BatchListHead) -> usize {
 }
 
 /// The size of a list's entries and results.
-pub(super) fn list_size_bytes(head: &BatchListHead) -> usize {
+pub(crate) fn list_size_bytes(head: &BatchListHead) -> usize {
     head.total as usize * (entry_bytes(head) + 1)
 }
 
 /// Encodes the entries of one page.
-pub(super) fn encode(head: &BatchListHead, entries: &[Entry]) -> Bytes {
+pub(crate) fn encode(head: &BatchListHead, entries: &[Entry]) -> Bytes {
     let mut page = Vec::with_capacity(entries.len() * entry_bytes(head));
     for entry in entries {
         page.put_u64(entry.record);
@@ -289,6 +291,35 @@ impl BatchLists {
     }
 }
 
+/// Adds up the results of several lists, and returns the counts and the most frequent reasons.
+pub fn summarise<'a>(
+    reasons: impl IntoIterator<Item = &'a BatchReason>,
+) -> (BatchCounts, Vec<BatchReason>) {
+    let mut counts = BatchCounts::default();
+    let mut totals: BTreeMap<(i32, &str), BatchReason> = BTreeMap::new();
+    for one in reasons {
+        match one.outcome() {
+            BatchOutcome::Done => counts.done += one.count,
+            BatchOutcome::Skipped => counts.skipped += one.count,
+            BatchOutcome::Refused => counts.refused += one.count,
+            BatchOutcome::Cancelled => counts.cancelled += one.count,
+            BatchOutcome::Pending | BatchOutcome::Unspecified => {}
+        }
+        if !one.reason.is_empty() {
+            let key = (one.outcome, one.reason.as_str());
+            let total =
+                totals.entry(key).or_insert_with(|| BatchReason { count: 0, ..one.clone() });
+            total.count += one.count;
+            // Lists created before level 12 store the same reason without its code.
+            total.skip_code = total.skip_code.max(one.skip_code);
+        }
+    }
+    let mut frequent = Vec::from_iter(totals.into_values());
+    frequent.sort_by_key(|one| Reverse(one.count));
+    frequent.truncate(limits::BATCH_REASONS_SHOWN);
+    (counts, frequent)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -364,7 +395,7 @@ mod tests {
     fn a_compact_batch_list_holds_millions_of_members_and_their_address_assignments() {
         let head =
             BatchListHead { attempt: 2, total: 2_500_000, compact: true, ..Default::default() };
-        assert!(list_size_bytes(&head) <= crate::limits::MAX_BATCH_LIST_BYTES_PER_SHARD);
+        assert!(list_size_bytes(&head) <= limits::MAX_BATCH_LIST_BYTES_PER_SHARD);
         let members = Vec::from_iter((0..head.total).map(|n| Entry::member(2 * n)));
         let mut lists = BatchLists::default();
         for (number, page) in (0..).zip(members.chunks(PAGE_ENTRIES)) {
@@ -404,7 +435,7 @@ mod tests {
         let list = lists.get(1).unwrap();
         assert_eq!(list.result(299), (BatchOutcome::Refused, ""));
         assert_eq!(list.result(300), (BatchOutcome::Refused, "reason 0"));
-        let (counts, reasons) = crate::batch::summarise(&list.reasons);
+        let (counts, reasons) = summarise(&list.reasons);
         assert_eq!((counts.refused, counts.cancelled), (301, 699));
         assert_eq!(reasons[0].count, 2);
     }

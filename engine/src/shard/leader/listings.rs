@@ -33,7 +33,7 @@ impl Listings {
     /// Continues a batch's scan, and returns the members' record hashes once it is complete. `scan`
     /// appends the members from a given hash onwards, and returns the hash at which to continue. A
     /// complete scan is kept, because the coordinator asks again if another shard has not finished.
-    pub(super) fn advance(
+    pub(crate) fn advance(
         &self,
         batch: u64,
         revision: u64,

@@ -4,9 +4,9 @@ use crate::bugs::{self, Bug};
 use crate::convert::linking::{convert_all, merge_from_proto, merge_to_proto, require_identifier};
 use crate::convert::value::identifier_to_proto;
 use crate::convert::{Unreadable, require_field};
-use crate::erasure::mentions::ErasedRecords;
 use crate::record_id::RecordId;
 use crate::shard::replica::customer::{CustomerState, unpack_merged};
+use crate::shard::replica::mentions::ErasedRecords;
 use sojourn_journey::customers::accounts::member_list::{MemberList, RecordHash};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
@@ -50,9 +50,6 @@ pub enum RecordState {
         revision: u64,
     },
 }
-
-#[doc(hidden)] // the name in earlier releases
-pub use RecordState as State;
 
 impl Record {
     /// Whether the record has an unfinished merge or unlink, which its shard's owner must complete.
