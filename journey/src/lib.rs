@@ -114,36 +114,3 @@ pub mod language;
 pub mod reports;
 #[cfg(feature = "rules")]
 pub mod testing;
-
-// Released aliases, which programs that use the SDK may name. Our own code uses the real paths.
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use customers::{
-    activity, address, adoption, audience, broadcast, contact, customer, date_rule, early, import,
-    notice, plan, turn, waiting,
-};
-#[doc(hidden)]
-pub use data::placeholder;
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use data::reading;
-#[doc(hidden)]
-pub use data::{draw, id_text, identifier, phone, reason, signal, time, trace_parent, value};
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use executions::{
-    decide, enter, event, evolve, execution, idle, migration, notes, owed, receipt, reminder,
-    split, task, why,
-};
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use language::{
-    action_kind, changes, compile, compiled, document, endpoint, expr, graph, outline, place,
-    schema, seen, template, wait,
-};
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use reports::{conformance, experiment, marks, tally};
-#[cfg(feature = "rules")]
-#[doc(hidden)]
-pub use testing::{replay, simulate, testfile};

@@ -33,9 +33,6 @@ pub enum ReplayStep {
     },
 }
 
-/// The name of [`ReplayStep`] up to 0.3.0.
-pub use ReplayStep as Step;
-
 impl ReplayStep {
     /// The input's event time.
     pub fn at(&self) -> Time {
