@@ -54,8 +54,9 @@ pub struct Link {
     pub at: Time,
     pub cause: LinkCause,
     /// Whether the surviving record takes over the merged one's
-    /// [`forgotten`](crate::customers::customer::Customer::forgotten), as it does from feature level
-    /// 12. Otherwise it may keep no sign of a journey that the merged record entered.
+    /// [`forgotten`](crate::customers::customer::Customer::forgotten), which is false only in links
+    /// written before level 12. The record may then keep no sign of a journey that the merged one
+    /// entered.
     pub inherits_forgotten_runs: bool,
 }
 
@@ -96,7 +97,7 @@ pub struct LatestIdentifier {
     /// The event time of the latest signal that carried the value.
     pub occurred: Time,
     /// The event time since which the customer has had the value, so that repeating it does not
-    /// undo a later edit. `None` below feature level 9.
+    /// undo a later edit. `None` in records written before level 9.
     pub since: Option<Time>,
 }
 

@@ -9,8 +9,7 @@ pub mod membership;
 
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
-use crate::executions::decide::Moment;
-use crate::feature::Feature;
+use crate::data::time::Time;
 use crate::limits;
 use member_list::MemberEntry;
 use membership::AccountMembership;
@@ -45,27 +44,17 @@ impl Customer {
     pub(crate) fn change_from_member_of(
         &self,
         signal: &Signal,
-        moment: Moment,
+        at: Time,
     ) -> Option<Box<AccountChange>> {
-        if !Feature::AccountMembers.is_available_at(moment.level) {
-            return None;
-        }
-        let member_of = self.membership_update(signal, moment.at).changed;
+        let member_of = self.membership_update(signal, at).changed;
         AccountChange { member_of, ..AccountChange::default() }.into_option()
     }
 }
 
 /// The receipt's warnings about a signal's `member_of`, given the record before the signal.
-pub(crate) fn receipt_remarks(
-    before: Option<&Customer>,
-    signal: &Signal,
-    moment: Moment,
-) -> Vec<String> {
+pub(crate) fn receipt_remarks(before: Option<&Customer>, signal: &Signal, at: Time) -> Vec<String> {
     if signal.member_of.is_empty() {
         return Vec::new();
-    }
-    if !Feature::AccountMembers.is_available_at(moment.level) {
-        return vec!["`member_of` was left out: the cluster's upgrade is not finished".to_owned()];
     }
 
     let mut remarks = Vec::new();
@@ -76,7 +65,7 @@ pub(crate) fn receipt_remarks(
         ));
     }
     if let Some(before) = before {
-        remarks.extend(before.membership_update(signal, moment.at).remarks);
+        remarks.extend(before.membership_update(signal, at).remarks);
     }
     remarks
 }

@@ -8,7 +8,6 @@ use crate::data::placeholder::is_placeholder;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
-use crate::feature::Feature;
 use crate::linking::{LatestIdentifier, Settings};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -69,14 +68,12 @@ impl Customer {
         identity: Option<&Settings>,
         signal: &Signal,
         occurred: Time,
-        level: u32,
     ) -> BTreeMap<String, LatestIdentifier> {
         let sent = signal.identifiers.as_slice();
         if sent.len() < 2 {
             return BTreeMap::new();
         }
 
-        let keeps_times = Feature::CurrentAddress.is_available_at(level);
         let route = identity.and_then(|settings| settings.route(sent).ok().flatten());
         let dated = |i: &Identifier| signal.address_time_of(&i.name, occurred);
         let linked = route
@@ -87,8 +84,7 @@ impl Customer {
         let is_routed =
             |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
         let others = sent.iter().skip(1).filter(|i| {
-            keeps_times
-                && ADDRESS_NAMES.contains(&i.name.as_str())
+            ADDRESS_NAMES.contains(&i.name.as_str())
                 && !is_routed(i)
                 && !identity.is_some_and(|settings| settings.is_junk(i))
         });
@@ -96,9 +92,8 @@ impl Customer {
         let mut changes = BTreeMap::new();
         let usable = linked.chain(others).filter(|i| dated(i) != Some(UNKNOWN_ADDRESS_TIME));
         for identifier in usable.filter(|i| self.is_usable(&i.name, &i.value)) {
-            let mut latest =
+            let latest =
                 self.updated_latest_identifier(identifier, dated(identifier).unwrap_or(occurred));
-            latest.since = latest.since.filter(|_| keeps_times);
             changes.entry(identifier.name.clone()).or_insert(latest);
         }
 

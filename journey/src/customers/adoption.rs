@@ -21,7 +21,6 @@ use crate::data::signal::{IMPORTED, Identifier};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::Execution;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::linking::{Link, LinkCause};
 use std::collections::{BTreeMap, BTreeSet};
@@ -209,18 +208,14 @@ pub fn merge_customer_runs(
         ..MergedRuns::default()
     };
 
-    if Feature::CurrentAddress.is_available_at(merge.level) {
-        let mut sides = [&before, from].into_iter();
-        let target = merge.target.and_then(|target| sides.find(|side| side.owns(target)));
-        match (target, &merge.link.cause) {
-            (Some(kept), LinkCause::Signal { .. }) => into.prefer_addresses_of(kept),
-            _ => into.choose_addresses_after_merge(from, target, merge.link.at),
-        }
+    let mut sides = [&before, from].into_iter();
+    let target = merge.target.and_then(|target| sides.find(|side| side.owns(target)));
+    match (target, &merge.link.cause) {
+        (Some(kept), LinkCause::Signal { .. }) => into.prefer_addresses_of(kept),
+        _ => into.choose_addresses_after_merge(from, target, merge.link.at),
     }
 
-    if Feature::ConsentRules.is_available_at(merge.level) {
-        into.merge_consent_basis([&before, from]);
-    }
+    into.merge_consent_basis([&before, from]);
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }
@@ -268,9 +263,7 @@ pub fn merge_customer_runs(
             adoption.milestones.insert(key, past.milestones.clone());
         }
 
-        if Feature::MergeInheritance.is_available_at(merge.level) {
-            past.settled = contest.last_finished_at();
-        }
+        past.settled = contest.last_finished_at();
         into.make_run_latest(merge.workspace, latest, past);
 
         // Reserve the numbers of runs that the record no longer lists, so that they are never

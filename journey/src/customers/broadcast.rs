@@ -32,7 +32,7 @@ pub const SHARED_ADDRESS_REASON: &str = "shares an address with another member";
 /// The reason for skipping a member whose address was not checked for duplicates, in a broadcast
 /// that goes to each address once.
 pub const CHANGED_RECIPIENT_REASON: &str = "merged or changed after the recipients were selected";
-/// How long a broadcast may go without sending. Below feature level 12, how late an email may be.
+/// How long a broadcast may go without sending.
 pub const MAX_SEND_DELAY: Span = Span::from_seconds(24 * 3_600);
 /// How long after their local send time a member can still be enrolled, since enrolling a large
 /// audience takes a while.

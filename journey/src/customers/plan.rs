@@ -15,7 +15,6 @@ use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::Status;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledEntry, CompiledJourney, EntryCap, Reentry};
 use crate::limits;
 use std::sync::Arc;
@@ -150,8 +149,8 @@ pub fn plan_with_consent(
     )
 }
 
-/// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps
-/// are full. `exists` is false if there is no record, or only the remains of an erased one.
+/// Like [`plan`], but at a given moment, and skipping the entry rules whose caps are full.
+/// `exists` is false if there is no record, or only the remains of an erased one.
 pub fn plan_with_entry_caps(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
@@ -163,45 +162,32 @@ pub fn plan_with_entry_caps(
 ) -> Plan {
     let (signal, _) = stated;
     let at = moment.clock();
-    let level = moment.level;
     let is_new = customer.is_none();
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
 
     let mut change = customer.compute_change(signal, at);
     let time = signal.occurred_at(at);
-    if Feature::ConsentEvidence.is_available_at(level) {
-        record_consent(&customer, stated, time, &mut change);
-    }
+    record_consent(&customer, stated, time, &mut change);
     crate::customers::contact::profile::apply_profile(&customer, stated, time, &mut change);
-    if Feature::TrackingChoice.is_available_at(level) {
-        tracking::record_choice(&customer, stated, time, &mut change);
-    }
-    if Feature::ListAnswers.is_available_at(level) {
-        remember_list_answers(&customer, stated.1, time, &mut change);
-    }
-    let seen = catalog.watchers().activity_from_signal(signal, time, level);
+    tracking::record_choice(&customer, stated, time, &mut change);
+    remember_list_answers(&customer, stated.1, time, &mut change);
+
+    let seen = catalog.watchers().activity_from_signal(signal, time);
     change.activity = seen.without_known_times(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
         // Record the time of the import. Later imports overwrite the attributes' times, so nothing
         // else would show when the customer was first known.
         change.activity.record(IMPORTED, OccurrenceRange::at(time));
     }
-    if Feature::SignUps.is_available_at(level) {
-        let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time, level);
-        change.attributes.extend(mark);
-    }
+
+    let mark = unconfirmed::form_only_change(catalog, &customer, exists, stated, time);
+    change.attributes.extend(mark);
     change.attributes.extend(message_only_change(catalog, &customer, exists, signal, time));
-    if Feature::ConsentRules.is_available_at(level) {
-        crate::customers::contact::basis::record_basis(&customer, stated, time, &mut change);
-    }
-    // Sojourn's own edits can reach a node that has yet to learn that the upgrade is finished.
-    if !change.list_times.is_empty() && !Feature::Tags.is_available_at(level) {
-        change.list_times.0.clear();
-    }
+    crate::customers::contact::basis::record_basis(&customer, stated, time, &mut change);
     if !signal.member_of.is_empty() {
-        change.accounts = customer.change_from_member_of(signal, moment);
+        change.accounts = customer.change_from_member_of(signal, moment.at);
     }
-    change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
+    change.latest = customer.newest_identifiers(catalog.identity(), signal, time);
 
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
     let changes = change.is_visible_to_expressions(&customer);
@@ -265,11 +251,7 @@ pub fn plan_with_entry_caps(
         planning.parts.extend(member_email::entry(catalog, &customer, signal));
     }
 
-    if changes
-        && !signal.history
-        && signal.kind != IMPORTED
-        && Feature::UnrenderedActions.is_available_at(level)
-    {
+    if changes && !signal.history && signal.kind != IMPORTED {
         planning.include_recently_completed_runs(&customer);
     }
 

@@ -36,11 +36,10 @@ use crate::customers::plan::{
 use crate::customers::waiting::EntryChange;
 use crate::data::list::check_item;
 use crate::data::reason::Note;
-use crate::data::signal::{FEEDBACK, IMPORTED, Signal, TAGGED};
+use crate::data::signal::{IMPORTED, Signal, TAGGED};
 use crate::executions::decide::Moment;
 use crate::executions::event::EventKind;
 use crate::executions::execution::Execution;
-use crate::feature::Feature;
 use crate::reports::tally::Engagement;
 use std::sync::Arc;
 use std::vec::IntoIter;
@@ -202,8 +201,6 @@ fn prepare_signal(
     changes.time_ahead = signal.time.is_some_and(|time| time > moment.at);
     changes.add_conflicts(delivery.conflicts.unwrap_or_default());
     if record.is_some()
-        && Feature::MessageCounts.is_available_at(moment.level)
-        && (signal.kind != FEEDBACK || Feature::MessageRecords.is_available_at(moment.level))
         && let Some((engagement, seen)) =
             Engagement::from_signal(catalog, &changes.customer.activity, signal)
     {
@@ -236,7 +233,7 @@ fn prepare_signal(
             moment.occurred,
         ))
         .chain(crate::customers::lists::unapplied_list_edit_remarks(signal))
-        .chain(crate::customers::accounts::receipt_remarks(record.as_deref(), signal, moment))
+        .chain(crate::customers::accounts::receipt_remarks(record.as_deref(), signal, moment.at))
         .map(Note::from)
         .chain(linking_notes)
         .collect();
@@ -304,9 +301,7 @@ fn prepare_enrolment(
     let mut changes = Changes::new(customer, context.moment);
     changes.change.activity = context.backfill_activity(&mut changes.customer)?;
 
-    if let Some(record) = context.record
-        && Feature::CompactBroadcasts.is_available_at(context.moment.level)
-    {
+    if let Some(record) = context.record {
         let runs =
             changes.customer.archivable_runs(context.workspace, context.catalog, record.executions);
         if !runs.is_empty() {
@@ -469,9 +464,7 @@ impl Turn {
         catalog: &dyn Catalog,
         input: TurnInput<'_>,
     ) -> TurnOutcome {
-        if self.changes.executions.iter().any(|e| e.is_ended())
-            && Feature::LateEntries.is_available_at(self.changes.moment.level)
-        {
+        if self.changes.executions.iter().any(|e| e.is_ended()) {
             self.record_run_end_times(catalog, input);
             self.report_missed_entries();
         }

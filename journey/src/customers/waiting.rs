@@ -26,8 +26,8 @@ use std::collections::BTreeSet;
 /// prefix, and no run receives it.
 const GAP_SIGNAL_TYPE: &str = "customer.signal_lost";
 
-/// How a journey treats entries during and after a deactivation. The catalog positions are 0 below
-/// feature level 10.
+/// How a journey treats entries during and after a deactivation. The catalog positions are 0 for
+/// changes made before level 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct JourneyPause {
     /// Whether the journey is held, and its entries wait instead of being refused.

@@ -52,8 +52,8 @@ pub fn parse_boolean(text: &str) -> Option<bool> {
 }
 
 /// Which release's rules are used to parse dates and numbers. An upgrade must not start a journey
-/// or move a timer, so the earlier rules apply below feature level 10, and afterwards to the visits
-/// that were already in progress.
+/// or move a timer, so the earlier rules still apply to the visits that were in progress when the
+/// cluster reached feature level 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ParsingRules {
     /// The rules of 0.3.0.

@@ -1,8 +1,7 @@
 //! Explanations that people read and code acts on: a sentence, and a code beside it.
 //!
-//! Branch on the code, never on the sentence. From feature level 12, both are stored. Below it only
-//! the sentence is, and `released` recovers the code when the record is read. To reword a sentence,
-//! make [`Reason::limit_to_level`] write its old form, which `journey/tests/rules/reasons.rs` checks.
+//! Branch on the code, never on the sentence. Both are stored. Records written before level 12
+//! have only the sentence, from which `released` recovers the code.
 
 mod conflict;
 mod incident;
@@ -18,7 +17,6 @@ pub use refusal::{RefusalReason, Staleness};
 pub use released::{awaiting_execution, changed_recipient, is_time_correction};
 pub use skip::{SkipCode, SkipReason};
 
-use crate::feature::Feature;
 use std::fmt;
 
 /// The facts that code can learn from one kind of reason.
@@ -40,7 +38,7 @@ pub struct Reason<C> {
 struct Coded<C> {
     code: C,
     /// False if the code was recovered from the text. Such a reason is written back without it, so
-    /// that replicas of every release store the same bytes.
+    /// that an old record keeps the same bytes on every replica.
     is_stored: bool,
 }
 
@@ -56,13 +54,6 @@ impl<C: ReasonCode> Reason<C> {
         let is_stored = code.is_some();
         let code = code.or_else(|| C::from_released_text(&text));
         Reason { text, coded: code.map(|code| Box::new(Coded { code, is_stored })) }
-    }
-
-    /// Reduces the reason to what a cluster at `level` stores, and so to what its replicas read.
-    pub fn limit_to_level(&mut self, level: u32) {
-        if !Feature::ReasonCodes.is_available_at(level) && self.stored_code().is_some() {
-            *self = Reason::decode(None, std::mem::take(&mut self.text));
-        }
     }
 }
 

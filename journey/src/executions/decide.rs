@@ -46,7 +46,7 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::Migration;
 use crate::executions::withdrawal::MessageWithdrawalReason;
-use crate::feature::{Feature, NEWEST_LEVEL};
+use crate::feature::NEWEST_LEVEL;
 use crate::language::compiled::{CompiledJourney, Stage};
 use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use action::ACTION_FAILED;
@@ -206,9 +206,6 @@ pub enum CommandKind {
     /// Clears the incident, whatever its cause, and skips any failed actions.
     ClearIncident,
 }
-
-/// The name of [`CommandKind`] up to 0.3.0.
-pub use CommandKind as ByHand;
 
 impl CommandKind {
     /// The stored name, such as `override` or `retry_action`.
@@ -407,18 +404,6 @@ pub(crate) struct DecisionBuilder<'a> {
 pub(crate) struct EvaluationFailed;
 
 impl<'a> DecisionBuilder<'a> {
-    fn has_feature(&self, feature: Feature) -> bool {
-        feature.is_available_at(self.level)
-    }
-
-    /// Refuses the input unless the cluster may use the feature.
-    fn require_feature(&self, feature: Feature) -> Result<(), Refusal> {
-        if self.has_feature(feature) {
-            return Ok(());
-        }
-        Err(Refusal::new(feature.unavailable_at(self.level)))
-    }
-
     pub(crate) fn new(
         compiled: &'a CompiledJourney,
         customer: &'a Customer,
@@ -516,8 +501,7 @@ impl<'a> DecisionBuilder<'a> {
     }
 
     /// Records an event and applies it to the state.
-    pub(crate) fn emit(&mut self, mut what: EventKind) {
-        what.limit_to_level(self.level);
+    pub(crate) fn emit(&mut self, what: EventKind) {
         self.snapshot_if_quiet_change_ends_run(&what);
         debug_assert!(
             matches!(what, EventKind::CaughtUp(_))

@@ -42,20 +42,6 @@ impl Event {
     }
 }
 
-impl EventKind {
-    /// Drops the reason's code if a cluster at `level` does not store it.
-    pub(crate) fn limit_to_level(&mut self, level: u32) {
-        match self {
-            EventKind::Refused { reason, .. } => reason.limit_to_level(level),
-            EventKind::Incident { message, .. } => message.limit_to_level(level),
-            EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. } => {
-                reason.limit_to_level(level)
-            }
-            _ => {}
-        }
-    }
-}
-
 #[derive(Clone, Debug, PartialEq)]
 pub enum EventKind {
     /// The execution started, with visit 1.
@@ -173,7 +159,7 @@ pub enum EventKind {
     GoalReached {
         /// Whether the goal was reached within its window.
         within: bool,
-        /// The goal's stage; `None` below feature level 9.
+        /// The goal's stage; `None` in events written before level 9.
         stage: Option<String>,
     },
     /// The customer reached an experiment's goal in time, which counts as a success for their
@@ -285,8 +271,8 @@ pub enum EventKind {
         outcome: Option<String>,
         /// Set if an operator ended the execution.
         by: Option<Attribution>,
-        /// Whether a timer ended the execution before it converted or reached its goal; `None`
-        /// below feature level 9.
+        /// Whether a timer ended the execution before it converted or reached its goal; `None` in
+        /// events written before level 9.
         lapsed: Option<bool>,
     },
 }
@@ -360,10 +346,11 @@ pub struct Action {
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
     /// Part of the idempotency key. A restored execution reuses event numbers, and this
-    /// distinguishes its new actions from earlier actions with the same numbers. `None` below
-    /// feature level 8.
+    /// distinguishes its new actions from earlier actions with the same numbers. `None` in events
+    /// written before level 8.
     pub fingerprint: Option<u64>,
-    /// The trace context of the signal that caused the action. `None` below feature level 9.
+    /// The trace context of the signal that caused the action. `None` in events written before
+    /// level 9.
     pub trace: Option<Box<TraceParent>>,
 }
 

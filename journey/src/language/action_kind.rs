@@ -3,7 +3,6 @@
 //! handle.
 
 use crate::data::list::ListEdit;
-use crate::feature::Feature;
 
 /// The kind of an action. Its name in snake case is both its key in a journey and its stored form.
 #[derive(
@@ -120,23 +119,6 @@ impl ActionKind {
         match self.destination() {
             Destination::Endpoint | Destination::Relay | Destination::Worker => true,
             Destination::Person | Destination::Journeys | Destination::Log => false,
-        }
-    }
-
-    /// The feature that a cluster needs to publish a journey with this kind. A new kind needs a new
-    /// feature.
-    pub fn feature(self) -> Option<Feature> {
-        match self {
-            Self::Webhook | Self::Log => None,
-            Self::AddTags | Self::RemoveTags => Some(Feature::Tags),
-            Self::Email
-            | Self::Task
-            | Self::Update
-            | Self::Create
-            | Self::Convert
-            | Self::Tag
-            | Self::Signal
-            | Self::Call => Some(Feature::ConnectedActions),
         }
     }
 

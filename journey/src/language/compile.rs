@@ -25,8 +25,7 @@ mod wait;
 
 use crate::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
 use crate::feature::Feature;
-use crate::language::action_kind::ActionKind;
-use crate::language::compiled::{CompiledJourney, Facts};
+use crate::language::compiled::{CompiledJourney, Facts, LanguageUse};
 use crate::language::definition::{self, Location, Problems, Read};
 use crate::language::document;
 use crate::language::expr::allowance;
@@ -217,9 +216,10 @@ pub(crate) struct JourneyCompiler<'k> {
     by_name: BTreeMap<String, usize>,
     texts: ExpressionUsage,
     listens: BTreeSet<String>,
-    /// The cluster features that the journey needs. Add one whenever you compile syntax that an
-    /// earlier release cannot run.
+    /// The cluster features that the journey needs. Add one whenever you compile syntax that the
+    /// previous release cannot run.
     features: BTreeSet<Feature>,
+    uses: LanguageUse,
     /// The journey's time zone, where it names one.
     zone: Option<TimeZone>,
     /// Set while the actions of a transition without `to` are compiled.
@@ -258,6 +258,7 @@ impl<'k> JourneyCompiler<'k> {
             texts: ExpressionUsage::default(),
             listens: BTreeSet::new(),
             features: BTreeSet::new(),
+            uses: LanguageUse::default(),
             zone: None,
             staying: false,
             reorders_signals: definition.reorder_within.is_some(),
@@ -270,13 +271,7 @@ impl<'k> JourneyCompiler<'k> {
         self.check_limit(definition.stages.len(), MAX_STAGES, "stages", &definition.place);
         self.zone =
             self.parse_or_report(definition.zone.as_ref(), crate::data::reading::parse_zone_name);
-        if definition.zone.is_some() || definition.lookback.is_some() {
-            self.features.insert(Feature::ZoneAndLookback);
-        }
         self.set_journey_topic(definition.topic.as_ref());
-        if definition.require_consent.is_some() {
-            self.features.insert(Feature::ConsentRules);
-        }
         let base = self.evaluation_settings(definition);
 
         self.check_split_names(definition);
@@ -284,7 +279,7 @@ impl<'k> JourneyCompiler<'k> {
         let on_move =
             self.compile_actions(Part::OnMove.place_in(None), definition.on_move.as_ref());
         if definition.on_move.is_some() {
-            self.features.insert(Feature::Owners);
+            self.uses.ownership = true;
         }
 
         let entry = self.compile_entry_rules(definition);
@@ -347,6 +342,7 @@ impl<'k> JourneyCompiler<'k> {
             results: std::mem::take(&mut self.texts.results),
             facts: Facts { paths: std::mem::take(&mut self.texts.facts) },
             features: std::mem::take(&mut self.features),
+            uses: self.uses,
             wakes_on_customer: false,
             has_literal_tags: self.texts.has_literal_tags,
             member_journey: None,
@@ -359,9 +355,6 @@ impl<'k> JourneyCompiler<'k> {
         self.bind_goal_to_instances(definition, &mut compiled);
         idle::track_idle_signal_types(&mut compiled);
 
-        let needed: Vec<Feature> =
-            compiled.actions().map(|action| action.kind).filter_map(ActionKind::feature).collect();
-        compiled.features.extend(needed);
         compiled.member_journey =
             recipient_group::generate_member_journey(&compiled, self.known.syntax).map(Into::into);
         Some(compiled)
@@ -401,15 +394,14 @@ impl<'k> JourneyCompiler<'k> {
                     format!("`{}` cannot be a signal type: `{first}` means something else in expressions", kind.text),
                 );
             }
-            if kind.text == NEW_SUBSCRIBER_TRIGGER {
-                self.features.insert(Feature::NewSubscribers);
-                if !kind.place.path.starts_with("entry") {
-                    self.problems.warning(
-                        &kind.place,
-                        format!("`{NEW_SUBSCRIBER_TRIGGER}` only starts journeys, so it never arrives here"),
-                        "use `email.subscription.confirmed` or `email.subscribed`",
-                    );
-                }
+            if kind.text == NEW_SUBSCRIBER_TRIGGER && !kind.place.path.starts_with("entry") {
+                self.problems.warning(
+                    &kind.place,
+                    format!(
+                        "`{NEW_SUBSCRIBER_TRIGGER}` only starts journeys, so it never arrives here"
+                    ),
+                    "use `email.subscription.confirmed` or `email.subscribed`",
+                );
             }
             self.listens.insert(kind.text.clone());
             self.texts.uses.types.push((kind.text.clone(), kind.place.clone()));

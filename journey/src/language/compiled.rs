@@ -70,8 +70,10 @@ pub struct CompiledJourney {
     pub results: BTreeSet<String>,
     /// The paths of facts that any expression mentions.
     pub facts: Facts,
-    /// The features that the journey uses. Publishing requires the cluster to have all of them.
+    /// The features that a cluster must have before the journey can be published.
     pub features: BTreeSet<Feature>,
+    /// The optional parts of the language that the journey uses.
+    pub uses: LanguageUse,
     /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no
     /// signal. If not, changes to the customer record skip this journey's executions.
     pub wakes_on_customer: bool,
@@ -83,6 +85,23 @@ pub struct CompiledJourney {
     pub member_journey: Option<Arc<CompiledJourney>>,
     /// The settings shared by all the journey's expressions.
     pub base: crate::language::expr::EvalSettings,
+}
+
+/// The parts of the language that cost extra events or evaluations, which only the journeys that
+/// use them incur.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LanguageUse {
+    /// A transition has the key `otherwise`, so conditions are evaluated again when a timer fires
+    /// or is cancelled.
+    pub otherwise: bool,
+    /// The journey has `owner`, `on_move` or `application`, or reads a field of `execution` that
+    /// goes with them, so each move records the previous stage.
+    pub ownership: bool,
+    /// A task has `outcomes` or `cancel_on_leave`, or an expression reads a task's notes.
+    pub task_options: bool,
+    /// A wait has `weekdays` or a time zone of its own that may be read from data, so a change of
+    /// zone can move its timer.
+    pub local_waits: bool,
 }
 
 impl CompiledJourney {

@@ -59,7 +59,6 @@ pub struct Definition {
     /// JSON POST.
     pub operations: Vec<Operation>,
     secret_url: bool,
-    has_options: bool,
     headers: Vec<(String, String)>,
     query: Vec<(String, String)>,
     rules: ResponseRules,
@@ -262,17 +261,6 @@ impl Definition {
         };
         names.extend(self.secret_url.then_some(credential::URL));
         names
-    }
-
-    /// Whether any operation has the rule `unsubscribed`.
-    pub fn detects_opt_outs(&self) -> bool {
-        self.operations.iter().any(|op| op.rules.unsubscribed.is_some())
-    }
-
-    /// Whether the definition needs
-    /// [`Feature::EndpointOptions`](crate::feature::Feature::EndpointOptions).
-    pub fn has_options(&self) -> bool {
-        self.has_options
     }
 
     /// Whether any operation sends messages to customers.

@@ -88,7 +88,7 @@ pub struct EvalSettings {
     /// The defaults for dates and numbers in messages.
     pub formats: Formats,
     /// Visits that start at or after this time read values with [`ParsingRules::Current`], and
-    /// older visits keep the behaviour of 0.3.0. `None` until the cluster's upgrade is finished.
+    /// older visits keep the behaviour of 0.3.0. `None` if every visit keeps it.
     pub corrected_from: Option<Time>,
     /// Whether to treat null as a missing value and numeric strings as numbers, as audiences do.
     pub(crate) is_lenient: bool,
@@ -440,12 +440,6 @@ impl Expression {
         fractional: &BTreeSet<&str>,
     ) -> Vec<(String, String)> {
         division::find_truncating_divisions(&self.node, fractional)
-    }
-
-    /// Whether the expression has a pattern that needs
-    /// [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
-    pub fn needs_re2(&self) -> bool {
-        self.mentions.needs_re2
     }
 
     /// Whether the result may contain the value of a path that `is_wanted` accepts. A path that

@@ -134,11 +134,6 @@ impl<'w> Simulation<'w> {
         self.stop = Some(Box::new(stop));
     }
 
-    /// Whether the check given to [`Simulation::stop_when`] asks to stop now.
-    pub(crate) fn must_stop(&self) -> bool {
-        self.stop.as_ref().is_some_and(|stop| stop().is_some())
-    }
-
     /// Passes each action to `check` when it is created. An action that fails the check fails at
     /// once, with that error.
     pub fn check_actions(&mut self, check: ActionCheck<'w>) {
@@ -369,6 +364,14 @@ impl<'w> Simulation<'w> {
 
     pub fn customer(&self, key: &Identifier) -> Option<&Customer> {
         self.customers.get(key).map(|p| &*p.customer)
+    }
+
+    /// Changes a customer's stored record without a decision, as a test does to imitate a record
+    /// that an earlier release wrote. Does nothing if there is no record.
+    pub fn edit_customer(&mut self, key: &Identifier, edit: impl FnOnce(&mut Customer)) {
+        if let Some(record) = self.customers.get_mut(key) {
+            edit(Arc::make_mut(&mut record.customer));
+        }
     }
 
     pub fn version(&self, name: &str, version: u32) -> Option<Arc<CompiledJourney>> {

@@ -67,7 +67,6 @@ mod messages;
 mod next;
 mod operations;
 mod result;
-mod rules;
 mod setting;
 mod trial;
 mod write;
@@ -75,7 +74,6 @@ mod write;
 use audiences::AudienceSource;
 use form::{Step, Test};
 pub use next::{NextSignal, NextSteps};
-use rules::Rules;
 pub use setting::FileLoader;
 use setting::TestSetup;
 pub use trial::{Cause, Trial, TrialDecision, TrialStepResult, TrialTestResult, run_trial};
@@ -100,8 +98,6 @@ pub struct TestResult {
     pub steps: usize,
     /// The failed expectations.
     pub failures: Vec<Failure>,
-    /// Set if the test ran under the rules of an earlier release.
-    pub warning: Option<&'static str>,
 }
 
 /// A failed expectation.
@@ -228,8 +224,6 @@ struct StepEffects {
 #[derive(Default)]
 struct Observations {
     incidents: Vec<String>,
-    /// Whether a message has been skipped for lack of an address.
-    has_skipped_unaddressed: bool,
     /// Whether a stage goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
     goal_facts: goal::GoalFacts,
@@ -251,9 +245,6 @@ impl Observations {
                 if action.is_none() || *action != result::action_failed_by_test(happened.input) =>
             {
                 self.incidents.push(format!("{place}: {message}"))
-            }
-            EventKind::Unrendered { context, .. } if context.lacks_address => {
-                self.has_skipped_unaddressed = true;
             }
             EventKind::GoalReached { within, .. } => {
                 let key = happened.before.map_or_else(|| happened.key.clone(), Key::before_merges);
@@ -330,10 +321,7 @@ impl<'c> TestRun<'c> {
         text: &'c str,
         setting: &'c TestSetup,
     ) -> Result<TestResult, Problem> {
-        let begin = || TestRun::begin(test, text, setting);
-        let rules = Rules::of_test(&test.value, begin);
-        let mut running = begin()?;
-        running.simulation.set_level(rules.level());
+        let mut running = TestRun::begin(test, text, setting)?;
 
         let mut failures = Vec::new();
         for (number, step) in test.value.steps.iter().enumerate() {
@@ -355,7 +343,6 @@ impl<'c> TestRun<'c> {
             line: u32::try_from(test.referenced.line()).unwrap_or(u32::MAX),
             steps: test.value.steps.len(),
             failures,
-            warning: rules.warning(),
         })
     }
 

@@ -7,7 +7,6 @@
 mod audiences;
 mod history;
 mod journeys;
-mod levels;
 mod merges;
 mod messages;
 mod migrations;

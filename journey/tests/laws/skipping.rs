@@ -2,8 +2,9 @@
 //! full.
 
 use crate::check;
-use crate::journeys::KINDS;
-use crate::levels::scenario_with_all_features;
+use crate::journeys::{ALL_FEATURES, CosmeticEdits, KINDS};
+use crate::random::Random;
+use crate::scenario::{Operation, Row, Scenario};
 use crate::world::{WORKSPACE, World, compile, time};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::value::Value;
@@ -57,6 +58,17 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
         }
     }
     Ok(is_skipped)
+}
+
+fn scenario_with_all_features(random: &mut Random) -> Scenario {
+    let mut scenario = Scenario::random(random, ALL_FEATURES, &["a", "b"]);
+    let renamed = CosmeticEdits { renamed: true, ..CosmeticEdits::default() };
+    scenario.next = Some((scenario.journey.clone(), renamed));
+    let history = Operation::History(vec![Row::random(random)], true);
+    for operation in [Operation::Merge, Operation::Migrate, history] {
+        scenario.insert(random, 2, "a", operation);
+    }
+    scenario
 }
 
 #[test]

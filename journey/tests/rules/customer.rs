@@ -297,12 +297,9 @@ fn a_signal_whose_type_changes_consent_wakes_conditions_from_feature_level_12() 
              - {{ stage: one, transitions: [{{ to: done, when: '{condition}' }}] }}\n\
              - {{ stage: done, end: done }}"
         );
-        for (level, expected) in [(11, "unmatched"), (12, "moved one -> done")] {
-            let mut world = World::new(&[&journey]);
-            world.simulation.set_level(level);
-            world.step("0s", "a.start");
-            assert_eq!(world.step("1h", first).0, "unmatched", "{first}");
-            assert_eq!(world.step("2h", second).0, expected, "{second} at level {level}");
-        }
+        let mut world = World::new(&[&journey]);
+        world.step("0s", "a.start");
+        assert_eq!(world.step("1h", first).0, "unmatched", "{first}");
+        assert_eq!(world.step("2h", second).0, "moved one -> done", "{second}");
     }
 }

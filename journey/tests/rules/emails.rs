@@ -2,7 +2,6 @@
 
 use crate::helper::{World, check, check_all};
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 
 fn journey(email: &str) -> String {
@@ -52,17 +51,12 @@ fn a_default_replaces_missing_null_and_empty_values() {
 }
 
 #[test]
-fn the_default_filter_needs_its_feature_level_and_unknown_filters_are_refused() {
+fn the_default_filter_compiles_and_unknown_filters_are_refused() {
     let compile = |text: &str| {
         let text = journey(&format!("subject: '{text}'"));
         Journey::compile(&text, &CompileContext::default())
     };
-    let needs = |text: &str| {
-        let features = compile(text).expect("a journey").compiled.features;
-        features.contains(&Feature::TemplateFallback)
-    };
-    assert!(needs(r#"{{ customer.name | default: "there" }}"#));
-    assert!(!needs("{{ customer.name }}"));
+    assert!(compile(r#"{{ customer.name | default: "there" }}"#).is_ok());
     for text in ["{{ customer.name | fallback: 1 }}", "{{ customer.name | default: }}"] {
         let problems = compile(text).map(drop).expect_err(text);
         assert!(problems[0].message.contains("default"), "{problems:?}");

@@ -6,7 +6,6 @@ use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::member_email::Sender;
 use sojourn_journey::data::member_of::MemberOf;
 use sojourn_journey::data::signal::{Identifier, MEMBER_EMAIL, MEMBER_EMAIL_SOURCE, Signal};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::linking::Settings;
 use sojourn_journey::testing::testfile;
@@ -146,7 +145,6 @@ fn a_group_is_described_by_its_roles_and_needs_its_feature() {
     ] {
         let checked = Journey::compile(&journey, &CompileContext::default()).expect(&journey);
         assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
-        assert!(checked.compiled.features.contains(&Feature::AccountMembers), "{journey}");
 
         let action = checked.compiled.actions().next().expect("an action");
         assert_eq!(action.to.as_ref().map(|to| to.source.as_str()), Some(description));

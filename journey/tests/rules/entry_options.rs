@@ -2,7 +2,6 @@
 //! UTC.
 
 use crate::helper::{World, check, compile};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::graph::mermaid;
@@ -30,7 +29,6 @@ fn an_entry_rule_starts_a_run_in_its_target_stage_with_actions_and_timers() {
     let text = journey("{ on: a.invite }, { on: a.register, stage: registered }");
     let checked = Journey::compile(&text, &CompileContext::default()).expect("a journey");
     assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
-    assert!(checked.compiled.features.contains(&Feature::EntryOptions));
     let mut world = World::new(&[&text]);
     assert_eq!(world.step("0s", "a.register").0, "started registered");
     let actions = world.simulation.actions();
@@ -101,7 +99,6 @@ fn invalid_entry_options_are_rejected() {
 #[test]
 fn the_diagram_and_the_publishing_preview_show_entry_options() {
     let plain = compile(&journey("{ on: a.join }"));
-    assert!(!plain.features.contains(&Feature::EntryOptions));
     let rule = "{ on: a.join, stage: registered, until: 2026-03-01, at_most: 500 }";
     let capped = compile(&journey(rule));
     let graph = mermaid(&capped);

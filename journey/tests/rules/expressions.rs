@@ -1,7 +1,6 @@
 //! Expressions where CEL and RE2 prescribe the result, and the warning about divisions of whole
 //! numbers.
 
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::testing::testfile;
@@ -95,12 +94,9 @@ fn an_invalid_regular_expression_is_refused_with_a_reason() {
 }
 
 #[test]
-fn only_patterns_that_earlier_releases_refuse_need_a_feature_level() {
-    for (pattern, needed) in [(r"^\d+$", false), (r"^\w{3,16}$", true)] {
-        let text = journey(&format!("signal.id.matches(r'{pattern}')"));
-        let features = &crate::helper::compile(&text).features;
-        assert_eq!(features.contains(&Feature::Re2Patterns), needed);
-    }
+fn a_pattern_that_is_too_large_with_unicode_classes_compiles_with_those_of_re2() {
+    let text = journey(r"signal.id.matches(r'^\w{3,16}$')");
+    assert!(Journey::compile(&text, &CompileContext::default()).is_ok());
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_and_evolve};
+use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::execution::{Execution, Status};
 use sojourn_journey::executions::migration::Migration;
 use sojourn_journey::linking::Settings;
@@ -26,9 +28,8 @@ stages:
 const ONE_DAY_WINDOW: &str = ", within: 1d";
 const DUE_DATE_WINDOW: &str = ", within: { field: vars.due }";
 
-fn started_world(window: &str, level: u32, start: &str) -> World {
+fn started_world(window: &str, start: &str) -> World {
     let mut world = World::new(&[&journey(window)]);
-    world.simulation.set_level(level);
     world.simulation.keep_timelines();
     world.step("0s", start);
     assert_eq!(world.execution().goal_in_time, None);
@@ -46,7 +47,7 @@ fn only_the_first_time_a_goal_is_reached_decides_whether_it_was_on_time() {
         (DUE_DATE_WINDOW, due, "25h", false),
         (DUE_DATE_WINDOW, "a.start", "25h", true),
     ] {
-        let mut world = started_world(window, 9, start);
+        let mut world = started_world(window, start);
         world.step(paid, "a.paid");
         for what in ["a.back", "a.paid", "a.end"] {
             world.step("9d", what);
@@ -61,21 +62,27 @@ fn only_the_first_time_a_goal_is_reached_decides_whether_it_was_on_time() {
 }
 
 #[test]
-fn a_goal_from_below_level_9_has_no_timing_even_after_the_upgrade() {
-    for (window, paid, event) in [
-        (ONE_DAY_WINDOW, "1h", "goal in time"),
-        (ONE_DAY_WINDOW, "2d", "goal late"),
-        (DUE_DATE_WINDOW, "1h", "goal late"),
-    ] {
-        let mut world = started_world(window, 8, "a.start");
-        let (_, events) = world.step(paid, "a.paid");
-        assert!(events.contains(event), "{events}");
-        world.simulation.set_level(9);
-        world.step("3d", "a.back");
-        world.step("3d", "a.paid");
-        let events = world.events();
-        let replayed = Execution::replay(events.iter().map(|(_, event)| event)).expect("a start");
-        for state in [world.execution(), &replayed] {
+fn a_goal_reached_before_level_9_has_no_timing_even_if_it_is_reached_again() {
+    for paid in ["1h", "2d"] {
+        let mut world = started_world(ONE_DAY_WINDOW, "a.start");
+        world.step(paid, "a.paid");
+        let mut events = Vec::from_iter(world.events().into_iter().map(|(_, event)| event));
+        for event in &mut events {
+            if let EventKind::GoalReached { stage, .. } = &mut event.what {
+                *stage = None;
+            }
+        }
+        let mut state = Execution::replay(&events).expect("a start");
+
+        let compiled = compile(&journey(ONE_DAY_WINDOW));
+        let customer = world.simulation.customer(&key()).expect("a customer");
+        for (kind, stage) in [("a.back", "open"), ("a.paid", "paid")] {
+            let sent = signal(kind, kind, at("3d"));
+            let input = ExecutionInput::Signal(&sent);
+            let decided =
+                decide_and_evolve(&compiled, &state, customer, input, Moment::now(at("3d")));
+            state = decided.expect("no refusal").1;
+            assert_eq!(state.visit.stage, stage);
             assert_eq!((state.goal, state.goal_in_time), (Some(at(paid)), None));
         }
     }
@@ -84,7 +91,7 @@ fn a_goal_from_below_level_9_has_no_timing_even_after_the_upgrade() {
 #[test]
 fn a_migration_changes_the_goal_window_only_if_the_goal_is_not_yet_reached() {
     for is_reached in [true, false] {
-        let mut world = started_world(ONE_DAY_WINDOW, 9, "a.start");
+        let mut world = started_world(ONE_DAY_WINDOW, "a.start");
         world.step("2d", if is_reached { "a.paid" } else { "wait" });
         let longer = compile(&journey(", within: 7d"));
         let migration =
@@ -101,7 +108,7 @@ fn a_migration_changes_the_goal_window_only_if_the_goal_is_not_yet_reached() {
 
 #[test]
 fn a_merge_preserves_whether_each_execution_reached_its_goal_in_time() {
-    let mut world = started_world(ONE_DAY_WINDOW, 9, "a.start");
+    let mut world = started_world(ONE_DAY_WINDOW, "a.start");
     let settings = Settings::new(vec!["id".into()], vec![], vec![]).expect("settings");
     world.simulation.link_identifiers(settings);
     world.step("2d", "a.paid");

@@ -3,7 +3,6 @@
 use crate::helper::{World, at, check, compile};
 use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::seen::SeenNames;
 use sojourn_journey::language::template::Template;
@@ -42,7 +41,6 @@ fn happened_sees_a_signal_from_before_the_entry_only_for_its_own_customer() {
         r#"happened('web.price-list.viewed', "400d")"#,
     ] {
         let text = journey("", &format!("when: {call}"));
-        assert!(compile(&text).features.contains(&Feature::Happened));
         check(
             &text,
             &[

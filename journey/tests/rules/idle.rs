@@ -8,7 +8,6 @@ use sojourn_journey::executions::decide::{
     ExecutionInput, JourneyGate, Moment, decide_and_evolve, repair_time,
 };
 use sojourn_journey::executions::receipt::fate;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::graph;
 use sojourn_journey::limits::MAX_WAITING_SIGNALS;
 use sojourn_journey::reports::conformance;
@@ -159,18 +158,20 @@ fn signals_for_other_instances_neither_grow_the_activity_summary_nor_delay_an_id
 }
 
 #[test]
-fn filtered_activity_times_are_not_stored_at_level_9_and_are_backfilled_at_level_10() {
+fn filtered_activity_times_are_backfilled_in_a_record_from_before_level_10() {
     let text = journey("{ to: end, idle: a.login, for: 14d, where: signal.data.n > 0 }");
     let mut world = World::new(&[&text]);
     world.simulation.keep_timelines();
-    let mut stored_after = |level, when, signal| {
-        world.simulation.set_level(level);
-        world.step(when, signal);
-        let activity = &world.simulation.customer(&key()).expect("the customer").activity;
-        (activity.watchers != 0, Vec::from_iter(activity.filtered.values().copied()))
-    };
-    assert_eq!(stored_after(9, "1d", r#"a.login {"n":1}"#), (false, vec![]));
-    assert_eq!(stored_after(10, "2d", r#"a.login {"n":0}"#), (true, vec![at("1d")]));
+    world.step("1d", r#"a.login {"n":1}"#);
+    world.simulation.edit_customer(&key(), |customer| {
+        customer.activity.watchers = 0;
+        customer.activity.filtered.clear();
+    });
+
+    world.step("2d", r#"a.login {"n":0}"#);
+    let activity = &world.simulation.customer(&key()).expect("the customer").activity;
+    assert_ne!(activity.watchers, 0);
+    assert_eq!(Vec::from_iter(activity.filtered.values().copied()), [at("1d")]);
 }
 
 #[test]
@@ -242,7 +243,7 @@ fn a_time_repair_treats_future_dated_activity_as_occurring_now() {
 }
 
 #[test]
-fn an_idle_trigger_appears_in_explanations_and_diagrams_and_needs_its_feature_level() {
+fn an_idle_trigger_appears_in_explanations_and_diagrams() {
     let text = journey(IDLE_TRANSITION);
     let world = world(&text, &[("0s", "a.start"), ("1d", "a.login")]);
     let until = at("15d");
@@ -256,8 +257,6 @@ fn an_idle_trigger_appears_in_explanations_and_diagrams_and_needs_its_feature_le
     assert_eq!(graph::describe_transition(transition), "no a.login for 14d");
     let mut follows = conformance::expected_order(&compiled).follows.into_iter();
     assert!(follows.any(|(a, b)| a == "a.login" && b == "a.login"));
-    assert!(compiled.features.contains(&Feature::Idle));
-    assert!(!Feature::Idle.is_available_at(8));
 }
 
 #[test]

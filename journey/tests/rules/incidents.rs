@@ -1,9 +1,6 @@
 //! Incidents end when their cause goes away, or when they are cleared manually.
 
-use crate::helper::{World, compile, key, signal};
-use sojourn_journey::executions::decide::{ExecutionInput, Moment, decide_events};
-use sojourn_journey::executions::evolve::evolve;
-use sojourn_journey::executions::execution::Execution;
+use crate::helper::World;
 
 const AGE_CHECK_JOURNEY: &str = r#"
 journey: j
@@ -144,24 +141,4 @@ fn a_failed_actions_incident_returns_once_a_later_incident_is_resolved() {
     assert_eq!(state.incident.as_ref().and_then(|i| i.action), Some(number));
     world.step("4m", "skip ping");
     assert_eq!(incident(&world), None);
-}
-
-#[test]
-fn no_event_is_produced_that_an_older_replica_cannot_read() {
-    let world = started_world();
-    let customer = world.simulation.customer(&key()).expect("a customer");
-    let compiled = compile(AGE_CHECK_JOURNEY);
-    let mut state: Execution = world.execution().clone();
-    for (minute, age) in [(1, "null"), (2, "7")] {
-        let now = crate::helper::at(&format!("{minute}m"));
-        let text = format!(r#"crm.Person.changed {{"age":{age}}}"#);
-        let moment = Moment { level: 0, ..Moment::now(now) };
-        let signal = signal(&text, &minute.to_string(), now);
-        let events =
-            decide_events(&compiled, &state, customer, ExecutionInput::Signal(&signal), moment);
-        for event in events.expect("no refusal") {
-            evolve(&mut state, &event);
-        }
-        assert!(state.incident.is_some(), "age {age}");
-    }
 }

@@ -46,15 +46,12 @@ fn an_entry_signal_is_refused_only_if_it_predates_the_end_of_the_last_run() {
 }
 
 #[test]
-fn late_entries_are_refused_only_at_level_10_after_a_timestamped_ending() {
-    for (time, level) in [(None, 10), (Some(at("2h")), 9)] {
-        let mut world = world_after(CART, &["wait"]);
-        let mut order = signal("order.placed", "order", at("2h"));
-        order.time = time;
-        world.simulation.set_level(level);
-        world.simulation.signal(&order);
-        assert!(world.step("3h", "cart.updated at=-2h").0.contains("started"));
-    }
+fn a_late_entry_is_accepted_after_an_ending_without_an_event_time() {
+    let mut world = world_after(CART, &["wait"]);
+    let mut order = signal("order.placed", "order", at("2h"));
+    order.time = None;
+    world.simulation.signal(&order);
+    assert!(world.step("3h", "cart.updated at=-2h").0.contains("started"));
 }
 
 #[test]

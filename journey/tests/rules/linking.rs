@@ -5,7 +5,6 @@ use sojourn_journey::customers::customer::{Attribute, Customer, CustomerChange};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::linking::{Link, LinkCause, Settings};
 
 fn id(text: &str) -> Identifier {
@@ -213,16 +212,11 @@ fn a_customers_current_address_is_the_newest_by_event_time() {
     };
     for (email, time, expected) in [("a", 1, "a"), ("b", 5, "b"), ("b", 9, "b"), ("c", 7, "b")] {
         let sent = signal(&format!("crm_id=1 email={email}@x"));
-        let latest = ada.newest_identifiers(Some(&settings()), &sent, Time(time), NEWEST_LEVEL);
+        let latest = ada.newest_identifiers(Some(&settings()), &sent, Time(time));
         ada.apply(&CustomerChange { latest, ..CustomerChange::default() });
         assert_eq!(ada.address("email"), Some(format!("{expected}@x")));
     }
-    let alone = ada.newest_identifiers(
-        Some(&settings()),
-        &signal("email=a@x visitor=v"),
-        Time(20),
-        NEWEST_LEVEL,
-    );
+    let alone = ada.newest_identifiers(Some(&settings()), &signal("email=a@x visitor=v"), Time(20));
     assert!(!alone.contains_key("email"));
 }
 

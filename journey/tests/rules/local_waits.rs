@@ -3,7 +3,6 @@
 
 use crate::helper::{at, compile, problems};
 use crate::idle::{journey, timer_due_times, world};
-use sojourn_journey::feature::Feature;
 
 const IN_TOKYO: &str = r#"a.start attributes={"tz":"Asia/Tokyo","due":"2026-01-10"}"#;
 const TO_NEW_YORK: &str = r#"b.moved attributes={"tz":"America/New_York"}"#;
@@ -30,11 +29,11 @@ fn every_form_of_wait_can_use_a_zone_and_weekdays() {
     ] {
         let text = journey_with_wait(wait);
         assert_eq!(timer_due_times(&world(&text, &[("0s", IN_TOKYO)])), [at(expected)], "{wait}");
-        assert!(compile(&text).features.contains(&Feature::LocalWaits), "{wait}");
+        assert!(compile(&text).uses.local_waits, "{wait}");
     }
-    let earlier =
+    let fixed_zone =
         compile(&journey_with_wait("{ business: 1h, weekdays: [mon], zone: Asia/Tokyo }"));
-    assert!(!earlier.features.contains(&Feature::LocalWaits));
+    assert!(!fixed_zone.uses.local_waits);
 }
 
 #[test]
@@ -50,7 +49,7 @@ fn a_date_trigger_can_use_a_zone_and_weekdays() {
         let world = world(&text, &start);
         assert!(!world.execution().is_ended(), "{keys}");
         assert_eq!(timer_due_times(&world), expected, "{keys}");
-        assert!(compile(&text).features.contains(&Feature::LocalWaits));
+        assert!(compile(&text).uses.local_waits);
     }
     let text = journey("{ to: end, at: '2026-01-10T09:00', zone: customer.tz }");
     let moved = world(&text, &[start[0], ("1h", TO_NEW_YORK)]);

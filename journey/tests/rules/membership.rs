@@ -115,6 +115,26 @@ fn verdict(world: &World) -> MembershipVerdict {
     audiences.explain("a", customer(world), now.expect("a time")).expect("the audience").verdict
 }
 
+/// The audiences with `when` as `a`, and the customer after a backfill that finds only the orders
+/// at `own_orders`. It cannot read merged records, like every backfill before level 10.
+fn backfill_without_merged_history(
+    world: &World,
+    when: &str,
+    own_orders: &[&str],
+) -> (Audiences, Customer) {
+    let now = world.simulation.clock().expect("a time");
+    let audiences = world.simulation.audiences().with_audience(audience(when), now);
+    let mut customer = customer(world).clone();
+
+    let mut fill = audiences.start_backfill(&customer);
+    for time in own_orders {
+        fill.add("shop.order", at(time), None);
+    }
+    fill.mark_merged_history_missing(&customer);
+    audiences.catch_up(&mut customer, fill, now);
+    (audiences, customer)
+}
+
 /// Waits for any pending notices, and checks that none was sent.
 #[track_caller]
 fn assert_no_notices(world: &mut World) {

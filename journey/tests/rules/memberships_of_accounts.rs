@@ -7,7 +7,6 @@ use sojourn_journey::customers::accounts::member_list::{
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::member_of::MemberOf;
 use sojourn_journey::data::signal::{IMPORTED, Identifier, Signal};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, LinkCause, exceeds_limits};
 use sojourn_journey::testing::simulate::Simulation;
 
@@ -132,14 +131,6 @@ fn a_signal_is_invalid_if_it_names_an_account_twice() {
     assert_eq!(twice.check().expect_err("a problem")[0].0, "member_of");
     assert!(MemberOf::new(" ", "admin", false).is_err());
     assert!(MemberOf::new("a", &"x".repeat(65), false).is_err());
-}
-
-#[test]
-fn a_membership_is_not_stored_below_its_feature_level() {
-    let mut simulation = Simulation::new([], "default");
-    simulation.set_level(Feature::AccountMembers.min_level() - 1);
-    simulation.signal(&stating(1, ("1s", "a", "admin")));
-    assert!(simulation.customer(&key()).is_none_or(|person| person.member_of.is_empty()));
 }
 
 fn entry(member: u128, version: i64, status: MemberStatus) -> MemberEntry {

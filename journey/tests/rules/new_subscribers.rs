@@ -123,11 +123,12 @@ fn a_merge_with_a_subscriber_starts_nothing() {
 #[test]
 fn consent_from_before_an_upgrade_is_not_new_when_it_is_repeated() {
     let mut simulation = Simulation::new(Vec::<Arc<CompiledJourney>>::new(), "test");
-    simulation.set_level(10);
     simulation.advance(now());
-    simulation.signal(&signal("1", "email.subscribed"));
+    let first = signal("1", "email.subscribed");
+    simulation.signal(&first);
+    // Records written before level 11 have no evidence of consent.
+    simulation.edit_customer(&first.identifiers[0], |customer| customer.consent = None);
 
-    simulation.set_level(12);
     let checked = Journey::compile(WELCOME, &CompileContext::default()).expect("it compiles");
     simulation.publish(Arc::new(checked.compiled));
     simulation.advance(now().plus(Span::from_seconds(60)));

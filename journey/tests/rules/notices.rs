@@ -9,7 +9,6 @@ use sojourn_journey::customers::contact::screen::SendScreen;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, JourneyState};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
@@ -377,7 +376,7 @@ fn invalid_audience_rules_are_reported() {
 }
 
 #[test]
-fn publishing_audience_rules_needs_existing_audiences_and_the_feature_level() {
+fn publishing_audience_rules_needs_existing_audiences() {
     let received = ["a.start", "a.done"].map(|kind| (kind.to_owned(), Fields::default()));
     let known = CompileContext {
         audiences: Some(["dormant".to_owned()].into()),
@@ -392,20 +391,11 @@ fn publishing_audience_rules_needs_existing_audiences_and_the_feature_level() {
         let text = journey(keys, transitions);
         let checked = Journey::compile(&text, &known).expect("a journey");
         assert_eq!(checked.warnings, [], "{text}");
-        assert!(checked.compiled.features.contains(&Feature::Audiences));
         assert_eq!(Vec::from_iter(checked.compiled.audiences()), ["dormant"]);
 
         let found = Journey::compile(&text.replace("dormant", "dormnat"), &known).expect_err(&text);
         assert_eq!(found[0].message, "there is no audience `dormnat`");
         assert_eq!(found[0].help.as_deref(), Some("did you mean `dormant`?"));
-    }
-    for (rule, expected) in [
-        ("on: a.start", false),
-        ("on: a.start, per_day: 1", true),
-        ("date: customer.d, per_day: 1", true),
-    ] {
-        let compiled = compile(&journey(&format!("entry: [{{ {rule} }}]"), ""));
-        assert_eq!(compiled.features.contains(&Feature::Audiences), expected);
     }
 }
 

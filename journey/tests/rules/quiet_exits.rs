@@ -160,13 +160,9 @@ fn a_quiet_join_before_level_11_ends_the_run_at_its_next_move_after_the_upgrade(
             .into();
     let customer = Arc::new(customer);
 
-    for (level, next, expected, actions) in [
-        (10, "a.asked", Status::Completed, 2),
-        (11, "a.asked", Status::Exited, 0),
-        (11, "a.viewed", Status::Active, 0),
-    ] {
-        let after = decide_at_level(&world, &journey, &customer, level, next);
-        assert_eq!((after.status, after.owed.len()), (expected, actions), "level {level}");
+    for (next, expected) in [("a.asked", Status::Exited), ("a.viewed", Status::Active)] {
+        let after = decide_with_record(&world, &journey, &customer, next);
+        assert_eq!((after.status, after.owed.len()), (expected, 0), "{next}");
     }
 }
 
@@ -182,7 +178,7 @@ fn leaving_an_audience_before_level_11_fires_no_transition_but_keeps_a_pending_e
         record.quiet_changes[0].timing = QuietChangeTiming::Settled;
         customer.audiences = MembershipRecord { tracks_joins: false, due: None, ..record }.into();
 
-        let after = decide_at_level(&world, journey, &Arc::new(customer), 11, "a.viewed");
+        let after = decide_with_record(&world, journey, &Arc::new(customer), "a.viewed");
         assert_eq!((after.visit.stage.as_str(), after.outcome.as_deref()), ("invited", outcome));
         assert!(after.owed.is_empty(), "an upgrade causes no actions");
     }
@@ -199,21 +195,20 @@ fn an_audience_leave_from_before_the_upgrade_ends_a_run_without_transition_actio
     record.quiet_changes[0].timing = QuietChangeTiming::SettledBeforeUpgrade;
     customer.audiences = MembershipRecord { due: None, ..record }.into();
 
-    let after = decide_at_level(&world, &journey, &Arc::new(customer), 11, "a.viewed");
+    let after = decide_with_record(&world, &journey, &Arc::new(customer), "a.viewed");
     assert_eq!((after.status, after.owed.len()), (Status::Completed, 0));
 }
 
-/// The world's run after the signal `next`, if the cluster is at `level` and has stored `customer`.
-fn decide_at_level(
+/// The world's run after the signal `next`, if the cluster has stored `customer`.
+fn decide_with_record(
     world: &World,
     journey: &str,
     customer: &Arc<Customer>,
-    level: u32,
     next: &str,
 ) -> Execution {
     let saved = world.simulation.audiences().all().to_vec();
     let audiences = Audiences::new(saved, DateEntries::new(Vec::new()), None);
-    let catalog = UpgradedCatalog(compile(journey), audiences.at_level(level));
+    let catalog = UpgradedCatalog(compile(journey), audiences);
     let context = TurnContext {
         workspace: "default",
         catalog: &catalog,
@@ -224,7 +219,7 @@ fn decide_at_level(
             last_at: at("3d1h"),
             is_vacant: false,
         }),
-        moment: Moment { level, ..Moment::now(at("3d2h")) },
+        moment: Moment::now(at("3d2h")),
         clock: None,
         is_swept: &|| true,
         activity: Some(&customer.activity),

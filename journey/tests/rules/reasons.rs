@@ -1,6 +1,6 @@
-//! The codes beside reasons: what each level stores, and what 0.5.0's sentences mean.
+//! The codes beside reasons: how they are stored, and what 0.5.0's sentences mean.
 
-use crate::helper::{World, at, key};
+use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::Changes;
@@ -10,26 +10,21 @@ use sojourn_journey::data::reason::{
     is_time_correction,
 };
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::executions::decide::{CommandKind, Moment};
+use sojourn_journey::executions::decide::{CommandKind, ExecutionInput, Moment, decide_and_evolve};
 use sojourn_journey::executions::event::{ActionOutcome, Event, EventKind};
 use sojourn_journey::linking::{Conflict, Links};
 use std::fmt::Debug;
 use std::sync::Arc;
 
-/// Checks that level 11 writes exactly `released` and no code, that this sentence decodes to
-/// `code`, and that level 12 keeps the code whatever the sentence says.
+/// Checks that the sentence `released` decodes to `code`, and that the reason as it is `written`
+/// today keeps that code whatever its sentence says.
 #[track_caller]
 fn check<C: ReasonCode + Clone + Debug + PartialEq>(written: Reason<C>, released: &str, code: C) {
     let read = Reason::<C>::decode(None, released);
     assert_eq!((read.code(), read.stored_code()), (Some(&code), None));
+    assert_eq!(written.text(), released);
 
-    let mut at_level_11 = written.clone();
-    at_level_11.limit_to_level(11);
-    assert_eq!(at_level_11, read);
-
-    let mut at_level_12 = written;
-    at_level_12.limit_to_level(12);
-    let reworded = Reason::decode(at_level_12.stored_code().cloned(), "reworded");
+    let reworded = Reason::decode(written.stored_code().cloned(), "reworded");
     assert_eq!(reworded.code(), Some(&code));
 }
 
@@ -189,17 +184,15 @@ fn opt_outs_follow_a_reworded_conflict() {
 }
 
 #[test]
-fn a_conflict_is_recorded_with_its_code_from_level_12() {
-    for (level, is_stored) in [(11, false), (12, true)] {
-        let moment = Moment { level, ..Moment::now(at("0s")) };
-        let mut changes = Changes::new(Arc::new(Customer::new(key())), moment);
-        changes.add_conflicts(&[conflict(ConflictReason::different_accounts(["id:1", "id:2"]))]);
+fn a_conflict_is_recorded_with_its_code() {
+    let moment = Moment::now(at("0s"));
+    let mut changes = Changes::new(Arc::new(Customer::new(key())), moment);
+    changes.add_conflicts(&[conflict(ConflictReason::different_accounts(["id:1", "id:2"]))]);
 
-        let recorded = &changes.customer.links.conflicts[0].reason;
-        assert!(recorded.is_between_accounts());
-        assert_eq!(recorded.stored_code().is_some(), is_stored, "level {level}");
-        assert_eq!(changes.change.conflicts[0].reason, *recorded);
-    }
+    let recorded = &changes.customer.links.conflicts[0].reason;
+    assert!(recorded.is_between_accounts());
+    assert!(recorded.stored_code().is_some());
+    assert_eq!(changes.change.conflicts[0].reason, *recorded);
 }
 
 #[test]
@@ -227,20 +220,14 @@ stages:
   - { stage: end, end: done }
 ";
 
-fn world_at_level(level: u32) -> World {
-    let mut world = World::new(&[JOURNEY]);
-    world.simulation.set_level(level);
-    world
-}
-
 fn find_event<T>(world: &World, find: impl Fn(EventKind) -> Option<T>) -> T {
     world.events().into_iter().find_map(|(_, event)| find(event.what)).expect("such an event")
 }
 
 #[test]
-fn a_stale_signal_is_refused_with_its_code_from_level_12_even_after_a_hold() {
-    for (level, is_held) in [(11, false), (11, true), (12, false), (12, true)] {
-        let mut world = world_at_level(level);
+fn a_stale_signal_is_refused_with_its_code_even_after_a_hold() {
+    for is_held in [false, true] {
+        let mut world = World::new(&[JOURNEY]);
         world.step("2h", "a.start at=-1m");
         if is_held {
             assert_eq!(world.command(CommandKind::Hold, None), "");
@@ -255,7 +242,7 @@ fn a_stale_signal_is_refused_with_its_code_from_level_12_even_after_a_hold() {
             _ => None,
         });
         assert_eq!(reason.code(), Some(&Staleness::BeforeRun));
-        assert_eq!(reason.stored_code().is_some(), level == 12);
+        assert!(reason.stored_code().is_some());
     }
 }
 
@@ -267,36 +254,41 @@ fn a_reworded_refusal_is_still_stale() {
 }
 
 #[test]
-fn imported_history_skips_actions_with_their_code_from_level_12() {
-    for level in [11, 12] {
-        let mut world = world_at_level(level);
-        let mut signal = crate::helper::signal("a.start at=-1h", "1", at("0s"));
-        signal.history = true;
-        world.simulation.signal(&signal);
+fn imported_history_skips_actions_with_their_code() {
+    let mut world = World::new(&[JOURNEY]);
+    let mut signal = signal("a.start at=-1h", "1", at("0s"));
+    signal.history = true;
+    world.simulation.signal(&signal);
 
-        let reason = find_event(&world, |what| match what {
-            EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. } => Some(reason),
-            _ => None,
-        });
-        assert!(reason.is(SkipCode::HistoryImport));
-        assert_eq!(reason.stored_code().is_some(), level == 12);
-    }
+    let reason = find_event(&world, |what| match what {
+        EventKind::Settled { outcome: ActionOutcome::Skipped { reason }, .. } => Some(reason),
+        _ => None,
+    });
+    assert!(reason.is(SkipCode::HistoryImport));
+    assert!(reason.stored_code().is_some());
 }
 
 #[test]
-fn an_expressions_incident_has_its_code_from_level_12_and_clears_after_the_upgrade() {
-    for level in [11, 12] {
-        let mut world = world_at_level(level);
-        world.step("0s", "a.start");
-        world.step("1m", r#"a.test {"n":"old"}"#);
+fn an_expressions_incident_has_its_code_and_clears_even_if_it_was_stored_without_one() {
+    let mut world = World::new(&[JOURNEY]);
+    world.step("0s", "a.start");
+    world.step("1m", r#"a.test {"n":"old"}"#);
 
-        let message = &world.execution().incident.as_ref().expect("an incident").message;
-        let code = IncidentCode::Uncomputable("signal.data.n > 5".to_owned());
-        assert_eq!(message.code(), Some(&code));
-        assert_eq!(message.stored_code().is_some(), level == 12);
+    let coded = world.execution().incident.clone().expect("an incident").message;
+    let released = IncidentMessage::from(coded.text());
+    let code = IncidentCode::Uncomputable("signal.data.n > 5".to_owned());
+    assert_eq!(coded.stored_code(), Some(&code));
+    assert_eq!((released.code(), released.stored_code()), (Some(&code), None));
 
-        world.simulation.set_level(12);
-        world.step("2m", r#"a.test {"n":1}"#);
-        assert_eq!(world.execution().incident, None);
+    let compiled = compile(JOURNEY);
+    let customer = world.simulation.customer(&key()).expect("a customer");
+    let valid = signal(r#"a.test {"n":1}"#, "valid", at("2m"));
+    for message in [coded, released] {
+        let mut state = world.execution().clone();
+        state.incident.as_mut().expect("an incident").message = message;
+
+        let input = ExecutionInput::Signal(&valid);
+        let decided = decide_and_evolve(&compiled, &state, customer, input, Moment::now(at("2m")));
+        assert_eq!(decided.expect("no refusal").1.incident, None);
     }
 }

@@ -8,7 +8,6 @@ use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::graph::mermaid;
 use sojourn_journey::testing::testfile;
@@ -161,7 +160,6 @@ fn invalid_splits_and_metrics_are_reported() {
 fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
     let old = compile(&journey_with_shares("50", "50"));
     let new = compile(&journey_with_shares("10", "90"));
-    assert!(old.features.contains(&Feature::Splits));
     assert!(mermaid(&new).contains(r#"s0 -->|"control 10% (holdout)"| s2"#));
     let found = diff_versions(Some(&old), &new);
     let texts: Vec<&str> = found.stages[0].changes.iter().map(|c| c.text.as_str()).collect();
@@ -169,10 +167,9 @@ fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
 }
 
 #[test]
-fn a_split_metric_needs_its_feature_level_and_does_not_subscribe_the_journey_to_its_signal() {
+fn a_split_metric_does_not_subscribe_the_journey_to_its_signal() {
     let old = compile(&journey_with_metrics("{ title: Revenue, on: shop.paid, within: 7d }"));
     let new = compile(&journey_with_metrics("{ title: Revenue, on: shop.paid, within: 14d }"));
-    assert!(new.features.contains(&Feature::SplitMetrics));
     assert!(new.measured_signal_types().eq(["shop.paid"]) && !new.uses_signal_type("shop.paid"));
     assert_eq!(
         diff_versions(Some(&old), &new).stages[0].changes[0].text,

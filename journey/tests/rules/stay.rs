@@ -2,7 +2,6 @@
 
 use crate::helper::{check, compile, problems};
 use crate::history::ImportDriver;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::graph::mermaid;
 
@@ -132,7 +131,6 @@ fn stay_transitions_appear_in_explanations_diagrams_and_diffs() {
     assert!(why.ways[0].stays && why.ways[0].to == "one");
     assert_eq!(why.ways[0].text, "act and stay: waits for a signal `a.drop`");
     let compiled = compile(&text);
-    assert!(compiled.features.contains(&Feature::StayTransitions));
     assert!(mermaid(&compiled).contains(r#"s0 -.->|"a.drop: act and stay"| s0"#));
     let before = compile(&journey("{ to: one, on: a.drop, do: [log: cheaper] }"));
     assert_eq!(

@@ -3,7 +3,6 @@
 use crate::helper::{at, compile, key, parse_map, problems, signal};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::{EvalSettings, Expression, Scope};
 use sojourn_journey::linking::{Link, LinkCause};
 use sojourn_journey::testing::simulate::Simulation;
@@ -216,7 +215,6 @@ stages:
 
 #[test]
 fn tag_actions_affect_conditions_and_audiences_but_do_not_run_for_imported_history() {
-    assert!(compile(BUYER_JOURNEY).features.contains(&Feature::Tags));
     let tests = r#"
 audiences: [{ audience: buyers, when: 'has_tag("buyer")' }]
 tests:

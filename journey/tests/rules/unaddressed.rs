@@ -138,22 +138,9 @@ fn a_skipped_message_neither_keeps_nor_clears_the_incident_of_another_action() {
     assert!(world.execution().incident.is_some());
 }
 
-#[test]
-fn below_feature_level_12_a_missing_address_is_an_incident() {
-    let journey = format!(
-        "journey: j\nentry: [{{ on: a.start }}]\nstages: [{{ stage: one, enter: [{{ {SMS} }}], end: neutral }}]"
-    );
-    let mut world = World::new(&[&journey]);
-    world.simulation.set_level(11);
-    world.step("0s", "a.start");
-    assert_eq!(counts(&world, false), (0, 1));
-    assert!(world.execution().incident.is_some());
-}
-
 /// Runs a journey test in which a text message lacks its number and is retried two hours later,
-/// both as `journey test` does and as a server does. Returns the steps that fail, and whether there
-/// is a warning.
-fn test_retry(first_expectation: &str, last_step: &str) -> (Vec<usize>, bool) {
+/// both as `journey test` does and as a server does. Returns the steps that fail.
+fn test_retry(first_expectation: &str) -> Vec<usize> {
     let journey = compile(&format!(
         "journey: j\nentry: [{{ on: a.start }}]\nstages:
   - {{ stage: one, enter: [{{ {SMS} }}], transitions: [{{ to: one, on: a.again }}] }}"
@@ -166,7 +153,7 @@ fn test_retry(first_expectation: &str, last_step: &str) -> (Vec<usize>, bool) {
       - {{ signal: a.start, expect: {{ {first_expectation} }} }}
       - {{ after: 2h, signal: crm.changed, attributes: {{ phone: '+447700900121' }} }}
       - {{ retry: true }}
-      - {{ {last_step} }}"
+      - {{ after: 1m }}"
     );
 
     let tested = testfile::run(&file, &journey).expect("a test file").tests.remove(0);
@@ -176,46 +163,17 @@ fn test_retry(first_expectation: &str, last_step: &str) -> (Vec<usize>, bool) {
     let tried = &trial.tests[0];
     let failed_in_trial = (1..).zip(&tried.steps).filter(|(_, failures)| !failures.is_empty());
     assert_eq!(Vec::from_iter(failed_in_trial.map(|(step, _)| step)), failed);
-    assert_eq!((tried.steps.len(), tried.warning), (4, tested.warning));
+    assert_eq!(tried.steps.len(), 4);
 
-    (failed, tested.warning.is_some())
-}
-
-#[test]
-fn a_test_for_0_5_0_that_retries_an_unaddressed_message_passes_with_a_warning() {
-    let delivered = "result: { action: text, is: done }";
-    assert_eq!(test_retry("incident: customer.phone", delivered), (vec![], true));
-}
-
-#[test]
-fn a_test_for_0_5_0_fails_only_where_it_would_have_failed_then() {
-    let wrong = "after: 1m, expect: { status: completed }";
-    assert_eq!(test_retry("incident: customer.phone", wrong), (vec![4], true));
+    failed
 }
 
 #[test]
 fn a_test_that_expects_no_incident_cannot_retry_an_unaddressed_message() {
-    assert_eq!(test_retry("stage: one", "after: 1m"), (vec![3], false));
+    assert_eq!(test_retry("stage: one"), [3]);
 }
 
 #[test]
-fn a_test_that_expects_another_incident_keeps_the_current_rules() {
-    assert_eq!(test_retry("incident: customer.city", "after: 1m"), (vec![1, 3], false));
-}
-
-#[test]
-fn a_test_of_a_journey_that_0_5_0_could_not_run_keeps_the_current_rules() {
-    let test_with_goal = |goal: &str| {
-        let journey = format!(
-            "journey: j\n{goal}\nentry: [{{ on: a.start }}]\nstages: [{{ stage: one, enter: [{{ {SMS} }}], end: neutral }}]"
-        );
-        let file = "tests:
-  - test: the number is missing
-    customer: { crm_id: c }
-    steps: [{ signal: a.start, expect: { incident: customer.phone } }]";
-        testfile::run(file, &compile(&journey)).expect("a test file").passed()
-    };
-
-    assert!(test_with_goal(""));
-    assert!(!test_with_goal("goal: { on: a.paid, within: 1d }"));
+fn a_test_that_expects_an_incident_for_a_missing_address_fails() {
+    assert_eq!(test_retry("incident: customer.phone"), [1, 3]);
 }

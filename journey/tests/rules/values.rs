@@ -1,7 +1,6 @@
 //! Values in actions: `round`, and `| json`.
 
-use crate::helper::{World, compile, problems};
-use sojourn_journey::feature::Feature;
+use crate::helper::{World, problems};
 
 fn journey(keys: &str) -> String {
     format!(
@@ -40,8 +39,6 @@ fn a_repeat_can_read_its_round_number() {
 fn the_round_variable_exists_only_in_repeats_and_reminders() {
     let inside = journey("repeat: { every: 1d, do: [log: '{{ round }}'] }");
     assert_eq!(problems(&inside), "");
-    assert!(compile(&inside).features.contains(&Feature::Rounds));
-    assert!(compile(&journey("repeat: { every: 1d, do: [log: again] }")).features.is_empty());
     assert_eq!(problems(&journey("enter: [log: '{{ round }}']")), "nothing provides `round`");
     let with_signal = journey("repeat: { every: 1d, when: signal.data.x == 1, do: [log: x] }");
     assert!(problems(&with_signal).contains("a repeat has no signal"));
@@ -66,8 +63,6 @@ fn only_the_json_filter_preserves_a_values_type_in_an_action_body() {
         );
         let expected = format!(r#"{{"v":[{sent}]}}"#);
         assert_eq!(bodies(&actions, data), [expected.as_str(); 2], "{written}");
-        let features = &compile(&journey(&actions)).features;
-        assert_eq!(features.contains(&Feature::TypedValues), written.contains("json"));
     }
     let misplaced = journey("enter: [log: '{{ customer.n | json | default: 0 }}']");
     assert!(problems(&misplaced).contains("must come last"));

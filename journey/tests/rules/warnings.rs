@@ -3,7 +3,6 @@
 
 use crate::helper::{at, compile};
 use sojourn_journey::executions::migration::{Migration, MigrationVersions, describe_losses};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 
@@ -146,15 +145,13 @@ fn syntax_from_other_products_gets_a_warning_and_the_suggested_fix_does_not() {
 }
 
 #[test]
-fn a_variables_signal_type_filter_needs_its_feature_level_and_appears_in_plans() {
+fn a_variables_signal_type_filter_appears_in_plans() {
     let with_keys = |keys: &str| {
         let stages = journey("transitions: [{ to: end, on: a.x }]");
         compile(&format!("{stages}variables: {{ url: {{ from: signal.data.url{keys} }} }}"))
     };
     let old = &*with_keys("");
     let new = &*with_keys(", on: a.start");
-    assert!(!old.features.contains(&Feature::VariableTriggers));
-    assert!(new.features.contains(&Feature::VariableTriggers));
 
     let changed = diff_versions(Some(old), new).journey;
     assert!(changed.len() == 1 && changed[0].text.contains("a.start"), "{changed:?}");

@@ -8,7 +8,6 @@ use super::{Activity, HistoryCollector, NO_SIGNAL_DATA_NEEDED, OccurrenceRange};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -62,25 +61,24 @@ impl ActivityWatchers {
         self.by_type.contains_key(kind)
     }
 
-    /// A number that changes with the types and filters. It is 0 at a feature level that cannot
-    /// store it.
-    pub fn fingerprint(&self, level: u32) -> u64 {
-        if Feature::WholeHistory.is_available_at(level) { self.hash.max(1) } else { 0 }
+    /// A number that changes with the types and filters. It is never 0, which marks the records
+    /// that have not been filled, such as those written before level 10.
+    pub fn fingerprint(&self) -> u64 {
+        self.hash.max(1)
     }
 
     /// Whether `activity` has been filled from history for exactly these types and filters.
     pub fn is_current(&self, activity: &Activity) -> bool {
         match activity.watchers {
             0 => self.by_type.is_empty(),
-            fingerprint => fingerprint == self.hash.max(1),
+            fingerprint => fingerprint == self.fingerprint(),
         }
     }
 
     /// What one signal adds to its customer's [`Activity`].
-    pub(crate) fn activity_from_signal(&self, signal: &Signal, time: Time, level: u32) -> Activity {
+    pub(crate) fn activity_from_signal(&self, signal: &Signal, time: Time) -> Activity {
         let mut activity = Activity::default();
-        let has_filters = self.fingerprint(level) != 0;
-        self.record_signal(&mut activity, &signal.kind, time, has_filters.then_some(signal));
+        self.record_signal(&mut activity, &signal.kind, time, Some(signal));
         activity
     }
 
@@ -114,12 +112,11 @@ pub struct ActivityRebuilder {
 impl ActivityRebuilder {
     /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows
     /// whether the filters have changed.
-    pub fn new(watchers: Arc<ActivityWatchers>, known: &Activity, level: u32) -> ActivityRebuilder {
-        let activity = Activity { watchers: watchers.fingerprint(level), ..Activity::default() };
+    pub fn new(watchers: Arc<ActivityWatchers>, known: &Activity) -> ActivityRebuilder {
+        let activity = Activity { watchers: watchers.fingerprint(), ..Activity::default() };
         ActivityRebuilder {
             watchers,
-            fills_filters: activity.watchers != 0
-                && (activity.watchers >> 32) != (known.watchers >> 32),
+            fills_filters: (activity.watchers >> 32) != (known.watchers >> 32),
             activity,
         }
     }

@@ -9,8 +9,8 @@ use crate::language::compiled::{CompiledJourney, Stage};
 use crate::limits;
 use crate::linking::MERGED_OUTCOME;
 
-/// A summary of a run and the earlier runs of the same journey and instance. It is empty below
-/// feature level 9.
+/// A summary of a run and the earlier runs of the same journey and instance. It is empty in
+/// records written before level 9.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunHistory {
     /// Whether a timer ended this run before it converted or reached its goal; `None` while that is
@@ -95,7 +95,7 @@ impl Run {
     }
 
     /// Infers from the run's status and the journey's definition that a timer ended the run. Used
-    /// in place of [`RunHistory::lapsed`], which is not recorded below feature level 9.
+    /// in place of [`RunHistory::lapsed`], which records written before level 9 lack.
     fn infer_ended_by_timer(&self, version: Option<&CompiledJourney>) -> bool {
         if self.status != Status::Completed {
             return self.status == Status::Expired;

@@ -4,7 +4,6 @@ use super::{AudienceKey, Measure};
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
 use crate::data::time::{Span, Time};
-use crate::feature::Feature;
 use crate::language::document::{self, Node, NodeKind};
 use crate::language::expr::allowance;
 use crate::language::expr::{EvalSettings, Expression, Scope};
@@ -31,8 +30,6 @@ pub struct Audience {
     pub when: Expression,
     /// How long a membership change must last before journeys are notified.
     pub settle: Span,
-    /// The feature that a cluster must support before it can use this definition.
-    pub feature: Feature,
     pub(super) base: EvalSettings,
     key: AudienceKey,
     attributes: BTreeSet<String>,
@@ -226,25 +223,12 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         .map(str::to_owned)
         .collect();
 
-    let feature = if !when.topics().is_empty() {
-        Feature::TopicAudiences
-    } else if when.calls_has_tag() {
-        Feature::Tags
-    } else if fields.values.contains_key("new_customers") {
-        Feature::NewCustomers
-    } else if when.measures().iter().any(|m| m.reads_data() && !m.is_count_or_sum()) {
-        Feature::HappenedConditions
-    } else {
-        Feature::Audiences
-    };
-
     Ok(Audience {
         key: AudienceKey::from_name(&name),
         name,
         title,
         description,
         settle: settle.unwrap_or(DEFAULT_SETTLE_DELAY),
-        feature,
         base: options.base,
         attributes,
         reads_everything,

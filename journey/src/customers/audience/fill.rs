@@ -291,8 +291,7 @@ impl TallyBackfill {
         }
     }
 
-    /// Notes that the history of the customer's merged records could not be read, as is the case
-    /// below feature level 10.
+    /// Notes that the history of the customer's merged records could not be read.
     pub fn mark_merged_history_missing(&mut self, customer: &Customer) {
         if let Some(merged) = customer.links.linked.iter().map(|link| link.at).max() {
             self.mark_signals_missing(customer, merged);

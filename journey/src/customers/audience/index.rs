@@ -6,7 +6,6 @@ use crate::customers::contact::consent;
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::feature::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
@@ -53,8 +52,6 @@ pub struct Audiences {
     pub(super) resumed: Option<(u64, Time)>,
     /// When a restore's hold ended, if the notices that it delayed are to be delivered however old.
     pub(super) admitted_at: Option<Time>,
-    /// Set below feature level 11, where only `exit: leaves` follows a quiet change.
-    pub(super) only_follows_leaves: bool,
     by_key: BTreeMap<AudienceKey, usize>,
     pub(super) by_attribute: BTreeMap<String, Vec<usize>>,
     pub(super) by_type: BTreeMap<String, SignalDependents>,
@@ -92,12 +89,6 @@ impl Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
         Audiences::build(self.saved, dates, self.resumed)
-    }
-
-    /// Limits what records store to the cluster's feature level. Call it after
-    /// [`Audiences::with_parsing_upgrade`].
-    pub fn at_level(self, level: u32) -> Audiences {
-        Audiences { only_follows_leaves: !Feature::QuietChanges.is_available_at(level), ..self }
     }
 
     /// Counts the delay of the notices that a restore's hold kept back from `released_at`, when the

@@ -159,8 +159,7 @@ impl Execution {
         let audiences = catalog.audiences();
         let mut changes = customer.audiences.record().quiet_changes.iter();
         changes.any(|change| {
-            !audiences.only_follows_leaves
-                && self.timers.iter().any(|timer| timer.due <= now)
+            self.timers.iter().any(|timer| timer.due <= now)
                 && audiences.settle_period_end(change, customer).is_some()
                 && catalog.version(&self.journey, self.version).is_some_and(|version| {
                     change.would_move_execution_soon(&version, customer, self, now)
@@ -236,9 +235,7 @@ impl Audiences {
         customer: &mut Customer,
         change: QuietChange,
     ) {
-        if saved.audience.base.newest_rules() != ParsingRules::Current
-            || (change.joined && self.only_follows_leaves)
-        {
+        if saved.audience.base.newest_rules() != ParsingRules::Current {
             return;
         }
         if change.joined && active_runs(customer).next().is_some() {
@@ -268,13 +265,9 @@ impl Audiences {
             .collect();
         extended.sort_by_key(|change| change.key);
         extended.dedup();
-        if !extended.is_empty() && !self.only_follows_leaves {
+        if !extended.is_empty() {
             Arc::make_mut(customer).audiences.edit().quiet_changes.extend(extended);
         }
-    }
-
-    fn queued_entry_needs_change(&self, change: &QuietChange, customer: &Customer) -> bool {
-        !self.only_follows_leaves && change.is_after_queued_entry(customer)
     }
 
     /// Drops the changes that are undone or affect no run, and returns when the next `settle`
@@ -284,7 +277,7 @@ impl Audiences {
         kept.retain(|change| {
             let announced = customer.audiences.get(change.key).is_some_and(|entry| entry.announced);
             let is_needed = change.affected_runs(customer).next().is_some()
-                || self.queued_entry_needs_change(change, customer);
+                || change.is_after_queued_entry(customer);
             self.by_key(change.key).is_some() && announced == change.joined && is_needed
         });
         let due = kept.iter().filter_map(|change| self.settle_period_end(change, customer)).min();
@@ -353,13 +346,13 @@ impl Audiences {
             following.extend(
                 executions.iter().filter(follows).map(|run| ExecutionKey::from_execution(run)),
             );
-            following.len() > known || self.queued_entry_needs_change(change, customer)
+            following.len() > known || change.is_after_queued_entry(customer)
         });
 
         if kept != before.record().quiet_changes {
             let has_settled = kept.iter().any(|change| change.timing == QuietChangeTiming::Settled);
             customer.audiences.edit().quiet_changes = kept;
-            if has_settled && !self.only_follows_leaves {
+            if has_settled {
                 self.start_tracking_quiet_joins(customer);
             }
             self.finish_update(customer, &before, now);
@@ -385,7 +378,6 @@ impl Audiences {
         };
         let scope = Scope { signal: Some(&notice), customer, execution: Some(execution), now };
         let has_transition = version.stages.iter().any(|stage| stage.awaits_notice(&notice.kind));
-        version.exit_rule_for_notice(&scope).is_some()
-            || (has_transition && !self.only_follows_leaves)
+        version.exit_rule_for_notice(&scope).is_some() || has_transition
     }
 }

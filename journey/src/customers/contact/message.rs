@@ -64,11 +64,6 @@ pub fn has_unsubscribe_link(html: &str) -> bool {
     })
 }
 
-/// Whether plain text, Markdown or HTML has a link to [`PREFERENCES_URL`].
-pub fn has_preferences_link(source: &str) -> bool {
-    has_link_to(source, PREFERENCES_URL)
-}
-
 fn has_link_to(source: &str, url: &str) -> bool {
     let mut found = source
         .match_indices(url)

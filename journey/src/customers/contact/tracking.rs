@@ -100,7 +100,7 @@ impl TrackingRecord {
 
     /// The choice of a merged customer. A refusal wins, as an opt-out does.
     pub(super) fn merged(sides: [&Customer; 2]) -> Option<TrackingRecord> {
-        // Only a record shows that the cluster's feature level allows one.
+        // Choices from before level 12 are only attributes, and merge like any other attribute.
         if sides.iter().all(|side| side.consent_record().tracking.is_none()) {
             return None;
         }

@@ -11,7 +11,6 @@ use crate::data::signal::{IMPORTED, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
-use crate::feature::Feature;
 
 /// The attribute that is true from when a form creates a customer until a signal
 /// confirms them.
@@ -110,7 +109,6 @@ pub(crate) fn form_only_change(
     exists: bool,
     (signal, statement): SignalWithConsentStatement<'_>,
     occurred: Time,
-    level: u32,
 ) -> Option<(String, Attribute)> {
     if is_submission(signal) {
         let mark = Attribute { value: Value::Bool(true), occurred };
@@ -125,8 +123,7 @@ pub(crate) fn form_only_change(
         return None;
     }
 
-    let shows_relationship = Feature::ConsentEvidence.is_available_at(level)
-        && (statement.is_some_and(ConsentStatement::is_subscribed_answer)
-            || is_customer_activity(catalog, customer, signal));
+    let shows_relationship = statement.is_some_and(ConsentStatement::is_subscribed_answer)
+        || is_customer_activity(catalog, customer, signal);
     (shows_relationship || confirms_sign_up(signal)).then(|| cleared_form_only_attribute(occurred))
 }

@@ -12,7 +12,6 @@ use crate::executions::decide::Moment;
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::receipt::{Fate, fate};
-use crate::feature::Feature;
 use crate::linking::Conflict;
 use crate::reports::tally::Engagement;
 use std::sync::Arc;
@@ -83,18 +82,14 @@ impl Changes {
 
     /// Keeps the values that this turn has replaced, given the record as it was before.
     pub fn keep_replaced_values(&mut self, before: &Customer) {
-        if Feature::EventOrder.is_available_at(self.moment.level) {
-            self.replaced = ReplacedValues::between(before, &self.customer);
-        }
+        self.replaced = ReplacedValues::between(before, &self.customer);
     }
 
     /// Keeps all of the record's values, because it is about to be merged into another. They stay
     /// in its own history, so that erasing it after an unlink removes them.
     pub fn keep_values_before_merge(&mut self) {
-        if Feature::EventOrder.is_available_at(self.moment.level) {
-            let given_up = Customer::new(self.customer.key.clone());
-            self.replaced = ReplacedValues::between(&self.customer, &given_up);
-        }
+        let given_up = Customer::new(self.customer.key.clone());
+        self.replaced = ReplacedValues::between(&self.customer, &given_up);
     }
 
     pub fn add_activity(&mut self, activity: &Activity) {
@@ -102,8 +97,7 @@ impl Changes {
         Arc::make_mut(&mut self.customer).activity.merge(activity);
     }
 
-    /// Adds the emails from accounts that this turn has started or sent to the member's log. Such
-    /// emails need [`Feature::AccountMembers`], so no earlier release meets the log.
+    /// Adds the emails from accounts that this turn has started or sent to the member's log.
     pub(super) fn log_member_emails(&mut self) {
         let mut activity = Activity::default();
         for execution in &self.executions {
@@ -139,7 +133,6 @@ impl Changes {
         if !new.is_empty() {
             for conflict in &mut new {
                 conflict.at = self.moment.at;
-                conflict.reason.limit_to_level(self.moment.level);
             }
             self.change.conflicts = new;
             Arc::make_mut(&mut self.customer).links.apply(&self.change);

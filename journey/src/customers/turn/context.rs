@@ -209,7 +209,7 @@ impl TurnContext<'_> {
             return Ok(Activity::default());
         }
 
-        let fingerprint = watchers.fingerprint(self.moment.level);
+        let fingerprint = watchers.fingerprint();
         let missing = match self.activity.filter(|found| found.watchers == fingerprint) {
             _ if self.unerased_record().is_none() => {
                 Activity { watchers: fingerprint, ..Activity::default() }

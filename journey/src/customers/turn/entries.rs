@@ -19,7 +19,6 @@ use crate::data::time::Time;
 use crate::executions::decide::{Moment, state_after_backlog};
 use crate::executions::execution::Execution;
 use crate::executions::owed::{first_overdue_timer, next_timer};
-use crate::feature::Feature;
 use crate::limits;
 use std::sync::Arc;
 
@@ -63,9 +62,7 @@ pub(super) fn queue_for_paused_journeys(
                 && context.catalog.holds_timers(part.journey()))
         {
             journeys.insert(part.journey().to_owned());
-        } else if Feature::WaitingEntries.is_available_at(context.moment.level)
-            && matches!(part, PlanPart::Refused { is_held: true, .. })
-        {
+        } else if matches!(part, PlanPart::Refused { is_held: true, .. }) {
             change.refused.push((part.journey().to_owned(), pause.position));
         }
     }

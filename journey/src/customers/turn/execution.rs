@@ -16,7 +16,6 @@ use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
 use crate::executions::migration::{BackfilledValues, MigrationVersions};
 use crate::executions::owed::first_overdue_timer;
-use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
 use std::sync::Arc;
 
@@ -130,9 +129,8 @@ pub(super) fn prepare_for_execution(
     // a record from before feature level 10, which lacks the filtered times that `idle` timers
     // need. Never do so for an action's result: if it were delayed by reading history, the action
     // would be sent again.
-    let is_unfilled = changes.customer.activity.watchers == 0
-        && Feature::WholeHistory.is_available_at(context.moment.level)
-        && !matches!(input, TurnInput::ActionResult { .. });
+    let is_unfilled =
+        changes.customer.activity.watchers == 0 && !matches!(input, TurnInput::ActionResult { .. });
     if is_unfilled || input.migration().is_some() {
         changes.change.activity = context.backfill_activity(&mut changes.customer)?;
     }

@@ -1,8 +1,7 @@
 //! The notes in a receipt.
 //!
-//! Released clients recognise [`Note::same_time`], [`Note::awaits_wake`] and [`Note::woken`] by
-//! their text, and the SDK's receipt has no room for codes, so those three must not be reworded at
-//! any level.
+//! The SDK's receipt has no room for codes, so programs recognise [`Note::same_time`],
+//! [`Note::awaits_wake`] and [`Note::woken`] by their text. Those three must not be reworded.
 
 use super::{ConflictReason, Reason};
 use crate::data::signal::Identifier;

@@ -1,4 +1,4 @@
-//! Recovers codes from the sentences that were stored or sent without one, up to feature level 11.
+//! Recovers codes from the sentences that were stored without one, before level 12.
 //!
 //! The texts here describe existing data, so they must never change. They are deliberately not
 //! shared with the code that writes today's sentences.

@@ -67,7 +67,7 @@ pub(crate) fn decide_and_catch_up(
     };
     let origin = match input {
         ExecutionInput::ActionResult { action, result, .. } => {
-            result_origin(compiled, state, (*action, result), moment.level)
+            result_origin(compiled, state, (*action, result))
         }
         _ => state.untested_result_origin(),
     };
@@ -87,8 +87,7 @@ pub(crate) fn decide_and_catch_up(
     // Imported history never catches up, even if it was queued during a hold.
     let is_imported = signal.is_some_and(|signal| signal.history)
         || decided.0.iter().any(|event| event.at != moment.at);
-    let changes_customer =
-        signal.is_some_and(|signal| may_change_customer(compiled, signal, moment.level));
+    let changes_customer = signal.is_some_and(|signal| may_change_customer(compiled, signal));
     let start = catch_up.catch_up_start(cause, changes_customer, &decided.0);
     let scope = if state.awaits_catch_up() {
         let after = Vec::from_iter(start.filter(|_| origin.is_some()));

@@ -10,7 +10,6 @@ use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::executions::decide::{JourneyGate, Moment, may_change_customer, result_origin};
 use crate::executions::execution::{EventTimes, Execution, Status};
-use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
 use crate::limits;
 
@@ -36,9 +35,9 @@ impl ResendPeriod {
 }
 
 /// Whether a signal can move a running execution, or change a value that it reads.
-fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal, level: u32) -> bool {
+fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal) -> bool {
     compiled.uses_signal_type(&signal.kind)
-        || may_change_customer(compiled, signal, level)
+        || may_change_customer(compiled, signal)
         || compiled.variables.iter().any(|variable| variable.accepts(Some(signal)))
         || compiled.exit.iter().any(|exit| exit.tests_every_signal())
 }
@@ -108,12 +107,12 @@ impl CatchUpWindow {
             }
             (Some(state), _) if moment.waited || state.has_queued_inputs() => return None,
             (Some(_), Some(TurnInput::Signal(sent)))
-                if !may_affect_execution(compiled, sent.signal, moment.level) =>
+                if !may_affect_execution(compiled, sent.signal) =>
             {
                 return None;
             }
             (Some(state), Some(TurnInput::ActionResult { action, result, .. })) => {
-                let origin = result_origin(compiled, state, (action, result), moment.level)?;
+                let origin = result_origin(compiled, state, (action, result))?;
                 return CatchUpWindow::for_result(
                     catalog,
                     compiled,
@@ -187,9 +186,7 @@ impl CatchUpWindow {
         let resends = catalog
             .resend_period()
             .filter(|period| period.may_offer_signals_after(time, moment.at));
-        let catches_up = (arrived_since.is_some() || resends.is_some())
-            && !moment.history
-            && Feature::EventOrder.is_available_at(moment.level);
+        let catches_up = (arrived_since.is_some() || resends.is_some()) && !moment.history;
         catches_up.then_some(CatchUpWindow {
             occurred_after: time,
             ties: None,

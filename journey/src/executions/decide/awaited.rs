@@ -5,7 +5,6 @@ use super::{AttemptResult, DecisionBuilder};
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
 use crate::executions::notes::{self, CatchUpOrigin};
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::CompiledJourney;
 
@@ -14,7 +13,6 @@ pub(crate) fn result_origin(
     compiled: &CompiledJourney,
     state: &Execution,
     (action, result): (u64, &AttemptResult),
-    level: u32,
 ) -> Option<CatchUpOrigin> {
     let is_final = !matches!(
         result,
@@ -22,10 +20,7 @@ pub(crate) fn result_origin(
             | AttemptResult::Deferred { .. }
             | AttemptResult::Postponed { .. }
     );
-    if !is_final
-        || compiled.reorder_within.is_none()
-        || !Feature::CatchUpAfterResults.is_available_at(level)
-    {
+    if !is_final || compiled.reorder_within.is_none() {
         return None;
     }
 
@@ -40,7 +35,7 @@ pub(crate) fn result_origin(
 impl DecisionBuilder<'_> {
     /// Handles the result of an attempt, and notes from when the execution catches up.
     pub(super) fn handle_attempt(&mut self, action: u64, attempt: u32, result: AttemptResult) {
-        let origin = result_origin(self.compiled, &self.state, (action, &result), self.level);
+        let origin = result_origin(self.compiled, &self.state, (action, &result));
         let Some(origin) = origin.map(|origin| origin.occurred) else {
             return self.handle_action_result(action, attempt, result);
         };

@@ -7,7 +7,6 @@ use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::event::EventKind;
 use crate::executions::split::{ExperimentTarget, measurement_start};
-use crate::feature::Feature;
 use crate::language::compiled::CompiledJourney;
 
 impl DecisionBuilder<'_> {
@@ -25,10 +24,9 @@ impl DecisionBuilder<'_> {
                 let due = wait.due(from, &compiled.base, &self.scope(signal));
                 // If the end of the window cannot be computed, the goal counts as reached in time,
                 // as it does in experiments.
-                due.map_or(self.has_feature(Feature::GoalTiming), |due| self.occurred <= due)
+                due.map_or(true, |due| self.occurred <= due)
             });
-            let stage = (self.has_feature(Feature::ExperimentGoals)).then(|| here.name.clone());
-            self.emit(EventKind::GoalReached { within, stage });
+            self.emit(EventKind::GoalReached { within, stage: Some(here.name.clone()) });
         }
         self.credit_goal_reached(Some(&here.name));
     }
@@ -37,10 +35,8 @@ impl DecisionBuilder<'_> {
     /// `None`.
     pub(super) fn credit_goal_reached(&mut self, stage: Option<&str>) {
         let occurred = self.occurred;
-        let has_start = self.has_feature(Feature::Corrections);
         self.credit_experiments(|target| {
-            target.is_met_by(stage, occurred)
-                && (!has_start || occurred >= measurement_start(target.from))
+            target.is_met_by(stage, occurred) && occurred >= measurement_start(target.from)
         });
     }
 

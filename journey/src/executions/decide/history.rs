@@ -14,7 +14,6 @@ use crate::data::value::Value;
 use crate::executions::event::{ActionOutcome, EventKind};
 use crate::executions::execution::Timer;
 use crate::executions::notes;
-use crate::feature::Feature;
 use crate::language::compiled::Transition;
 use crate::language::place::Part;
 use crate::limits;
@@ -92,7 +91,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn set_wake_marker(&mut self) {
         let is_concerned =
             self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();
-        if is_concerned && self.has_feature(Feature::HistoryWake) {
+        if is_concerned {
             self.emit(notes::wake_event(true));
         }
     }

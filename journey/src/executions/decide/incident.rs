@@ -5,11 +5,10 @@ use super::{DecisionBuilder, Refusal};
 use crate::data::reason::{IncidentCode, IncidentMessage};
 use crate::executions::event::{Attribution, EventKind};
 use crate::executions::execution::{Incident, PendingAction};
-use crate::feature::Feature;
 use crate::language::place::{Item, Part, Place};
 
-/// The prefix of the message for an action that could not be prepared. Earlier releases read it
-/// back from stored incidents, and test files expect it, so it must not change.
+/// The prefix of the message for an action that could not be prepared. Test files expect it, so it
+/// must not change.
 pub(super) const ACTION_NOT_CREATED_PREFIX: &str = "action not owed";
 /// The number of consecutive failures after which an action becomes an incident. Retries continue,
 /// possibly for days.
@@ -115,9 +114,7 @@ impl DecisionBuilder<'_> {
     }
 
     fn emit_incident_cleared(&mut self, incident: u64, by: Option<Attribution>) {
-        if Feature::IncidentClearing.is_available_at(self.level) {
-            self.emit(EventKind::IncidentCleared { incident, by });
-        }
+        self.emit(EventKind::IncidentCleared { incident, by });
     }
 
     /// Reports an action that has failed repeatedly but will be retried.
@@ -155,11 +152,9 @@ impl DecisionBuilder<'_> {
             self.skip_action(action, by.clone())?;
         }
         let left = |i: &Incident| i.number == incident.number;
-        if !self.state.incident.as_ref().is_some_and(left) {
-            return Ok(());
+        if self.state.incident.as_ref().is_some_and(left) {
+            self.emit_incident_cleared(incident.number, Some(by));
         }
-        self.require_feature(Feature::IncidentClearing)?;
-        self.emit_incident_cleared(incident.number, Some(by));
         Ok(())
     }
 }

@@ -17,7 +17,6 @@ use crate::executions::notes;
 use crate::executions::owed::first_overdue_timer;
 use crate::executions::split::CONVERTED_OUTCOME;
 use crate::executions::withdrawal::MessageWithdrawalReason;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::CompiledJourney;
 use crate::limits;
@@ -159,8 +158,7 @@ impl<'a> DecisionBuilder<'a> {
 
     fn next_awaited_quiet_change(&self) -> Option<(&'a QuietChange, Signal)> {
         // Exit rules take precedence over transitions.
-        if !self.has_feature(Feature::QuietChanges)
-            || self.is_ended_or_held()
+        if self.is_ended_or_held()
             || self.quiet_end.is_some()
             || self
                 .find_end_caused_by_quiet_change(|change| self.is_quiet_change_due(change))
@@ -197,16 +195,12 @@ impl<'a> DecisionBuilder<'a> {
             change.timing,
             QuietChangeTiming::Redefined | QuietChangeTiming::SettledBeforeUpgrade
         );
-        let follows_every_rule = self.has_feature(Feature::QuietChanges);
-        if change.joined && !follows_every_rule {
-            return None;
-        }
 
         let notice = change.missed_notice(self.compiled, self.customer, &self.state, self.at)?;
         let (last_move, outcome) =
             match self.compiled.exit_rule_for_notice(&self.scope(Some(&notice))) {
                 Some(exit) => (None, exit.outcome.clone()),
-                None if only_ends_runs && follows_every_rule => {
+                None if only_ends_runs => {
                     let (last_move, outcome) = self.ending_move_for_notice(&notice)?;
                     (Some(last_move), Some(outcome))
                 }
@@ -252,7 +246,7 @@ impl<'a> DecisionBuilder<'a> {
         self.ignores_quiet_changes = true;
 
         let first_event = self.state.next;
-        if end.timing == QuietChangeTiming::Settled && self.has_feature(Feature::QuietChanges) {
+        if end.timing == QuietChangeTiming::Settled {
             self.leave_stage(Some(&end.notice));
             self.mark_actions_for_withdrawal(
                 MessageWithdrawalReason::QuietChange,

@@ -17,7 +17,6 @@ use crate::executions::execution::{Execution, Status};
 use crate::executions::notes;
 use crate::executions::split::GroupAssignment;
 use crate::executions::task::cancellation_by_merge;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Variable};
 use crate::language::place::Part;
 use crate::linking::MERGED_OUTCOME;
@@ -57,7 +56,7 @@ impl MergeContext<'_> {
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
         // If an imported row causes the merge, the run ends at the row's time, unless it started
         // after that. Its open tasks are cancelled now in either case.
-        if deciding.is_before_start() || !deciding.has_feature(Feature::Corrections) {
+        if deciding.is_before_start() {
             deciding.at = self.moment.at;
         }
         deciding.replay = None;
@@ -164,15 +163,10 @@ impl DecisionBuilder<'_> {
                 self.emit(note);
             }
         }
-        if !self.has_feature(Feature::InheritedTimes)
-            || signal_times.iter().all(|time| *time <= self.occurred)
-        {
+        if signal_times.iter().all(|time| *time <= self.occurred) {
             signal_times.clear();
         }
 
-        if !self.has_feature(Feature::MergeInheritance) {
-            return;
-        }
         let (key, run) = Origin::key_and_run(state.origin.as_deref(), &state.customer, state.run);
         let experiments = state
             .experiments

@@ -18,8 +18,6 @@ use crate::executions::migration::{
     BackfilledValues, MigrationEvent, MigrationVersions, TimerChange, TimerFate, stage_named,
 };
 
-use crate::feature::Feature;
-
 use std::collections::{BTreeMap, BTreeSet};
 use timers::TimerTransfer;
 
@@ -67,8 +65,6 @@ impl DecisionBuilder<'_> {
         filled: &BackfilledValues,
         by: Attribution,
     ) -> Result<Vec<TimerChange>, Refusal> {
-        self.require_feature(Feature::Migration)?;
-
         let migration = versions.migration;
         let stage = stage_named(versions.old, &before.visit.stage);
         let Some(old) = stage.filter(|_| before.version == migration.from) else {
@@ -84,7 +80,6 @@ impl DecisionBuilder<'_> {
 
         let transfer =
             TimerTransfer::compute(versions, before, self.scope(None), (old, new), filled);
-        let updates = self.has_feature(Feature::MigratedActions);
         self.emit(EventKind::Migrated(Box::new(MigrationEvent {
             from_version: migration.from,
             version: migration.to,
@@ -96,13 +91,9 @@ impl DecisionBuilder<'_> {
             notes: notes::migrate_notes(versions, before),
             overdue: transfer.overdue,
             stalled: before.stalled && new.stalled_after.is_some(),
-            stages: if updates { migration.stages.clone() } else { BTreeMap::new() },
-            repeats: if updates {
-                actions::map_repeat_places(versions, before)
-            } else {
-                BTreeMap::new()
-            },
-            actions: if updates { self.redefined_actions(versions) } else { BTreeMap::new() },
+            stages: migration.stages.clone(),
+            repeats: actions::map_repeat_places(versions, before),
+            actions: self.redefined_actions(versions),
         })));
         for (place, progress) in &filled.notes {
             self.emit(progress.to_event(place));

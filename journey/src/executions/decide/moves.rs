@@ -9,7 +9,6 @@ use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
 use crate::executions::satisfied::{awaits_condition, is_trigger_satisfied};
 use crate::executions::split::CONVERTED_OUTCOME;
-use crate::feature::Feature;
 use crate::language::compiled::{Transition, Trigger};
 use crate::language::expr::{EvalFailure, Expression};
 use crate::language::place::{Item, Part, Place};
@@ -106,13 +105,7 @@ impl DecisionBuilder<'_> {
         }
         let lapsed = self.by_timer && !converted && self.state.goal.is_none();
         let stage = self.state.visit.stage.clone();
-        self.emit(EventKind::Ended {
-            status,
-            stage,
-            outcome,
-            by,
-            lapsed: self.has_feature(Feature::MergeInheritance).then_some(lapsed),
-        });
+        self.emit(EventKind::Ended { status, stage, outcome, by, lapsed: Some(lapsed) });
     }
 
     fn keep_value(
@@ -165,7 +158,7 @@ impl DecisionBuilder<'_> {
     /// Re-evaluates the conditions if rescheduling has cancelled a timer that was holding back an
     /// `otherwise` transition.
     pub(super) fn move_if_unblocked(&mut self) {
-        if self.needs_reevaluation && self.compiled.features.contains(&Feature::Otherwise) {
+        if self.needs_reevaluation && self.compiled.uses.otherwise {
             self.take_automatic_transitions(None);
         }
     }
@@ -434,7 +427,7 @@ impl DecisionBuilder<'_> {
             .find(|t| t.place == place && Some(t.due) != due)
             .filter(|t| !t.waits || (due.is_none() && !self.keeps_overdue_timers));
         let is_pinned = due.is_some_and(|due| pins::blocks_rescheduling(&self.state, place, due));
-        if let Some(timer) = moved.filter(|_| !is_pinned && self.has_feature(Feature::IfPast)) {
+        if let Some(timer) = moved.filter(|_| !is_pinned) {
             self.emit(EventKind::TimerCancelled {
                 visit: timer.visit,
                 place: place.to_owned(),

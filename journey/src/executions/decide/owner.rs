@@ -5,7 +5,6 @@ use super::unrendered::system_attribution;
 use crate::data::signal::Signal;
 use crate::executions::event::EventKind;
 use crate::executions::notes;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body};
 use crate::language::lint::templates;
@@ -26,7 +25,7 @@ impl DecisionBuilder<'_> {
     /// `Moved`.
     pub(super) fn announce_move(&mut self, from: &str, signal: Option<&Signal>) {
         let compiled = self.compiled;
-        if compiled.features.contains(&Feature::Owners) {
+        if compiled.uses.ownership {
             self.emit(notes::previous_stage_event(self.state.visit.number, from));
             self.create_actions(&compiled.on_move, signal);
         }

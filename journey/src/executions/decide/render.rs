@@ -11,7 +11,6 @@ use crate::executions::event::{self, EventKind};
 use crate::executions::execution::ROUND_VARIABLE;
 use crate::executions::notes;
 use crate::executions::unaddressed::AddressKind;
-use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::compiled::{Action, Body, FactPath};
 use crate::language::email_extras;
@@ -112,17 +111,15 @@ impl DecisionBuilder<'_> {
     /// `number`.
     pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
         let Some(name) = &action.awaited else { return };
-        if self.has_feature(Feature::NewestResult) {
-            self.emit(notes::newest_action_event(name, number, self.result_origin));
-        }
+        self.emit(notes::newest_action_event(name, number, self.result_origin));
         // Clear the result left by an earlier run of the same action.
         if self.state.facts.contains_key(&result_path(name)) {
             self.set_fact(result_path(name), Value::Null);
         }
         // A task's notes are optional. Default them to empty, so that templates which use them
         // still render.
-        let has_notes = self.compiled.features.contains(&Feature::TaskOutcomes)
-            || self.state.facts.contains_key(&notes_path(name));
+        let has_notes =
+            self.compiled.uses.task_options || self.state.facts.contains_key(&notes_path(name));
         if action.kind.has_destination(Destination::Person) && has_notes {
             self.set_fact(notes_path(name), Value::String(String::new()));
         }
@@ -137,8 +134,7 @@ impl DecisionBuilder<'_> {
     ) -> Result<event::Action, EvalFailure> {
         let base = &self.compiled.base;
         let scope = self.scope(signal);
-        // Earlier releases read `to: accounts` as an invalid recipient.
-        let group = action.group.as_ref().filter(|_| self.has_feature(Feature::AccountMembers));
+        let group = action.group.as_ref();
         let (to, body) = if self.replay.is_some() {
             // Actions are skipped during a history import, so no body is needed and a missing value
             // is not an incident.
@@ -147,12 +143,7 @@ impl DecisionBuilder<'_> {
         } else if let Some(group) = group {
             (group.to_string(), self.render_for_group(action, group, signal)?)
         } else {
-            let round = self
-                .state
-                .facts
-                .get(ROUND_VARIABLE)
-                .map(|fact| &fact.value)
-                .filter(|_| Feature::Rounds.is_available_at(self.level));
+            let round = self.state.facts.get(ROUND_VARIABLE).map(|fact| &fact.value);
             render(action, round, base, &scope)?
         };
 
@@ -160,13 +151,8 @@ impl DecisionBuilder<'_> {
             return Err(EvalFailure::Unknown(vec!["the owner".to_owned()]));
         }
 
-        let fingerprint = Feature::ActionFingerprints
-            .is_available_at(self.level)
-            .then(|| action_fingerprint(action, &to, &body, signal));
-        let trace = signal
-            .and_then(|signal| signal.trace)
-            .or(self.trace)
-            .filter(|_| self.has_feature(Feature::TraceContext));
+        let fingerprint = action_fingerprint(action, &to, &body, signal);
+        let trace = signal.and_then(|signal| signal.trace).or(self.trace);
 
         Ok(event::Action {
             place: action.place.clone(),
@@ -174,7 +160,7 @@ impl DecisionBuilder<'_> {
             to,
             body,
             awaited: action.awaited.clone(),
-            fingerprint,
+            fingerprint: Some(fingerprint),
             trace: trace.map(Box::new),
         })
     }

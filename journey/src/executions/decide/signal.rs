@@ -9,7 +9,6 @@ use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, TimerKind};
 use crate::executions::notes;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Exit, Reentry, Transition, Trigger};
 use crate::language::wait::Wait;
 use crate::limits;
@@ -43,7 +42,7 @@ impl DecisionBuilder<'_> {
         if self.refuse_if_before_start(signal) {
             // The signal's attributes were still applied to the customer, so conditions must be
             // re-evaluated after the import.
-            if may_change_customer(self.compiled, signal, self.level) {
+            if may_change_customer(self.compiled, signal) {
                 self.set_wake_marker();
             }
             return;
@@ -77,13 +76,10 @@ impl DecisionBuilder<'_> {
                 .into(),
             });
         } else {
-            let mut waiting = Box::new(signal.clone());
-            waiting.trace = signal.trace.filter(|_| self.has_feature(Feature::TraceContext));
-            self.emit(EventKind::SignalWaits(waiting));
+            self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             let compiled = self.compiled;
             let kind = &signal.kind;
             if signal.time.is_none()
-                && self.has_feature(Feature::LateEntries)
                 && matches!(compiled.reentry, Reentry::AfterExit { .. })
                 && compiled.uses_signal_type(kind)
                 && !compiled.starts_on(kind)
@@ -106,7 +102,7 @@ impl DecisionBuilder<'_> {
         // import ends.
         self.has_untested_values = self.take_wake_marker()
             || (self.compiled.wakes_on_customer
-                && may_change_customer(self.compiled, signal, self.level)
+                && may_change_customer(self.compiled, signal)
                 && !self.state.awaits_wake());
 
         if let Some(reason) = self.stale_reason(signal) {
@@ -171,7 +167,7 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::SignalTaken);
         }
 
-        if unconfirmed::is_submission(signal) && self.has_feature(Feature::SignUps) {
+        if unconfirmed::is_submission(signal) {
             self.emit(notes::from_form_event());
         }
 
@@ -191,7 +187,6 @@ impl DecisionBuilder<'_> {
 
         if !self.state.is_ended()
             && broadcast::broadcast_of_journey(&self.state.journey).is_some()
-            && self.has_feature(Feature::OncePerAddress)
             && let Some(address) = self.customer.address(EMAIL_CHANNEL)
         {
             self.emit(notes::entry_address_event(address));
@@ -584,10 +579,9 @@ impl DecisionBuilder<'_> {
 
 /// Whether a signal may change what the journey knows about its customer: it has attributes or
 /// further identifiers, the journey asks whether it has happened, or its type changes consent.
-pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal, level: u32) -> bool {
+pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)
-        || (consent::is_consent_signal_type(&signal.kind)
-            && Feature::ConsentWake.is_available_at(level))
+        || consent::is_consent_signal_type(&signal.kind)
 }

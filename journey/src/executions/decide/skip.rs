@@ -61,8 +61,7 @@ pub fn skip_if_unmatched(
 
     let stage = compiled.stages.get(*compiled.by_name.get(&state.visit.stage)?)?;
     let facts = &compiled.facts.paths;
-    let has_use = (compiled.wakes_on_customer
-        && may_change_customer(compiled, signal, moment.level))
+    let has_use = (compiled.wakes_on_customer && may_change_customer(compiled, signal))
         || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
         || compiled.variables.iter().filter(|variable| variable.accepts(Some(signal))).any(may_set)
         || compiled.exit.iter().filter(|exit| exit.tests_every_signal()).any(may_exit)

@@ -6,7 +6,6 @@ use crate::data::draw::draw;
 use crate::data::signal::Signal;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::split::{GroupAssignment, Split};
-use crate::feature::Feature;
 
 impl DecisionBuilder<'_> {
     /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop,
@@ -34,8 +33,7 @@ impl DecisionBuilder<'_> {
         // Imported history runs no actions, so it does not count in the experiment.
         let counted = !was_counted && self.replay.is_none();
         let has_target = counted && compiled.signal_goal.is_none();
-        let target = (has_target && self.has_feature(Feature::ExperimentGoals))
-            .then(|| self.experiment_target(compiled, self.occurred, signal));
+        let target = has_target.then(|| self.experiment_target(compiled, self.occurred, signal));
         self.emit(EventKind::Assigned(GroupAssignment {
             split: split.name.clone(),
             group: group.name.clone(),

@@ -6,7 +6,6 @@ use crate::data::value::Value;
 use crate::executions::event::{Attribution, EventKind};
 use crate::executions::execution::PendingAction;
 use crate::executions::task::{Task, cancellation};
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::place::{Part, Place};
 use crate::limits;
@@ -20,7 +19,6 @@ impl DecisionBuilder<'_> {
         by: Attribution,
     ) -> Result<(), Refusal> {
         let task = self.find_task(number)?;
-        self.require_feature(Feature::TaskClaims)?;
         if let Some(has) = task.claimed.filter(|has| !to.is_empty() && has != to) {
             return Err(Refusal::new(format_args!(
                 "task {number} is assigned to {has}: release it first"
@@ -89,7 +87,7 @@ impl DecisionBuilder<'_> {
     /// and transition actions, or their tasks would be cancelled too.
     pub(super) fn cancel_tasks(&mut self) {
         let has_migrated_actions = self.state.owed.iter().any(|owed| owed.carried.is_some());
-        if !self.compiled.features.contains(&Feature::TaskOutcomes) && !has_migrated_actions {
+        if !self.compiled.uses.task_options && !has_migrated_actions {
             return;
         }
         let first = self.events.first().map_or(u64::MAX, |event| event.number);

@@ -12,7 +12,6 @@ use crate::executions::migration::pins;
 use crate::executions::satisfied::ABSENCE_TIMED_OUT_STEP;
 use crate::executions::unaddressed::ADDRESS_WAIT_PLACE;
 use crate::executions::withdrawal::MessageWithdrawalReason;
-use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Trigger};
 use crate::language::expr::EvalFailure;
 use crate::language::wait::Wait;
@@ -89,7 +88,7 @@ impl DecisionBuilder<'_> {
             TimerKind::JourneyDeadline => self.fire_journey_deadline(place),
         }
 
-        let may_fall_through = self.compiled.features.contains(&Feature::Otherwise);
+        let may_fall_through = self.compiled.uses.otherwise;
         if (self.needs_reevaluation || may_fall_through || self.has_trigger_awaiting_condition())
             && !self.state.is_ended()
         {

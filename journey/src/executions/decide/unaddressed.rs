@@ -8,7 +8,6 @@ use crate::data::signal::Signal;
 use crate::executions::event::{self, EventKind};
 use crate::executions::execution::{FailedAction, RenderContext};
 use crate::executions::unaddressed::{AddressKind, missing_address};
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
 use crate::language::expr::EvalFailure;
@@ -21,7 +20,7 @@ impl DecisionBuilder<'_> {
         action: &Action,
         signal: Option<&Signal>,
     ) -> Option<AddressKind> {
-        if self.replay.is_some() || !self.has_feature(Feature::UnaddressedMessages) {
+        if self.replay.is_some() {
             return None;
         }
         missing_address(action, &self.compiled.base, &self.scope(signal))

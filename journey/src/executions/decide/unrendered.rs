@@ -11,7 +11,6 @@ use crate::data::value::Value;
 use crate::executions::event::{self, Attribution, EventKind};
 use crate::executions::execution::{FailedAction, ROUND_VARIABLE, RenderContext, Status};
 use crate::executions::withdrawal::MessageWithdrawalReason;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
 use crate::language::expr::EvalFailure;
@@ -45,8 +44,7 @@ impl DecisionBuilder<'_> {
     ) {
         let error = describe_render_failure(miss);
         let message = format!("{ACTION_NOT_CREATED_PREFIX}: {error}");
-        let context = self.render_context(action, signal);
-        let Some(context) = context.filter(|_| self.has_feature(Feature::UnrenderedActions)) else {
+        let Some(context) = self.render_context(action, signal) else {
             self.raise_incident(&action.place, message);
             return;
         };

@@ -4,11 +4,10 @@ use super::DecisionBuilder;
 use crate::data::time::Time;
 use crate::executions::execution::{Timer, TimerKind};
 use crate::executions::migration::pins;
-use crate::feature::Feature;
 
 impl DecisionBuilder<'_> {
     pub(super) fn reschedule_for_zone_change(&mut self) {
-        if !self.compiled.features.contains(&Feature::LocalWaits) {
+        if !self.compiled.uses.local_waits {
             return;
         }
         for timer in self.state.timers.clone() {

@@ -3,7 +3,6 @@
 use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::customers::contact::message::MessageOptions;
 use crate::data::value::Value;
-use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::compiled::{Action, Body};
 use crate::language::definition::{self, EndpointBody, Location, Prose};
@@ -67,7 +66,6 @@ impl JourneyCompiler<'_> {
     /// Moves a webhook's `operation` into its body, which is where the other kinds of action store
     /// it.
     fn with_operation(&mut self, to: &str, body: Body, node: &Node, at: &Location) -> Option<Body> {
-        self.features.insert(Feature::Operations);
         let known = self.known;
         let exists = known.endpoints.as_ref().is_some_and(|all| all.contains(to));
         let definition = known.definitions.get(to);

@@ -3,7 +3,6 @@
 
 use super::JourneyCompiler;
 use crate::customers::audience;
-use crate::feature::Feature;
 use crate::language::definition::{Location, Several, SignalType, Slug, Step};
 use crate::problem::{Code, closest_name, shorten};
 
@@ -51,7 +50,6 @@ impl JourneyCompiler<'_> {
     }
 
     pub(super) fn register_audience_reference(&mut self, name: &str, place: &Location) {
-        self.features.insert(Feature::Audiences);
         self.texts.audiences.insert(name.to_owned());
         let known = self.known.audiences.as_ref();
         let Some(known) = known.filter(|known| !known.contains(name)) else {

@@ -7,7 +7,6 @@ use crate::data::identifier::hash_of;
 use crate::data::reading;
 use crate::data::time::Span;
 use crate::executions::reminder::Zone;
-use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Prose};
 use crate::language::expr::Expression;
 use crate::language::wait;
@@ -31,7 +30,6 @@ impl JourneyCompiler<'_> {
             return None;
         };
 
-        self.features.insert(Feature::Audiences);
         if rule.on.is_some() || rule.joins.is_some() || rule.leaves.is_some() {
             self.problems.error_with_help(
                 &written.place,

@@ -4,7 +4,6 @@
 use super::JourneyCompiler;
 use super::action::{child_location, unknown_name_problem};
 use crate::data::value::Value;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, Body};
 use crate::language::definition::{self, Location};
@@ -27,7 +26,7 @@ impl JourneyCompiler<'_> {
                 self.problems.warning(
                     &at,
                     format!("`{key}` is ignored, because this file was first published before the cluster supported it"),
-                    "finish the cluster's upgrade, and then publish the file with any edit",
+                    "publish the file with any edit",
                 );
             } else if let Err(problem) = check_key(action, key) {
                 self.problems.warning(
@@ -39,7 +38,6 @@ impl JourneyCompiler<'_> {
                     keys.remove(key);
                 }
             } else {
-                self.features.insert(Feature::EmailExtras);
                 action.options.has_extras = true;
                 if key == "attach" {
                     self.check_attachment_endpoints(action, &at);

@@ -3,7 +3,6 @@
 use super::{JourneyCompiler, MAX_LIST_ITEMS, items_or_empty};
 use crate::customers::date_rule::DateRule;
 use crate::data::reading;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledEntry, EntryCap, EntryDate};
 use crate::language::definition::{self, Count, Prose};
 use crate::language::place::Part;
@@ -78,16 +77,6 @@ impl JourneyCompiler<'_> {
             at_most: self.cap_size("per_day", count, rule),
             counter: counter_name(&on, &mut earlier.daily_counters),
         });
-
-        if per_day.is_some() {
-            self.features.insert(Feature::Audiences);
-        }
-        if rule.history.is_some() {
-            self.features.insert(Feature::LiveEntries);
-        }
-        if rule.stage.is_some() || from.is_some() || until.is_some() || cap.is_some() {
-            self.features.insert(Feature::EntryOptions);
-        }
 
         Some(CompiledEntry {
             place: Part::Entry(number).place_in(None).to_string(),

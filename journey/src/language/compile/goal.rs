@@ -2,7 +2,6 @@
 //! execution, so the journey does not listen to its types.
 
 use super::JourneyCompiler;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Goal};
 use crate::language::definition::{self, Prose};
 use crate::language::expr::Expression;
@@ -61,7 +60,6 @@ impl JourneyCompiler<'_> {
     ) -> Option<SignalGoal> {
         let goal = journey.goal.as_ref().filter(|goal| goal.stage.is_none())?;
         let on = self.measured_types(&goal.on.as_ref()?.0, &goal.place);
-        self.features.insert(Feature::SignalGoals);
 
         let condition = self.signal_expression("a goal", goal.where_.as_ref());
         let amount = self.signal_expression("a goal", goal.amount.as_ref());

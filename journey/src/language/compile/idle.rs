@@ -1,7 +1,6 @@
 //! Compiles the trigger `idle`.
 
 use super::JourneyCompiler;
-use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Several, SignalType};
 use crate::language::wait::WaitKind;
@@ -13,7 +12,6 @@ impl JourneyCompiler<'_> {
         way: &definition::Transition,
         types: &Several<SignalType>,
     ) -> Option<Trigger> {
-        self.features.insert(Feature::Idle);
         let kinds = self.listen_to_types(&types.0);
         self.check_distinct(&types.0, "idle");
         if kinds.is_empty() {

@@ -2,7 +2,6 @@
 
 use super::JourneyCompiler;
 use crate::customers::contact::message::MessageOptions;
-use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::definition::Location;
 use crate::language::document::{Node, NodeKind};
@@ -42,14 +41,6 @@ impl JourneyCompiler<'_> {
             ..MessageOptions::default()
         };
         self.add_message_topic(kind, entries, &mut options);
-
-        // Earlier releases reject `required` and `only_in_stage` on a webhook, and silently ignore
-        // `internal` and `only_in_stage` on other actions, so these uses need the feature.
-        let on_webhook = kind.has_body_key()
-            && ["required", "only_in_stage"].iter().any(|key| entries.contains_key(key));
-        if on_webhook || options.internal.is_some() || options.only_in_stage.is_some() {
-            self.features.insert(Feature::MessageOptions);
-        }
 
         let Place { stage, part, .. } = Place::parse(place);
         if matches!(part, Part::Remind(_)) {

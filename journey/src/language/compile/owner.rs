@@ -2,7 +2,6 @@
 
 use super::JourneyCompiler;
 use crate::customers::contact::reader::names_own_address;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Action;
 use crate::language::definition::{Location, Prose};
@@ -11,7 +10,7 @@ use crate::language::template::Template;
 impl JourneyCompiler<'_> {
     /// Compiles `owner`, which is an expression, a fixed address, or a template.
     pub(super) fn compile_owner(&mut self, written: &Prose) -> Option<Template> {
-        self.features.insert(Feature::Owners);
+        self.uses.ownership = true;
         let text = written.text.trim();
         let is_address =
             text.contains('@') && !text.contains(['|', '?', '(', '"']) && !text.ends_with('\'');

@@ -7,7 +7,6 @@ use crate::customers::member_email;
 use crate::data::member_of::{MemberOf, is_same_role};
 use crate::data::signal::MEMBER_EMAIL;
 use crate::data::time::Span;
-use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::compiled::{Action, Body, CompiledJourney, Facts, Reentry, Stage};
 use crate::language::definition::Location;
@@ -67,7 +66,6 @@ impl JourneyCompiler<'_> {
         } else {
             self.reject_member_email_type(entries);
         }
-        self.features.insert(Feature::AccountMembers);
         Some(Some(group))
     }
 
@@ -180,6 +178,7 @@ pub(super) fn generate_member_journey(
         results: BTreeSet::new(),
         facts: Facts::default(),
         features: sender.features.clone(),
+        uses: sender.uses,
         wakes_on_customer: false,
         has_literal_tags: false,
         member_journey: None,

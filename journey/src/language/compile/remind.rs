@@ -5,7 +5,6 @@ use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::data::reading;
 use crate::data::time::Span;
 use crate::executions::reminder::{LeadTime, Reminder, Zone};
-use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Count, Prose, Shorthand};
 use crate::language::expr::Expression;
 use crate::language::place::{Part, Place};
@@ -33,7 +32,6 @@ impl JourneyCompiler<'_> {
         place: Place<'_>,
         written: &definition::Reminder,
     ) -> Option<Reminder> {
-        self.features.insert(Feature::Reminders);
         let before = self.time_expression(&written.before);
         self.reject_transient_values(&written.before, before.as_ref());
         let zone = written.zone.as_ref().map(|zone| self.reminder_zone(zone));

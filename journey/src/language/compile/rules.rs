@@ -2,7 +2,6 @@
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
 use crate::data::time::Span;
-use crate::feature::Feature;
 use crate::language::compiled::{Deadline, Exit, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
 use crate::language::place::Part;
@@ -172,7 +171,6 @@ impl JourneyCompiler<'_> {
     }
 
     pub(super) fn parse_reorder_period(&mut self, text: &definition::Prose) -> Option<Span> {
-        self.features.insert(Feature::EventOrder);
         let span = self.exact_duration(text)?;
         if (Span(1)..=limits::MAX_REORDER_PERIOD).contains(&span) {
             return Some(span);
@@ -215,9 +213,6 @@ impl JourneyCompiler<'_> {
                 };
 
                 let on = self.listen_to_types(definition::items(variable.on.as_ref()));
-                if variable.on.is_some() {
-                    self.features.insert(Feature::VariableTriggers);
-                }
 
                 let from = self.optional_expression(variable.from.as_ref())?;
                 Some(Variable { name: name.text.clone(), kind, from, on })

@@ -3,7 +3,6 @@
 use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::data::draw::DRAW_BUCKETS;
 use crate::executions::split::{Group, Split};
-use crate::feature::Feature;
 use crate::language::definition;
 use crate::language::place::Part;
 use std::collections::BTreeSet;
@@ -18,7 +17,6 @@ impl JourneyCompiler<'_> {
         let Some(split) = &stage.split else {
             return Some(None);
         };
-        self.features.insert(Feature::Splits);
         self.check_split_stage_keys(stage);
         self.check_groups(split);
         let groups = split.groups.iter().enumerate().map(|(number, group)| {

@@ -4,7 +4,6 @@
 use super::{JourneyCompiler, MAX_LIST_ITEMS, items_or_empty};
 use crate::data::time::Span;
 use crate::executions::split::Metric;
-use crate::feature::Feature;
 use crate::language::definition::{self, Condition, Location, Prose, SignalType};
 use crate::problem::{Code, shorten};
 use crate::reports::marks::reads_only_signal;
@@ -17,9 +16,6 @@ const MAX_TITLE_CHARS: usize = 80;
 impl JourneyCompiler<'_> {
     /// Returns `None` if any metric has errors.
     pub(super) fn compile_metrics(&mut self, split: &definition::Split) -> Option<Vec<Metric>> {
-        if split.metrics.is_some() {
-            self.features.insert(Feature::SplitMetrics);
-        }
         let metrics = items_or_empty(split.metrics.as_ref());
         self.check_limit(metrics.len(), MAX_METRICS, "metrics", &split.place);
         let mut titles = BTreeSet::new();

@@ -1,8 +1,6 @@
 //! Compiles stages and their transitions.
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_TRANSITIONS, items_or_empty};
-use crate::executions::execution::ROUND_VARIABLE;
-use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Transition, Trigger};
 use crate::language::definition::{self, Span};
 use crate::language::place::{Part, Place};
@@ -37,7 +35,7 @@ impl JourneyCompiler<'_> {
         }
         let application = stage.application.as_ref().map(|a| a.text.trim().to_owned());
         if application.is_some() {
-            self.features.insert(Feature::Owners);
+            self.uses.ownership = true;
         }
 
         Some(Stage {
@@ -92,16 +90,6 @@ impl JourneyCompiler<'_> {
                 let every = self.repeat_interval(&repeat.every);
                 let actions = self.compile_actions(place, Some(&repeat.actions));
                 let when = self.compile_condition(repeat.when.as_ref());
-
-                let reads_round = actions
-                    .iter()
-                    .flatten()
-                    .flat_map(crate::language::lint::templates)
-                    .flat_map(|text| text.expressions())
-                    .any(|e| e.bare_names().contains(ROUND_VARIABLE));
-                if reads_round || repeat.when.is_some() {
-                    self.features.insert(Feature::Rounds);
-                }
 
                 Some(Repeat {
                     place: place.to_string(),
@@ -185,7 +173,6 @@ impl JourneyCompiler<'_> {
         let Some(word) = &way.if_past else {
             return Some(false);
         };
-        self.features.insert(Feature::IfPast);
         let message = match (word.text.as_str(), &way.at) {
             (_, None) => "`if_past` applies only to `at`".to_owned(),
             ("skip", _) => return Some(true),
@@ -214,7 +201,6 @@ impl JourneyCompiler<'_> {
 
     /// Checks that a transition without `to` does something.
     fn check_stay_transition(&mut self, way: &definition::Transition) -> bool {
-        self.features.insert(Feature::StayTransitions);
         let acts = way.actions.as_ref().is_some_and(|list| !list.is_empty())
             || way.keep.as_ref().is_some_and(|pairs| !pairs.0.is_empty());
         // A `to` or `do` that could not be read has been reported already.
@@ -283,7 +269,7 @@ impl JourneyCompiler<'_> {
         }
 
         if way.otherwise.is_some() {
-            self.features.insert(Feature::Otherwise);
+            self.uses.otherwise = true;
         }
         if way.otherwise == Some(true) {
             return self.otherwise_trigger(way, !present.is_empty() || way.within.is_some());

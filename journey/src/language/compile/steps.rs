@@ -1,7 +1,6 @@
 //! Compiles the entries of `all` and `sequence` triggers.
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS};
-use crate::feature::Feature;
 use crate::language::definition::{Location, Shorthand, SignalType, Step};
 use crate::language::expr::Expression;
 
@@ -32,7 +31,6 @@ impl JourneyCompiler<'_> {
                     filters.push(Some(None));
                 }
                 Shorthand::Full(step) => {
-                    self.features.insert(Feature::StepConditions);
                     kinds.push(self.step_trigger(step));
                     filters.push(self.compile_condition(step.where_.as_ref()));
                 }

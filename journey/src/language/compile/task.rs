@@ -2,7 +2,6 @@
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS};
 use crate::executions::task::{CANCEL_ON_LEAVE, OUTCOMES_KEY, normalize_outcome};
-use crate::feature::Feature;
 use crate::language::definition::Location;
 use crate::language::document::{Node, NodeKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +12,7 @@ impl JourneyCompiler<'_> {
     pub(super) fn check_task_options(&mut self, entries: &BTreeMap<&str, (&Node, Location)>) {
         if let Some((node, at)) = entries.get(CANCEL_ON_LEAVE) {
             if matches!(node.kind, NodeKind::Bool(_)) {
-                self.features.insert(Feature::TaskOutcomes);
+                self.uses.task_options = true;
             } else {
                 self.problems.warning(
                     at,
@@ -51,7 +50,7 @@ impl JourneyCompiler<'_> {
             return;
         };
 
-        self.features.insert(Feature::TaskOutcomes);
+        self.uses.task_options = true;
         let mut seen = BTreeSet::new();
         if let Some(twice) = outcomes.iter().find(|outcome| !seen.insert(*outcome)) {
             self.problems.warning(

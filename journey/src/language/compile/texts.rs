@@ -4,7 +4,6 @@
 use super::{JourneyCompiler, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::value::Value;
-use crate::feature::Feature;
 use crate::language::compiled::FactPath;
 use crate::language::definition::{self, Condition, Location, Prose};
 use crate::language::expr::{EvalSettings, Expression, ExpressionError};
@@ -51,9 +50,6 @@ impl JourneyCompiler<'_> {
         base.formats.language = self.parse_or_report(definition.language.as_ref(), language::parse);
         base.formats.currency =
             self.parse_or_report(definition.currency.as_ref(), language::parse_currency_code);
-        if definition.language.is_some() || definition.currency.is_some() {
-            self.features.insert(Feature::Liquid);
-        }
         base
     }
 
@@ -140,27 +136,12 @@ impl JourneyCompiler<'_> {
             Ok(template) => {
                 template.expressions().for_each(|e| self.record_mentions(e, &prose.place));
                 self.record_reads(|| template.field_reads(), &prose.place);
-                if template.has_fallback() {
-                    self.features.insert(Feature::TemplateFallback);
-                }
-                if template.has_json() {
-                    self.features.insert(Feature::TypedValues);
-                }
-                if template.needs_liquid() {
-                    self.features.insert(Feature::Liquid);
-                }
 
                 if let Some((message, help)) = template.ambiguous_hyphen_warning() {
                     self.problems.warning(&prose.place, message, help);
                 }
                 if let Some((message, help)) = template.relay_tag_warning() {
                     self.problems.warning(&prose.place, message, help);
-                    // Nodes at feature level 9 accept a relay's merge tag except in emails and
-                    // Liquid templates, so only those need the feature.
-                    if syntax == Syntax::Liquid && (self.texts.in_email || template.needs_liquid())
-                    {
-                        self.features.insert(Feature::RelayTags);
-                    }
                 }
                 if let Some(merge_tag) = &template.merge_tag {
                     let (place, message) = self.locate_template_error(prose, merge_tag);
@@ -189,7 +170,6 @@ impl JourneyCompiler<'_> {
             result => return result,
         };
         let template = Template::read_for_receiver(&prose.text).ok_or(refused)?;
-        self.features.insert(Feature::RelayTags);
         self.problems.warning(
             &prose.place,
             "the text has a `{% … %}` tag that Sojourn does not know, which is sent as written",
@@ -256,7 +236,6 @@ impl JourneyCompiler<'_> {
         self.texts.facts.extend(expression.mentioned_facts().iter().filter(is_fact).cloned());
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
-            self.features.insert(Feature::Happened);
         }
         for (kind, period) in expression.happened_calls() {
             self.texts.uses.happened.push((kind.to_owned(), period, place.clone()));
@@ -275,16 +254,10 @@ impl JourneyCompiler<'_> {
 
         let is_notes = |path: &FactPath| matches!(&path.0[..], [root, _, field] if root == "action" && field == "notes");
         if expression.builtins().iter().any(is_notes) {
-            self.features.insert(Feature::TaskOutcomes);
+            self.uses.task_options = true;
         }
         if expression.builtins().iter().any(is_outline_field) {
-            self.features.insert(Feature::Owners);
-        }
-        if expression.calls_has_tag() {
-            self.features.insert(Feature::Tags);
-        }
-        if expression.needs_re2() {
-            self.features.insert(Feature::Re2Patterns);
+            self.uses.ownership = true;
         }
     }
 

@@ -1,9 +1,8 @@
 //! Compiles the `topic` key of journeys and messages.
 
 use super::JourneyCompiler;
-use crate::customers::contact::message::{MessageOptions, has_preferences_link, subscribe_links};
+use crate::customers::contact::message::{MessageOptions, subscribe_links};
 use crate::customers::contact::topic::check_name;
-use crate::feature::Feature;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::definition::{Location, Slug};
 use crate::language::document::{Node, NodeKind};
@@ -30,16 +29,9 @@ impl JourneyCompiler<'_> {
         };
 
         let is_email = kind.has_destination(Destination::Relay);
-        let mut parts = ["text", "html"].into_iter().filter_map(text);
-        if is_email && parts.any(|part| has_preferences_link(&part)) {
-            self.features.insert(Feature::Topics);
-        }
         for key in ["text", "html"].into_iter().filter(|_| is_email) {
             for topic in subscribe_links(&text(key).unwrap_or_default()) {
-                self.features.insert(Feature::SignUps);
-                if topic.is_empty() {
-                    self.features.insert(Feature::ConsentEvidence);
-                } else {
+                if !topic.is_empty() {
                     self.register_topic_reference(topic, &entries[key].1);
                 }
             }
@@ -105,7 +97,6 @@ impl JourneyCompiler<'_> {
     /// Checks that a topic exists. An unknown topic is an error, because messages on a misspelt
     /// topic would reach people who have opted out.
     fn register_topic_reference(&mut self, name: &str, at: &Location) {
-        self.features.insert(Feature::Topics);
         if let Some(policy) = &self.known.contact
             && let Err(why) = policy.require_topic(name)
         {

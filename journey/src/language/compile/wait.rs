@@ -2,7 +2,6 @@
 
 use super::JourneyCompiler;
 use crate::data::reading;
-use crate::feature::Feature;
 use crate::language::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
 use crate::language::expr::Expression;
 use crate::language::wait::{self, BusinessHours, DateOptions, LocalOptions, Wait, WaitKind};
@@ -75,7 +74,7 @@ impl JourneyCompiler<'_> {
         if zone.is_none() && weekdays.is_none() {
             return None;
         }
-        self.features.insert(Feature::LocalWaits);
+        self.uses.local_waits = true;
         if way.at.is_none() {
             self.problems.error_with_help(
                 &way.place,
@@ -109,7 +108,7 @@ impl JourneyCompiler<'_> {
     ) -> LocalOptions {
         let zone = zone.filter(|zone| is_expression(zone));
         if zone.is_some() || weekdays.is_some() {
-            self.features.insert(Feature::LocalWaits);
+            self.uses.local_waits = true;
         }
         if weekdays.is_some_and(Vec::is_empty) {
             let message = "`weekdays` is empty, so the wait would never end";

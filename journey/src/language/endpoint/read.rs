@@ -170,27 +170,10 @@ pub(super) fn parse_definition(source: &str) -> Result<Definition, String> {
         auth,
         operations,
         secret_url: fields.flag("secret_url")?,
-        has_options: uses_level_9_options(&fields),
         headers,
         query,
         rules: fields.parse_response_rules(&[])?,
     })
-}
-
-/// Whether the definition has a key that nodes at feature level 8 would reject, whatever its value.
-fn uses_level_9_options(root: &Fields<'_>) -> bool {
-    let has = |node: &Node, key: &str| {
-        read_entries(node).is_ok_and(|all| all.iter().any(|(name, _)| *name == key))
-    };
-    let has_rule = |fields: &Fields<'_>| fields.get("busy").or(fields.get("retry_after")).is_some();
-    let mut operations = root.entries("operations").unwrap_or_default().into_iter();
-    has_rule(root)
-        || root.get("auth").is_some_and(auth::uses_level_9_auth)
-        || operations.any(|(_, node)| {
-            let fields = Fields(read_entries(node).unwrap_or_default());
-            let inputs = fields.entries("inputs").unwrap_or_default();
-            has_rule(&fields) || inputs.iter().any(|(_, input)| has(input, "slashes"))
-        })
 }
 
 fn read_constant(node: &Node) -> Result<String, String> {

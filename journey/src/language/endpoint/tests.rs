@@ -120,23 +120,22 @@ fn an_input_with_slashes_spans_url_segments_but_cannot_escape_the_path() {
 }
 
 #[test]
-fn a_definition_reports_the_credentials_and_feature_level_it_needs() {
+fn a_definition_reports_the_credentials_it_needs() {
     let oauth = |more: &str| format!("auth: {{ oauth2: {{ token_url: u, {more} }} }}");
-    for (text, credentials, has_options) in [
-        ("auth: { basic: { username: api } }".to_owned(), "password", false),
-        ("auth: { basic: { password: '' } }".to_owned(), "username", true),
-        ("auth: { basic: {} }".to_owned(), "username password", true),
-        (oauth("client_id: a"), "client_secret refresh_token", false),
-        (oauth("client_id: a, params: {}"), "client_secret refresh_token", true),
-        (oauth("grant: jwt_bearer"), "private_key", true),
-        ("busy: status == 477".to_owned(), "", true),
-        ("operations: { a: { retry_after: '2' } }".to_owned(), "", true),
-        ("operations: { a: { inputs: { b: { slashes: false } } } }".to_owned(), "", true),
-        (CRM.to_owned(), "", false),
+    for (text, credentials) in [
+        ("auth: { basic: { username: api } }".to_owned(), "password"),
+        ("auth: { basic: { password: '' } }".to_owned(), "username"),
+        ("auth: { basic: {} }".to_owned(), "username password"),
+        (oauth("client_id: a"), "client_secret refresh_token"),
+        (oauth("client_id: a, params: {}"), "client_secret refresh_token"),
+        (oauth("grant: jwt_bearer"), "private_key"),
+        ("busy: status == 477".to_owned(), ""),
+        ("operations: { a: { retry_after: '2' } }".to_owned(), ""),
+        ("operations: { a: { inputs: { b: { slashes: false } } } }".to_owned(), ""),
+        (CRM.to_owned(), ""),
     ] {
         let definition = Definition::parse(&text).unwrap();
         assert_eq!(definition.credentials().join(" "), credentials, "{text}");
-        assert_eq!(definition.has_options(), has_options, "{text}");
     }
 
     for (text, problem) in [

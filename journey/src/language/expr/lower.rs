@@ -20,13 +20,12 @@ pub const MAX_NODES: usize = 500;
 /// How deep an expression may nest.
 pub const MAX_DEPTH: usize = 64;
 
-/// The names and features that an expression uses, collected during lowering.
+/// The names and functions that an expression uses, collected during lowering.
 #[derive(Debug, Default)]
 pub(super) struct Mentions {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) builtins: BTreeSet<FactPath>,
     pub(super) roots_alone: BTreeSet<String>,
-    pub(super) needs_re2: bool,
     pub(super) decodes: bool,
     pub(super) has_tag: bool,
     pub(super) topics: BTreeSet<String>,
@@ -309,7 +308,6 @@ impl Lowering {
                 return Err("the pattern of `matches` must be written out, so that it can be checked before it is used".to_owned());
             };
             let regex = super::allowance::compile_pattern(pattern.inner())?;
-            self.found.needs_re2 |= regex.needs_translation;
             return Ok(Node::Matches(self.lower_boxed(text, depth)?, regex));
         }
 

@@ -12,19 +12,14 @@ use regex_automata::util::syntax;
 
 /// The maximum size of a compiled pattern, in bytes.
 const MAX_COMPILED_PATTERN_BYTES: usize = 256 * 1024;
-/// How deeply a pattern may nest.
-const MAX_NESTING: u32 = 32;
-/// The levels of nesting that the translation may add.
-const TRANSLATION_NESTING_LEVELS: u32 = 4;
+/// How deeply a pattern may nest: 32 levels, and 4 that the translation from RE2 may add.
+const MAX_NESTING: u32 = 36;
 
 /// A compiled pattern. It uses the `regex` crate's underlying engine, because only the engine
 /// reports its memory usage.
 #[derive(Debug)]
 pub(super) struct Pattern {
     regex: Regex,
-    /// Whether the pattern compiles only after translation from RE2, so that earlier releases would
-    /// reject it.
-    pub needs_translation: bool,
     /// The pattern's first run of ordinary characters.
     first_literal: String,
 }
@@ -32,15 +27,9 @@ pub(super) struct Pattern {
 impl Pattern {
     /// Compiles an RE2 pattern, or says what is wrong with it.
     pub fn compile(pattern: &str) -> Result<Pattern, String> {
-        let translated = translate_from_re2(pattern);
-        let written = build_regex(pattern, MAX_NESTING)?;
-        let needs_translation = written.is_err();
-        let regex = match written {
-            Ok(regex) if translated == pattern => regex,
-            _ => build_regex(&translated, MAX_NESTING + TRANSLATION_NESTING_LEVELS)?
-                .map_err(|error| explain_pattern_error(pattern, &error))?,
-        };
-        Ok(Pattern { regex, needs_translation, first_literal: first_literal(pattern) })
+        let regex = build_regex(&translate_from_re2(pattern))?
+            .map_err(|error| explain_pattern_error(pattern, &error))?;
+        Ok(Pattern { regex, first_literal: first_literal(pattern) })
     }
 
     /// A text that matches, if the pattern is as simple as those that the console writes.
@@ -82,13 +71,13 @@ fn explain_pattern_error(pattern: &str, error: &BuildError) -> String {
 
 /// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The
 /// outer error means that the allowance has run out.
-fn build_regex(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
+fn build_regex(pattern: &str) -> Result<Result<Regex, BuildError>, String> {
     let limits = Regex::config()
         .nfa_size_limit(Some(MAX_COMPILED_PATTERN_BYTES))
         .hybrid_cache_capacity(MAX_COMPILED_PATTERN_BYTES);
     let built = Regex::builder()
         .configure(limits)
-        .syntax(syntax::Config::new().nest_limit(nesting))
+        .syntax(syntax::Config::new().nest_limit(MAX_NESTING))
         .build(pattern);
     allowance::spend(0, built.as_ref().map_or(MAX_COMPILED_PATTERN_BYTES, Regex::memory_usage))?;
     Ok(built)

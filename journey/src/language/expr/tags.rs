@@ -41,10 +41,6 @@ impl<'a> Evaluator<'a> {
 }
 
 impl Expression {
-    pub fn calls_has_tag(&self) -> bool {
-        self.mentions.has_tag
-    }
-
     /// The customer attributes with tags that the expression searches with `contains` or `in`, which
     /// go wrong if the tags are stored as text.
     pub fn tag_attributes_searched_without_has_tag(&self) -> BTreeSet<&str> {

@@ -91,8 +91,8 @@ impl Template {
             return Ok(template(as_liquid(false)?, true, None));
         };
 
-        // Earlier releases accepted this template, so it must stay valid at every feature level. A
-        // foreign merge tag is therefore recorded for the caller instead of failing the parse.
+        // Earlier releases accepted this template, and their published versions must still compile.
+        // A foreign merge tag is therefore recorded for the caller instead of failing the parse.
         let merge_tag = spans(source).find_map(|span| {
             let quoted = || {
                 let inner = span.braces?.trim();

@@ -201,8 +201,9 @@ impl<D: Distribution> Tally<D> {
     /// Counts the messages that these events complete or retry. `before` is the execution's
     /// previous state.
     ///
-    /// Set `across_merges` only if every replica supports [`MessageTally::retried_after_merge`].
-    /// Set `manual_skips` if the events come from a command at feature level 10 or above.
+    /// The flags come from the log entry. `across_merges` counts
+    /// [`MessageTally::retried_after_merge`], and is false in entries written before level 9.
+    /// `manual_skips` is set for a command, except in entries written before level 10.
     pub fn count_messages(
         &mut self,
         workspace: &str,

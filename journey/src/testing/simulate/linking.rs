@@ -10,7 +10,6 @@ use crate::customers::turn::Changes;
 use crate::data::signal::{Identifier, Signal};
 use crate::executions::decide::ExecutionInput;
 use crate::executions::event::Attribution;
-use crate::feature::Feature;
 use crate::linking::{Conflict, Link, LinkCause, Route, Settings, exceeds_limits};
 use std::sync::Arc;
 
@@ -87,14 +86,13 @@ impl Simulation<'_> {
             Customer::from_unlinked(identifier.clone(), links, customer.consent_attributes());
         detached.forgotten = self.record(identifier).highest_run();
         self.audiences().initialize_record(&mut detached);
-        if Feature::WholeHistory.is_available_at(self.level) {
-            let leaving =
-                self.records_of(&detached).flat_map(|record| record.activity.signals.keys());
-            let types = Vec::from_iter(leaving.cloned());
-            customer.activity.forget_signal_types(&types);
-            self.recount(&mut customer, &types);
-            self.recount(&mut detached, &types);
-        }
+
+        let leaving = self.records_of(&detached).flat_map(|record| record.activity.signals.keys());
+        let types = Vec::from_iter(leaving.cloned());
+        customer.activity.forget_signal_types(&types);
+        self.recount(&mut customer, &types);
+        self.recount(&mut detached, &types);
+
         self.pointers.remove(identifier);
         self.check_messages(&customer.key);
         for mut customer in [customer, detached] {
@@ -236,7 +234,7 @@ impl Simulation<'_> {
                     reason: String::new(),
                 }),
             },
-            inherits_forgotten_runs: Feature::SignalGoals.is_available_at(self.level),
+            inherits_forgotten_runs: true,
         };
         let merge = MergeParameters {
             workspace: &self.workspace,

@@ -10,7 +10,6 @@ use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::executions::catch_up::{RecalledDecision, RecalledHistory};
 use crate::executions::execution::Execution;
-use crate::feature::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
@@ -50,16 +49,12 @@ impl SimulatedCustomer {
 }
 
 impl Simulation<'_> {
-    /// A customer's own record, and those merged into it if the feature level can read them.
+    /// A customer's own record, and those merged into it.
     pub(super) fn records_of<'a>(
         &'a self,
         customer: &'a Customer,
     ) -> impl Iterator<Item = &'a SimulatedCustomer> {
-        let reads_merged = Feature::WholeHistory.is_available_at(self.level);
-        customer
-            .owned_identifiers()
-            .filter(move |key| reads_merged || **key == customer.key)
-            .filter_map(|key| self.customers.get(key))
+        customer.owned_identifiers().filter_map(|key| self.customers.get(key))
     }
 
     pub(super) fn collect_history(&self, customer: &Customer, into: &mut impl HistoryCollector) {
@@ -104,15 +99,12 @@ impl Simulation<'_> {
     pub(super) fn backfill_tallies(&self, customer: &Customer) -> TallyBackfill {
         let mut fill = self.audiences().start_backfill(customer);
         self.collect_history(customer, &mut fill);
-        if !Feature::WholeHistory.is_available_at(self.level) {
-            fill.mark_merged_history_missing(customer);
-        }
         fill
     }
 
     pub(super) fn activity_summary(&self, customer: &Customer) -> Activity {
         let mut summary =
-            ActivityRebuilder::new(self.journeys.watchers.clone(), &customer.activity, self.level);
+            ActivityRebuilder::new(self.journeys.watchers.clone(), &customer.activity);
         self.collect_history(customer, &mut summary);
         // Without timelines, only the first and last times are kept.
         for (kind, seen) in self.records_of(customer).flat_map(|record| &record.activity.signals) {

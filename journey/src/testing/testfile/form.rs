@@ -361,8 +361,6 @@ pub(super) fn read(text: &str) -> Result<File, Problem> {
 
 fn options() -> serde_saphyr::Options {
     let mut options = yaml::literal_options();
-    // A cap may be `1_000`. Where any value is allowed, `LocatedValue` reads that as text.
-    options.allow_numeric_underscores = true;
     options.budget = serde_saphyr::budget! { max_aliases: 0, max_depth: 64, max_documents: 1 };
     options
 }

@@ -4,7 +4,6 @@
 
 use super::audiences::AudienceSource;
 use super::next::NextSteps;
-use super::rules::Rules;
 use super::setting::TestSetup;
 use super::{Observations, TestRun, problem, read, write};
 use crate::customers::audience::Audience;
@@ -46,8 +45,6 @@ pub struct TrialTestResult<S> {
     pub start: Time,
     pub steps: Vec<S>,
     pub next: NextSteps,
-    /// Set if the test ran under the rules of an earlier release.
-    pub warning: Option<&'static str>,
 }
 
 /// A step's effects and the resulting state.
@@ -212,27 +209,20 @@ pub fn run_trial<S>(
     let mut again = write::file_header(text);
     let mut bytes = 0;
     for test in &file.tests {
-        let begin = || {
-            let mut running = TestRun::begin(test, text, &setting)?;
-            let noted = Rc::clone(&running.observations);
-            let stop = stop.clone();
-            running.simulation.stop_when(move || stop().or_else(|| log_size_error(&noted)));
-            running.observations.borrow_mut().decisions =
-                Some(DecisionLog { entries: Vec::new(), bytes });
-            Ok(running)
-        };
-        let rules = Rules::of_test(&test.value, begin);
-
         let mut tried = TrialTestResult {
             name: test.value.test.clone(),
             line: line(test),
             start: Time::default(),
             steps: Vec::new(),
             next: NextSteps::default(),
-            warning: rules.warning(),
         };
-        let ended = begin().and_then(|mut running| {
-            running.simulation.set_level(rules.level());
+        let ended = TestRun::begin(test, text, &setting).and_then(|mut running| {
+            let noted = Rc::clone(&running.observations);
+            let stop = stop.clone();
+            running.simulation.stop_when(move || stop().or_else(|| log_size_error(&noted)));
+            running.observations.borrow_mut().decisions =
+                Some(DecisionLog { entries: Vec::new(), bytes });
+
             tried.start = running.start;
             write::write_test_header(&mut again, &test.value);
             if let Some(check) = check {

@@ -251,15 +251,12 @@ stages:
 }
 
 #[test]
-fn earlier_values_are_kept_only_from_feature_level_11() {
+fn a_turn_keeps_the_values_that_it_replaces() {
     let world = run(&dunning_until("vars.paid"), "opened30,plan=pro").world;
     let customer = world.simulation.customer(&key()).expect("a customer");
-    for (level, is_kept) in [(10, false), (11, true)] {
-        let moment = Moment { level, ..Moment::now(time(31)) };
-        let mut changes = Changes::new(Arc::new(Customer::new(key())), moment);
-        changes.keep_replaced_values(customer);
-        assert_eq!(changes.replaced.attributes.contains_key("plan"), is_kept, "{level}");
-    }
+    let mut changes = Changes::new(Arc::new(Customer::new(key())), Moment::now(time(31)));
+    changes.keep_replaced_values(customer);
+    assert!(changes.replaced.attributes.contains_key("plan"));
 }
 
 /// An option of a script's signal, and whether the customer then has the tag `vip`; `None` if that

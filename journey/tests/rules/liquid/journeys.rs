@@ -1,8 +1,7 @@
 //! Liquid in the actions of a journey.
 
 use super::rows;
-use crate::helper::{World, compile, problems};
-use sojourn_journey::feature::Feature;
+use crate::helper::{World, problems};
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Syntax;
 
@@ -31,7 +30,6 @@ fn liquid_tags_in_actions_can_read_signals_and_facts() {
     for (action, body) in rows(table) {
         let text = journey(&action);
         assert_eq!(problems(&text), "", "{action}");
-        assert!(compile(&text).features.contains(&Feature::Liquid));
         let mut world = World::new(&[&text]);
         world.step("0s", r#"shop.cart.left {"items":[{"n":1},{"n":2}],"size":"XL"}"#);
         assert_eq!(world.bodies(), [body], "{action}");
@@ -45,7 +43,7 @@ fn a_liquid_error_is_reported_with_its_line_except_in_an_already_published_versi
     assert_eq!((found[0].line, found[0].column), (10, 15));
     let earlier = CompileContext { syntax: Syntax::Placeholders, ..CompileContext::default() };
     let compiled = Journey::compile(&text, &earlier).unwrap().compiled;
-    assert!(compiled.has_literal_tags && compiled.features.is_empty());
+    assert!(compiled.has_literal_tags);
     assert!(Journey::compile_published(&text).is_ok());
     assert!(
         problems(&journey("log: '{% if plan %}a{% endif %}'")).contains("nothing provides `plan`")
@@ -57,7 +55,7 @@ fn a_foreign_merge_tag_is_refused_in_an_email_but_allowed_in_a_webhook() {
     let email = journey("email: { to: a@b.c, subject: 'Hi *|FNAME|*', text: Hi }");
     assert!(Journey::compile(&email, &CompileContext::default()).is_err());
     let webhook = journey("webhook: { to: mailer, body: 'Hi *|FNAME|*' }");
-    assert!(compile(&webhook).features.is_empty());
+    assert!(Journey::compile(&webhook, &CompileContext::default()).is_ok());
     assert!(problems(&webhook).contains("customer.first_name"));
 }
 
@@ -75,18 +73,16 @@ fn template_tags_meant_for_a_relay_or_receiver_pass_through_with_a_warning() {
     for (action, tag) in rows(table) {
         let text = journey(&action.replace("TAG", &tag));
         assert!(problems(&text).contains("sent as written"), "{text}");
-        assert!(compile(&text).features.contains(&Feature::RelayTags));
         let mut world = World::new(&[&text]);
         world.step("0s", "shop.cart.left");
         assert!(world.bodies().concat().contains(&tag), "{text}");
     }
 
-    for valid_at_level_9 in [
+    for valid in [
         "webhook: { to: mailer, body: '%unsubscribe_url%' }",
         "email: { to: a@b.c, subject: Hi, text: '{% raw %}%unsubscribe_url%{% endraw %}' }",
     ] {
-        let text = journey(valid_at_level_9);
-        assert!(!compile(&text).features.contains(&Feature::RelayTags));
+        assert!(Journey::compile(&journey(valid), &CompileContext::default()).is_ok(), "{valid}");
     }
 
     for mistake in [

@@ -19,7 +19,6 @@ fn a_contacts_known_since_time_is_their_first_import() {
 #[test]
 fn a_condition_on_two_incomplete_counts_is_unknown() {
     let mut world = world(IS_PRO);
-    world.simulation.set_level(9);
     world.step("0s", &SET_FREE_PLAN.replace("crm.updated", "shop.order"));
     send_from_device(&mut world, &SET_FREE_PLAN.replace("crm.updated", "shop.order"));
     world.step("1h", "shop.order");
@@ -29,8 +28,9 @@ fn a_condition_on_two_incomplete_counts_is_unknown() {
     // Two orders are visible, and the condition would also hold for very many, but the customer has
     // three.
     let when = "count(shop.order, 10d) > 5 || count(shop.order, 20d) < 3";
-    save_audience(&mut world, when);
-    assert!(matches!(verdict(&world), MembershipVerdict::Unknown(_)));
+    let (audiences, customer) = backfill_without_merged_history(&world, when, &["0s", "1h"]);
+    let explained = audiences.explain("a", &customer, at("1d")).expect("the audience");
+    assert!(matches!(explained.verdict, MembershipVerdict::Unknown(_)));
 }
 
 #[test]

@@ -73,19 +73,26 @@ fn a_count_that_is_added_after_a_merge_has_the_signals_of_both_records_once() {
 }
 
 #[test]
-fn at_level_9_a_count_added_after_a_merge_is_unknown_until_the_merged_signals_expire() {
+fn a_count_without_merged_history_is_unknown_until_the_merged_signals_expire() {
     let mut world = world(IS_PRO);
-    world.simulation.set_level(9);
     world.step("0s", SET_FREE_PLAN);
     world.step("20d", "wait");
     send_from_device(&mut world, &SET_FREE_PLAN.replace("crm.updated", "shop.order"));
     merge(&mut world);
     world.step("21d", "wait");
-    save_audience(&mut world, "count(shop.order, 10d) < 1");
-    assert!(matches!(verdict(&world), MembershipVerdict::Unknown(_)));
-    check(&mut world, &[("29d", "wait", false), ("31d", "wait", true)]);
-    save_audience(&mut world, "happened(shop.order, 20d)");
-    assert!(is_member(&world), "the time of the last signal survives a merge");
+
+    let (audiences, customer) =
+        backfill_without_merged_history(&world, "count(shop.order, 10d) < 1", &[]);
+    let verdict_at =
+        |time| audiences.explain("a", &customer, at(time)).expect("the audience").verdict;
+    assert!(matches!(verdict_at("21d"), MembershipVerdict::Unknown(_)));
+    assert!(matches!(verdict_at("29d"), MembershipVerdict::Unknown(_)));
+    assert_eq!(verdict_at("31d"), MembershipVerdict::Member);
+    assert!(customer.audiences.due().is_some_and(|due| due <= at("31d")));
+
+    let (_, customer) = backfill_without_merged_history(&world, "happened(shop.order, 20d)", &[]);
+    let is_member = customer.audiences.is_member(AudienceKey::from_name("a"), at("21d"));
+    assert!(is_member, "the time of the last signal survives a merge");
 }
 
 #[test]

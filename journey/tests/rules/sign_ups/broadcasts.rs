@@ -12,24 +12,22 @@ use sojourn_journey::customers::contact::statement::{
 };
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_journey::linking::Settings;
+use std::sync::Arc;
 
 const SYNC: &str = r#"crm.synced attributes={"lifecycle":"lead"}"#;
 const VOUCH: &str = r#"crm.synced attributes={"only_from_form":false}"#;
 
-/// Takes the steps of [`History`], and those that concern topics. The steps before `upgrade` are
-/// taken at the previous feature level.
+/// Takes the steps of [`History`], and those that concern topics. The steps before `upgrade` leave
+/// a record like those written before level 12.
 fn history_after(journeys: &[&str], policy: &str, steps: &str) -> History {
     let mut history = History::from_steps(journeys, "wait");
     history.world.simulation.use_outbox(ContactPolicy::read(policy).expect("a policy"));
-    if steps.contains("upgrade") {
-        history.world.simulation.set_level(Feature::ConsentRules.min_level() - 1);
-    }
+    let mut is_before_upgrade = steps.contains("upgrade");
 
     for step in steps.split(' ') {
         match step.split_once(':').unwrap_or((step, "")) {
-            ("upgrade", _) => history.world.simulation.set_level(NEWEST_LEVEL),
+            ("upgrade", _) => is_before_upgrade = false,
             ("sync", _) => history.send(SYNC, None),
             ("message", _) => {
                 history.world.simulation.record_all_customers();
@@ -50,10 +48,20 @@ fn history_after(journeys: &[&str], policy: &str, steps: &str) -> History {
             }
             _ => history.take_step(step),
         }
+        if is_before_upgrade {
+            history.world.simulation.edit_customer(&ann(), remove_fields_of_level_12);
+        }
         history.now = history.now.plus(crate::helper::parse_span("1h"));
         history.world.simulation.advance(history.now);
     }
     history
+}
+
+fn remove_fields_of_level_12(customer: &mut Customer) {
+    if let Some(record) = customer.consent.as_mut().map(Arc::make_mut) {
+        record.basis = None;
+        record.list_answers.clear();
+    }
 }
 
 fn confirm_topics(history: &mut History, topics: &str) {
@@ -324,7 +332,7 @@ fn an_upgrade_makes_nobody_contactable_and_changes_nothing_for_journeys() {
             history_after(&journeys, "{}", &[before, &["upgrade"], after].concat().join(" "))
         };
 
-        // Broadcasts go at most to the people whose state allows them, at either level.
+        // Broadcasts go at most to the people whose state allows them, however old the record.
         let old = with_upgrade_after(sequence.len());
         for count in 0..sequence.len() {
             let new = with_upgrade_after(count);

@@ -126,7 +126,7 @@ impl Audiences {
         now: Time,
     ) {
         let stored = record.customer.audiences.record();
-        if self.only_follows_leaves || stored.tracks_joins {
+        if stored.tracks_joins {
             return;
         }
 
@@ -163,7 +163,7 @@ impl Audiences {
     /// The quiet joins during a run in progress that only the memberships themselves show.
     fn untracked_quiet_joins(&self, customer: &Customer) -> Vec<QuietChange> {
         let record = customer.audiences.record();
-        if self.only_follows_leaves || record.tracks_joins {
+        if record.tracks_joins {
             return Vec::new();
         }
 

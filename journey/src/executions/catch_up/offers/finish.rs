@@ -6,7 +6,6 @@ use crate::executions::catch_up::EarlySignal;
 use crate::executions::event::EventKind;
 use crate::executions::notes;
 use crate::executions::withdrawal::MessageWithdrawalReason;
-use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Reentry;
 
@@ -39,9 +38,7 @@ impl CatchUpDecision<'_> {
             owed.action.kind.has_destination(Destination::Relay).then_some(owed.number)
         });
         let Some(first_event) = self.events.first().map(|event| event.number) else { return };
-        if !has_several_steps
-            || emails.clone().filter(|number| *number >= first_event).count() < 2
-            || !Feature::CatchUpAfterResults.is_available_at(self.moment.level)
+        if !has_several_steps || emails.clone().filter(|number| *number >= first_event).count() < 2
         {
             return;
         }

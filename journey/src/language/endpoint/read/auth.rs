@@ -37,18 +37,6 @@ pub(super) fn read(node: &Node) -> Result<Auth, String> {
     }
 }
 
-/// Whether a valid `auth` uses anything that feature level 8 cannot parse.
-pub(super) fn uses_level_9_auth(node: &Node) -> bool {
-    let all = read_entries(node).unwrap_or_default();
-    all.into_iter().any(|(scheme, node)| {
-        let fields = Fields(read_entries(node).unwrap_or_default());
-        let is_jwt = matches!(fields.text("grant"), Ok(Some(grant)) if grant == "jwt_bearer");
-        is_jwt
-            || fields.get("params").is_some()
-            || (scheme == "basic" && fields.get("username").is_none())
-    })
-}
-
 /// Deserializes entries whose values are all text.
 fn deserialize_text_entries<T: DeserializeOwned>(
     node: &Node,
