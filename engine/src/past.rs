@@ -26,7 +26,6 @@ use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{PastPage, PastRequest};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,26 +42,18 @@ pub(crate) struct PastSignalScan<C> {
     has_skipped_older: bool,
     /// The other records that are still to be read.
     others: Vec<Identifier>,
-    /// Whether to read only the in-memory trace, even if it no longer has all of the customer's
-    /// signals.
-    trace_only: bool,
     earliest: Option<Time>,
     expired_at: Option<Time>,
 }
 
 impl<C: HistoryCollector> PastSignalScan<C> {
-    pub fn new(
-        context: &ShardContext,
-        collector: C,
-        customer: &Customer,
-        with_expiry: bool,
-    ) -> Self {
+    pub fn new(collector: C, customer: &Customer, with_expiry: bool) -> Self {
         let types = collector.needed_signal_types();
         // Always read merged records for `email.sent`. A merge carries over a summary of signals,
         // but an email may have been sent without one being recorded.
         let needs_merged =
             collector.needs_merged_records(customer) || types.contains_key(SENT_SIGNAL);
-        let reads_others = (with_expiry || needs_merged) && context.has(Feature::WholeHistory);
+        let reads_others = with_expiry || needs_merged;
         let links = customer.links.linked.iter().filter(|_| reads_others);
         let since = collector.first_pass_start().map(|start| start.0);
         PastSignalScan {
@@ -76,7 +67,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
             },
             others: links.map(|link| link.identifier.clone()).collect(),
             has_skipped_older: false,
-            trace_only: false,
+
             earliest: None,
             expired_at: None,
         }
@@ -100,7 +91,7 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         record: &CustomerState,
     ) -> Result<bool, ReadError> {
         let (page, is_complete) = page::from_trace(context, record, &self.request);
-        let is_enough = self.trace_only || (is_complete && !self.request.with_expiry);
+        let is_enough = is_complete && !self.request.with_expiry;
         if is_enough {
             self.add_page(page)?;
         }
@@ -114,9 +105,6 @@ impl<C: HistoryCollector> PastSignalScan<C> {
         hash: u64,
         record: &CustomerState,
     ) -> Result<(), ReadError> {
-        if self.trace_only {
-            return self.read_trace(context, record).map(drop);
-        }
         while self.add_page(page::read(context, hash, record, self.next_request())?)? {}
         Ok(())
     }
@@ -217,11 +205,7 @@ impl PastSignalScan<TallyBackfill> {
     ) -> Self {
         let expirable = deleted_until(context, context.env.clock.now());
         let with_expiry = expirable.is_some_and(|time| fill.needs_signals_as_old_as(time));
-        let mut reading = PastSignalScan::new(context, fill, &record.customer, with_expiry);
-        if !context.has(Feature::WholeHistory) {
-            reading.collector.mark_merged_history_missing(&record.customer);
-        }
-        reading
+        PastSignalScan::new(fill, &record.customer, with_expiry)
     }
 
     /// Finishes the read, and adds to the result when the customer was first seen and which signals
@@ -252,18 +236,9 @@ fn deleted_until(context: &ShardContext, at: Time) -> Option<Time> {
 impl PastSignalScan<ActivityRebuilder> {
     /// Prepares to read the earlier signals that journeys now watch for (`watchers`), but that the
     /// customer's activity summary does not cover yet.
-    pub fn for_activity(
-        context: &ShardContext,
-        watchers: &Arc<ActivityWatchers>,
-        customer: &Customer,
-    ) -> Self {
-        let summary = ActivityRebuilder::new(watchers.clone(), &customer.activity, context.level());
-        PastSignalScan {
-            // Below feature level 10, a record cannot store that its history has been read. The
-            // read repeats whenever it wakes, so only the trace is used.
-            trace_only: summary.activity.watchers == 0,
-            ..PastSignalScan::new(context, summary, customer, false)
-        }
+    pub fn for_activity(watchers: &Arc<ActivityWatchers>, customer: &Customer) -> Self {
+        let summary = ActivityRebuilder::new(watchers.clone(), &customer.activity);
+        PastSignalScan::new(summary, customer, false)
     }
 }
 
@@ -281,7 +256,7 @@ pub fn with_backfilled_activity(
     let view = context.view();
     let watchers = &view.workspace_or_empty(&record.workspace).watchers;
     if !watchers.is_current(&customer.activity) {
-        let mut reading = PastSignalScan::for_activity(context, watchers, &customer);
+        let mut reading = PastSignalScan::for_activity(watchers, &customer);
         reading.read_all(context, hash, record)?;
         Arc::make_mut(&mut customer).activity.merge(&reading.collector.activity);
     }
@@ -309,9 +284,8 @@ pub(crate) fn activity_by_type(
 }
 
 impl PastSignalScan<ActivityCollector> {
-    pub fn for_types(context: &ShardContext, customer: &Customer) -> Self {
-        let mut reading =
-            PastSignalScan::new(context, ActivityCollector::default(), customer, false);
+    pub fn for_types(customer: &Customer) -> Self {
+        let mut reading = PastSignalScan::new(ActivityCollector::default(), customer, false);
         reading.request.all_types = true;
         reading
     }

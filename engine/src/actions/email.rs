@@ -62,7 +62,6 @@ use sojourn_journey::data::time::Span;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1::{Email, InboxMessage, Suppression, SuppressionReason};
 use std::collections::BTreeMap;
@@ -187,8 +186,8 @@ pub(super) async fn run(
                 name => format!("{detail}; through the relay `{name}`"),
             };
             let result = |delivery: Delivery, detail: String| match &attempt.shard {
-                Some(shard) if shard.has(Feature::MessageRecords) => delivery.into_result(detail),
-                _ => AttemptResult::Done { detail },
+                Some(_) => delivery.into_result(detail),
+                None => AttemptResult::Done { detail },
             };
             // Save the result first, because the leadership may end while the `email.sent` signal
             // is being committed.
@@ -371,7 +370,6 @@ fn compose(
     });
 
     let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
-    let records_tracking = attempt.shard.iter().any(|shard| shard.has(Feature::BroadcastEmails));
     broadcast::set_tested_subject(attempt, &mut action);
     action.utm_campaign = utm_campaign(attempt);
     action.web_version_url = links
@@ -396,7 +394,7 @@ fn compose(
                     to: attempt.action.to.clone(),
                     class: class.unwrap_or_default().to_owned(),
                     subject: email.subject.clone(),
-                    untracked: records_tracking && !(is_tracking && email.html.is_some()),
+                    untracked: !(is_tracking && email.html.is_some()),
                     ..rendered
                 },
                 mime: compose::encode_mime_with(email.clone(), parts, &id, &relay.from().email)?,
@@ -430,7 +428,7 @@ pub(super) fn dry_run<'a>(
     let templates = templates.cloned().unwrap_or_else(|| context.templates(workspace));
     let to = || to().for_review();
     EmailAction::read(action)
-        .and_then(|email| email.build_message(relay, &templates, Some(to()), None))
+        .and_then(|email| Ok(email.build_message(relay, &templates, Some(to()), None)?))
         .and_then(|(email, ..)| context.senders(workspace).check(&email.from))
         .map_err(|error| {
             let email = EmailAction::read(action).ok();

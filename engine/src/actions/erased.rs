@@ -38,7 +38,7 @@ pub(super) async fn opt_out(
         REASON_LEFT,
         at,
     );
-    let mut entries = Vec::from_iter(lasting);
+    let mut entries = vec![lasting];
     entries.extend(addresses.into_iter().map(|address| Suppression {
         address,
         reason: SuppressionReason::Unsubscribed.into(),

@@ -10,7 +10,6 @@ use crate::owner::Shard;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Export, HistoryPieces, Position, entry_hash};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::backup_part::Part;
 use sojourn_proto::stored::{BackupEntry, BackupMark, SeenSignals};
 use sojourn_proto::v1;
@@ -131,9 +130,7 @@ pub async fn begin_catalog_backup(
         entry_hash: last_entry.map(|entry| entry.hash),
     };
 
-    let discarded = Feature::Recording
-        .is_available_at(answer.feature_level)
-        .then(|| Ok(Part::Discarded(discarded.encode_to_vec().into())));
+    let discarded = [Ok(Part::Discarded(discarded.encode_to_vec().into()))];
     let state = pages.map(|page| Ok(Part::Catalog(page.into())));
     Ok((
         answer,

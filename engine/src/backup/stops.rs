@@ -19,7 +19,6 @@ use crate::catalog::view::journey_state_from_proto;
 use crate::catalog::workspaces::is_closed;
 use crate::catalog::{CatalogParts, CatalogState};
 use sojourn_journey::customers::plan::JourneyState;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{
     Catalog, CatalogBroadcast, CatalogEventStream, CatalogHook, SetJourneyState, Stops,
 };
@@ -82,11 +81,10 @@ pub fn snapshot(state: &CatalogState) -> Stops {
         ..Default::default()
     };
 
-    if Feature::ChangedDefinitions.is_available_at(state.cluster.level) {
-        restrictions::record_in_stops(state, &mut stops);
-        stops.fingerprints = fingerprints::from_catalog(state);
-        stops.access.get_or_insert_default().logins = Some(access::logins(&state.access));
-    }
+    restrictions::record_in_stops(state, &mut stops);
+    stops.fingerprints = fingerprints::from_catalog(state);
+    stops.access.get_or_insert_default().logins = Some(access::logins(&state.access));
+
     stops
 }
 
@@ -129,17 +127,9 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     if let Some(later) = stops.access {
         access::restrict(catalog, later, info);
     }
-    if !info.carried.is_empty() {
-        // Raising the feature level is safe: the original cluster must have reached it, or it would
-        // not have recorded `stops`.
-        catalog.level = catalog.level.max(Feature::CarriedStops.min_level());
-    }
 
     // This comes last, so that a change which has been kept in full is not reported as lost.
     definitions::record_changed_definitions(&to_catalog_state(catalog), &stops.fingerprints, info);
-    if !info.changed.is_empty() {
-        catalog.level = catalog.level.max(Feature::ChangedDefinitions.min_level());
-    }
 }
 
 /// The state of a stored catalog, without suppressions and erasures.

@@ -9,7 +9,6 @@ use crate::catalog::batches::{end_batch, enrolment};
 use crate::limits;
 use futures::future::{BoxFuture, join_all};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{
     BatchAnswer, BatchDuplicates, BatchRequest, CatalogBatch, MakeBatchList, batch_request::Step,
 };
@@ -233,20 +232,14 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     {
         return Some(format!("audience {audience} has been deleted"));
     }
-    member_limit_error(&recipients.name(), total, enrol.at_most, state.cluster.level)
+    member_limit_error(&recipients.name(), total, enrol.at_most)
 }
 
-/// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies
-/// until the cluster's upgrade is finished.
-pub fn member_limit_error(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
-    let why = match limits::MAX_EXECUTIONS_PER_BATCH {
-        most if members > most && !Feature::CompactBroadcasts.is_available_at(level) => {
-            format!("but a list can have at most {most} until the cluster's upgrade is finished")
-        }
-        _ if members > at_most => format!("which is more than the ceiling of {at_most}"),
-        _ => return None,
-    };
-    Some(format!("{list} has {members} members, {why}"))
+/// Returns an error message if `members` exceeds the user's `at_most`.
+pub fn member_limit_error(list: &str, members: u64, at_most: u64) -> Option<String> {
+    (members > at_most).then(|| {
+        format!("{list} has {members} members, which is more than the ceiling of {at_most}")
+    })
 }
 
 /// Ends each batch that has a result for every listed execution on every shard. Returns whether any
@@ -345,9 +338,8 @@ mod tests {
     }
 
     #[test]
-    fn an_enrolment_with_compact_lists_is_limited_only_by_the_requested_maximum() {
-        assert!(member_limit_error("all", 1_000_001, u64::MAX, 9).is_some());
-        assert!(member_limit_error("all", 10_000_000, 10_000_000, 10).is_none());
-        assert!(member_limit_error("all", 10_000_001, 10_000_000, 10).is_some());
+    fn an_enrolment_is_limited_only_by_the_requested_maximum() {
+        assert!(member_limit_error("all", 10_000_000, 10_000_000).is_none());
+        assert!(member_limit_error("all", 10_000_001, 10_000_000).is_some());
     }
 }

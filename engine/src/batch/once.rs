@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::xxh3_64;
 pub const BARRED_ADDRESS_FLAGS: u64 = 0b11;
 
 /// The two flag bits of an [`address_hash`] if the member would get the email, but was never asked
-/// for consent. From feature level 12.
+/// for consent.
 pub const NEVER_ASKED_FLAGS: u64 = 0b10;
 
 /// Whether a broadcast goes to each address once.

@@ -12,6 +12,8 @@ mod turns;
 
 pub use list::SuppressionRequest;
 
+pub use bulk::MAX_RESERVATIONS_PER_BATCH;
+
 use super::audit::rows_for_change;
 use super::cluster::ClusterState;
 use super::consent::list_changes::ListJournal;
@@ -31,7 +33,6 @@ use crate::secrets::{KeySource, SecretReader};
 use prost::Message;
 use rehearsal::Rehearsal;
 use sojourn_cluster::{EntryKind, Group, ProposeError};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
@@ -423,7 +424,7 @@ impl Catalog {
         until: Instant,
         turn: ProposalGuard,
     ) -> Result<u64, ChangeError> {
-        let rows = self.audit_rows(&self.state(), &change);
+        let rows = rows_for_change(current_operation().as_deref(), &self.state(), &change);
         // Commit in a separate task, so that `turn` is held even if the caller gives up. The next
         // change must not be prepared until this one's outcome is known.
         let committing = tokio::spawn(self.commit(change, actor, rows, turn));
@@ -431,20 +432,6 @@ impl Catalog {
             Ok(Ok(committed)) => committed,
             Ok(Err(error)) => Err(ChangeError::Unknown(error.to_string())),
             Err(_) => Err(ChangeError::timed_out()),
-        }
-    }
-
-    /// The rows that attribute a change to the current operation.
-    fn audit_rows(
-        &self,
-        state: &CatalogState,
-        change: &stored::catalog_change::Change,
-    ) -> Vec<v1::AuditRow> {
-        let raises_level = matches!(change, stored::catalog_change::Change::Level(_));
-        if self.level.has(Feature::Audit) || raises_level {
-            rows_for_change(current_operation().as_deref(), state, change)
-        } else {
-            Vec::new()
         }
     }
 

@@ -12,8 +12,7 @@ use tokio::sync::watch;
 pub struct ClusterLevel {
     catalog: watch::Receiver<Arc<ClusterState>>,
     reached: watch::Sender<u32>,
-    /// A cache of the level, which lets [`Self::has`] succeed without locking. Each decision checks
-    /// about a dozen features.
+    /// A cache of the level, which lets [`Self::has`] succeed without locking.
     seen: Arc<AtomicU32>,
 }
 

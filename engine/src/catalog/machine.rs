@@ -6,6 +6,7 @@ mod checkpoint;
 mod convert;
 mod corrections;
 mod journeys;
+mod replay_levels;
 mod replica;
 mod transactional;
 

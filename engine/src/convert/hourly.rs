@@ -23,7 +23,7 @@ fn journey_to_proto(
     (key, counts): (&(String, String), &JourneyHourlyCounts),
 ) -> stored::JourneyHours {
     let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
-    // Below feature level 12, every release must encode the same bytes.
+    // Counts without untracked emails keep the bytes, and so the hash, that they had before level 12.
     let has_untracked = counts.hours.values().any(|hour| hour.sent_untracked > 0);
     let mut previous = 0;
     let hours = counts.hours.keys();

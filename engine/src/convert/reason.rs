@@ -162,7 +162,7 @@ pub fn add_notes(receipt: &mut v1::Receipt, notes: &[Note]) {
     }
 }
 
-/// Whether a receipt, which may come from an earlier release, has a note with this code.
+/// Whether a receipt, which may have been stored without codes, has a note with this code.
 pub fn has_note(receipt: &v1::Receipt, code: &NoteCode) -> bool {
     notes_from_proto(&receipt.notes, &receipt.note_codes).iter().any(|note| note.is(code))
 }

@@ -181,8 +181,8 @@ fn move_json_text(sent: &mut v1::Signal, report: &mut impl FnMut(&str, String)) 
     }
 }
 
-/// Treats `null`, which is how Go encodes a nil map, as a missing object. Earlier releases cannot
-/// read it, so it must not be forwarded or stored.
+/// Treats `null`, which is how Go encodes a nil map, as a missing object. It is cleared here, so that
+/// it is never forwarded or stored.
 fn clear_json_null(json: &mut bytes::Bytes) {
     if json.trim_ascii() == b"null" {
         json.clear();

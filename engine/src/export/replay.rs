@@ -173,7 +173,7 @@ pub(super) fn add_rows(
         if is_visits {
             rows::visit_row(selection, workspace, e, VisitEnd::Open)
         } else {
-            rows::execution_row(selection, workspace, e, request.level)
+            rows::execution_row(selection, workspace, e)
         }
     };
     // Captures the rows of live executions at the end of the exported log range, and returns how
@@ -219,7 +219,7 @@ pub(super) fn add_rows(
                     rows::visit_row(selection, workspace, e, end)
                 }
                 Ending::Execution(e) if is_within && !is_visits => {
-                    rows::execution_row(selection, workspace, e, request.level)
+                    rows::execution_row(selection, workspace, e)
                 }
                 Ending::Visit(..) | Ending::Execution(_) => None,
             };

@@ -11,7 +11,6 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Cause, Event, EventKind};
 use sojourn_journey::executions::execution::{Execution, Status};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, link_step::Step};
 use sojourn_proto::v1::export_column::Type;
 use sojourn_proto::v1::value::Kind;
@@ -71,9 +70,8 @@ const EXECUTION_COLUMNS: &[(&str, Type)] = &[
     ("incident", Type::Bool),
     ("variables", Type::Json),
     ("experiments", Type::Json),
+    ("goal_in_time", Type::Bool),
 ];
-
-const GOAL_TIMING_COLUMNS: &[(&str, Type)] = &[("goal_in_time", Type::Bool)];
 
 const MERGE_COLUMNS: &[(&str, Type)] = &[
     ("row_id", Type::Text),
@@ -107,16 +105,13 @@ const MESSAGE_COLUMNS: &[(&str, Type)] = &[
     ("reason", Type::Text),
 ];
 
-/// The columns of a table in an export that started at this feature level. The node that serves an
-/// export adds the value of the last one, `exported_at`.
-pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
+/// The columns of a table. The node that serves an export adds the value of the last one,
+/// `exported_at`.
+pub fn columns(table: ExportTable) -> Vec<v1::ExportColumn> {
     let own = match table {
         ExportTable::Unspecified => Vec::new(),
         ExportTable::Signals => SIGNAL_COLUMNS.to_vec(),
         ExportTable::Visits => [EXECUTION_KEY_COLUMNS, VISIT_COLUMNS].concat(),
-        ExportTable::Executions if Feature::GoalTiming.is_available_at(level) => {
-            [EXECUTION_KEY_COLUMNS, EXECUTION_COLUMNS, GOAL_TIMING_COLUMNS].concat()
-        }
         ExportTable::Executions => [EXECUTION_KEY_COLUMNS, EXECUTION_COLUMNS].concat(),
         ExportTable::Merges => MERGE_COLUMNS.to_vec(),
         ExportTable::Messages => MESSAGE_COLUMNS.to_vec(),
@@ -364,7 +359,6 @@ pub(super) fn execution_row(
     selection: &ExportSelection,
     workspace: &str,
     e: &Execution,
-    level: u32,
 ) -> Option<ExportRow> {
     let started = e.started.occurred;
     if !has_journey(selection, &e.journey) || !is_in_period(selection, started) {
@@ -376,8 +370,6 @@ pub(super) fn execution_row(
     // so that its own group wins in the map.
     let groups =
         e.experiments.iter().rev().map(|a| (a.split.clone(), Value::String(a.group.clone())));
-    let timing =
-        Feature::GoalTiming.is_available_at(level).then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
 
     let cells = execution_key_cells(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run_number().into()),
@@ -395,6 +387,7 @@ pub(super) fn execution_row(
         Kind::Bool(e.incident.is_some()),
         Kind::String(Value::Map(e.vars.clone()).to_json()),
         Kind::String(Value::Map(groups.collect()).to_json()),
+        e.goal_in_time.map_or(NULL, Kind::Bool),
     ]);
-    Some(row(cells.chain(timing)))
+    Some(row(cells))
 }

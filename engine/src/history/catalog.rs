@@ -1,9 +1,9 @@
 //! The history's copy of the catalog's last checkpoint, from which a node that has lost its
 //! checkpoints recovers.
 //!
-//! Up to feature level 8, the copy is one value. Later levels store compressed pieces under
-//! `piece` | generation u64 | number u64, and switch to a new generation only once all of its
-//! pieces are written.
+//! The copy consists of compressed pieces under `piece` | generation u64 | number u64, and switches
+//! to a new generation only once all of its pieces are written. A copy that was written before
+//! level 9 is one value.
 
 use super::{HistoryError, Store};
 
@@ -22,23 +22,7 @@ fn piece_key(generation: u64, number: u64) -> Vec<u8> {
 }
 
 impl Store {
-    /// Replaces the copy of the catalog with a single value, which every release can read.
-    ///
-    /// # Errors
-    /// As [`Store::write_checkpoint`].
-    pub fn write_catalog(&self, manifest: &[u8], state: &[u8]) -> Result<(), HistoryError> {
-        self.ensure_not_corrupt()?;
-        self.write_queued_audit();
-        let mut batch = self.db.batch();
-        batch.insert(&self.catalog, MANIFEST_KEY, manifest);
-        batch.insert(&self.catalog, WHOLE_STATE_KEY, state);
-        self.faults.run_write(WRITE_ERROR_CONTEXT, || {
-            batch.commit()?;
-            self.db.sync()
-        })
-    }
-
-    /// Replaces the copy of the catalog, one piece at a time. Needs `Feature::CatalogPieces`.
+    /// Replaces the copy of the catalog, one piece at a time.
     ///
     /// # Errors
     /// As [`Store::write_checkpoint`].
@@ -153,7 +137,14 @@ mod tests {
             });
             (manifest.unwrap().unwrap(), state)
         };
-        store.write_catalog(&[0], b"old").unwrap();
+
+        // Start with a copy in the form from before level 9.
+        let mut batch = store.db.batch();
+        batch.insert(&store.catalog, MANIFEST_KEY, b"first".as_slice());
+        batch.insert(&store.catalog, WHOLE_STATE_KEY, b"old".as_slice());
+        batch.commit().unwrap();
+        assert_eq!(read(), (b"first".to_vec(), b"old".to_vec()));
+
         for round in 1..=2 {
             let before = read();
             let failing = (0..9).inspect(|n| assert!(*n < 5)).map(|n| vec![n]);

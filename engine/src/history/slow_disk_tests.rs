@@ -144,7 +144,7 @@ fn queued_audit_rows_survive_a_power_cut_after_any_checkpoint() -> TestResult {
     type Step = fn(&Store) -> Result<(), HistoryError>;
     let checkpoints: [Step; 3] = [
         |store| checkpoint(store, TODAY),
-        |store| store.write_catalog(b"a manifest", b"a catalog"),
+        |store| store.write_catalog_pieces(b"a manifest", [b"a catalog".to_vec()].into_iter()),
         |store| store.write_catalog_pieces(b"a manifest", std::iter::empty()),
     ];
     for write_checkpoint in checkpoints {

@@ -33,7 +33,7 @@ fn write(store: &Store, from: u64) {
         let mark = stored::HistoryMark { up_to: from + CUSTOMERS, ..Default::default() };
         store.write_checkpoint(shard, DAY, &waiting.take_for_checkpoint(), &mark).expect("writes");
     }
-    store.write_catalog(b"a manifest", b"a catalog").expect("writes");
+    store.write_catalog_pieces(b"a manifest", [b"a catalog".to_vec()].into_iter()).expect("writes");
 }
 
 fn read(dir: &Path) -> Result<StoreContents, super::HistoryError> {

@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 
 /// Stored with a webhook's or call's result to show that the action counted as a message to the
-/// customer at the time, even if the contact policy changes later. Before feature level 11, it is
-/// always `{}`. So is that of an email to members, which shows that it is the account's message.
+/// customer at the time, even if the contact policy changes later. In records written before level
+/// 11, it is always `{}`. So is that of an email to members, which shows that it is the account's
+/// message.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ChannelDelivery {
@@ -54,9 +54,9 @@ pub(crate) fn json_to_store(
     if owed.action.is_email_to_members() {
         return serde_json::to_string(&ChannelDelivery::default()).ok();
     }
-    if shard.has(Feature::MessageRecords) && is_on_channel(shard, &record.workspace, &owed.action) {
+    if is_on_channel(shard, &record.workspace, &owed.action) {
         let provider_id = match result {
-            AttemptResult::Completed { result, .. } if shard.has(Feature::DeliveryFailures) => {
+            AttemptResult::Completed { result, .. } => {
                 provider_id::find_in_result(result).unwrap_or_default()
             }
             _ => String::new(),

@@ -20,7 +20,6 @@ use crate::{expiry, limits};
 use sojourn_cluster::runtime::Rng;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, BatchAnswer, batch_request::Step, batch_step};
 use sojourn_proto::v1;
 use std::collections::HashMap;
@@ -161,7 +160,7 @@ async fn make_list(
         attempt: wanted.attempt,
         scan: Rng.draw(),
         merge_steps,
-        compact: is_enrolment && context.has(Feature::CompactBroadcasts),
+        compact: is_enrolment,
         total: entries.len() as u64,
     };
     if projected_list_bytes(&view, batch, &head) + others > limits::MAX_BATCH_LIST_BYTES_PER_SHARD {

@@ -13,7 +13,6 @@ use crate::shard::leader::proposer;
 use crate::shard::queries::read;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -52,7 +51,7 @@ impl Shard {
 pub(super) async fn run(shard: &Shard, session: &LeaderSession) {
     loop {
         session.repair_wanted.notified().await;
-        while shard.context.has(Feature::TimeRepair) && shard.time_ahead().is_some() {
+        while shard.time_ahead().is_some() {
             if let Err(error) = run_repair_pass(shard, session).await {
                 tracing::warn!(shard = shard.number, error, "the time repair will be retried");
             }

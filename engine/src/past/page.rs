@@ -18,7 +18,6 @@ use prost::Message;
 use sojourn_journey::customers::audience::parse_notice_type;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
@@ -43,7 +42,7 @@ pub(crate) fn read(
         return read_decisions(context, hash, record, request.from, time);
     }
 
-    let tries_trace = request.from == 0 && !lacks_messages_in_trace(context, record, request);
+    let tries_trace = request.from == 0 && !lacks_messages_in_trace(record, request);
     let mut page = match tries_trace.then(|| from_trace(context, record, request)) {
         Some((page, true)) => page,
         _ => from_history(context, hash, record, request)?,
@@ -103,17 +102,12 @@ fn audience_notice_types(request: &PastRequest) -> impl Iterator<Item = &String>
     request.types.keys().filter(|kind| parse_notice_type(kind).is_some())
 }
 
-fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
-    request.messages
-        || (request.types.contains_key(SENT_SIGNAL) && context.has(Feature::MessageRecords))
+fn needs_messages(request: &PastRequest) -> bool {
+    request.messages || request.types.contains_key(SENT_SIGNAL)
 }
 
-fn lacks_messages_in_trace(
-    context: &ShardContext,
-    record: &CustomerState,
-    request: &PastRequest,
-) -> bool {
-    record.last.is_some() && needs_messages(context, request)
+fn lacks_messages_in_trace(record: &CustomerState, request: &PastRequest) -> bool {
+    record.last.is_some() && needs_messages(request)
 }
 
 /// Starts a page. The first page includes the summary of expired signals.
@@ -141,7 +135,7 @@ pub(super) fn from_trace(
     record: &CustomerState,
     request: &PastRequest,
 ) -> (PastPage, bool) {
-    let lacks_messages = lacks_messages_in_trace(context, record, request);
+    let lacks_messages = lacks_messages_in_trace(record, request);
     let mut page = new_page(record, request);
     let state = context.state.lock();
     let wants_none = request.types.is_empty() && !request.all_types;
@@ -234,7 +228,7 @@ fn replay_page(
     let mut previous = 0;
     let mut lacks_context = false;
 
-    let mut follower = needs_messages(context, request).then(|| MessageTracker::new(context));
+    let mut follower = needs_messages(request).then(|| MessageTracker::new(context));
     let from = request.from.max(record.history_complete_from()).max(start);
     // To collect messages, replay the earlier pages too: an action that completes on this page may
     // have been created on one of them.

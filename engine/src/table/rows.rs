@@ -12,7 +12,7 @@ use sojourn_paths::Ending;
 use std::borrow::Cow;
 
 // These columns are added without being requested, so their indexes lie beyond all requested
-// columns. Earlier releases ignore them.
+// columns.
 /// A column of [`Row::Input`] that identifies its signal, if that affected several executions of
 /// one journey.
 pub const SHARED_SIGNAL_COLUMN: usize = 1_000;

@@ -67,10 +67,6 @@ impl Engine {
     /// An engine at [`script::start`], whose workspace has only its identity settings. Nothing
     /// expires.
     pub fn start() -> Engine {
-        Engine::start_at_level(NEWEST_LEVEL)
-    }
-
-    pub fn start_at_level(level: u32) -> Engine {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(b"laws"));
@@ -115,7 +111,7 @@ impl Engine {
                 supervisor: Supervisor::start().await.expect("a supervisor"),
                 awake: 100,
                 may_own: may_own.subscribe(),
-                level: ClusterLevel::fixed(level),
+                level: ClusterLevel::fixed(NEWEST_LEVEL),
                 deadline: DEADLINE,
             });
             (host, shard)
@@ -139,7 +135,7 @@ impl Engine {
         };
         engine.change_catalog(|catalog| {
             // Use the current rules, as a new cluster does.
-            catalog.cluster.level = level;
+            catalog.cluster.level = NEWEST_LEVEL;
             catalog.corrected = Some(stored::Resumed::default());
             let identity = catalog.identities.entry(WORKSPACE.to_owned()).or_default();
             identity.settings.get_or_insert_default().names = script::identity().names;

@@ -68,6 +68,26 @@ pub(super) struct AddressHeaders {
     pub unsubscribe: Option<String>,
 }
 
+/// Why an email cannot be rendered.
+#[derive(Debug)]
+pub(super) struct RenderError {
+    pub message: String,
+    /// The values that the template prints and the recipient lacks, if they are the cause.
+    pub missing: Vec<String>,
+}
+
+impl From<String> for RenderError {
+    fn from(message: String) -> RenderError {
+        RenderError { message, missing: Vec::new() }
+    }
+}
+
+impl From<RenderError> for String {
+    fn from(error: RenderError) -> String {
+        error.message
+    }
+}
+
 impl EmailAction {
     /// Reads an action.
     ///
@@ -141,7 +161,7 @@ impl EmailAction {
         templates: &Library,
         to: Option<Recipient<'_>>,
         budget: &Budget,
-    ) -> Result<RenderedContent, String> {
+    ) -> Result<RenderedContent, RenderError> {
         let Some(name) = &self.template else {
             return Ok(RenderedContent {
                 subject: self.subject.clone().unwrap_or_default(),
@@ -159,16 +179,18 @@ impl EmailAction {
         else {
             return Err(format!(
                 "template `{name}` does not exist: create it with `sojourn template put {name} FILE`"
-            ));
+            ).into());
         };
 
-        let name = &saved.name;
-        let fill = || {
-            let to = to.ok_or("the customer or their journey no longer exists")?;
-            let content = self.render_saved_template(templates, saved, to, budget)?;
-            content.check_no_missing_values().map(|()| content)
-        };
-        let content = fill().map_err(|error: String| format!("template `{name}`: {error}"))?;
+        let in_template = |error: String| format!("template `{}`: {error}", saved.name);
+        let content = to
+            .ok_or_else(|| "the customer or their journey no longer exists".to_owned())
+            .and_then(|to| self.render_saved_template(templates, saved, to, budget))
+            .map_err(in_template)?;
+        if let Err(error) = content.check_no_missing_values() {
+            return Err(RenderError { message: in_template(error), missing: content.missing });
+        }
+
         Ok(RenderedContent {
             // The action's own subject overrides the template's.
             subject: self.subject.clone().unwrap_or(content.subject),
@@ -212,7 +234,7 @@ impl EmailAction {
         templates: &Library,
         to: Option<Recipient<'_>>,
         links: Option<&LinkBuilder<'_>>,
-    ) -> Result<(v1::Email, Vec<String>, Delivery), String> {
+    ) -> Result<(v1::Email, Vec<String>, Delivery), RenderError> {
         let budget = &Budget::default();
         let mut content = self.render_content(templates, to, budget)?;
         if let Some(broadcast) = &self.utm_campaign {

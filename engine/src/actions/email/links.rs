@@ -12,7 +12,6 @@ use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, OverBudget, escape_html, url};
 use std::collections::BTreeMap;
@@ -90,8 +89,8 @@ pub struct MailLink {
     pub about: BTreeMap<String, Value>,
     /// The destination of a tracked link.
     pub url: String,
-    /// What was known about the reader; `None` before feature level 9, where nodes can read neither
-    /// this field nor an encrypted link.
+    /// What was known about the reader; `None` in links that were sent before level 9, which are
+    /// signed instead of encrypted.
     pub provenance: Option<ReaderAtSendTime>,
 }
 
@@ -375,12 +374,8 @@ pub(super) fn link_for_attempt(
     let now = crate::clock::wall();
     about.insert(SENT_AT_KEY.to_owned(), Value::String(now.to_string()));
 
-    // Opens and clicks are counted only for links with a version. Add the version only if sends are
-    // counted too, so that no email counts as opened but not sent.
-    let shard = attempt.shard.as_ref();
-    if shard.is_some_and(|shard| shard.has(Feature::MessageCounts))
-        && let Some(sender) = attempt.snapshot()
-    {
+    // Opens and clicks are counted only for links with a version.
+    if let Some(sender) = attempt.snapshot() {
         // Look up the version with the stored action, because the attempt's copy no longer matches
         // if its address has changed.
         let mut owed = sender.execution.owed.iter();
@@ -390,9 +385,7 @@ pub(super) fn link_for_attempt(
         about.insert("version".to_owned(), version);
     }
 
-    if shard.is_some_and(|shard| shard.has(Feature::Topics))
-        && let Some(Some(topic)) = attempt.with_definition(|action, _| action.options.topic.clone())
-    {
+    if let Some(Some(topic)) = attempt.with_definition(|action, _| action.options.topic.clone()) {
         about.insert("topic".to_owned(), Value::String(topic));
     }
 
@@ -402,9 +395,7 @@ pub(super) fn link_for_attempt(
         key: attempt.idempotency_key(),
         about,
         url: String::new(),
-        provenance: shard
-            .is_some_and(|shard| shard.has(Feature::SealedLinks))
-            .then(|| ReaderAtSendTime { reader, known_since: attempt.known_since() }),
+        provenance: Some(ReaderAtSendTime { reader, known_since: attempt.known_since() }),
     }
 }
 

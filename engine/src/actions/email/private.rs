@@ -4,6 +4,7 @@
 //! them. Instead, every text that is kept comes from a rendering with stand-ins, or is cut down to
 //! its status codes.
 
+use super::compose::RenderError;
 use super::smtp::SendError;
 use crate::actions::attempt::{ActionContext, Attempt, retry_or_give_up};
 use crate::actions::backoff::Backoff;
@@ -54,10 +55,10 @@ pub(super) fn open(
 pub(super) fn render(
     data: PrivateData,
     is_for_inbox: bool,
-    render_with: impl Fn(PrivateData) -> Result<Rendered, String>,
+    render_with: impl Fn(PrivateData) -> Result<Rendered, RenderError>,
 ) -> Result<Rendered, String> {
     if data.is_empty() {
-        return render_with(data);
+        return render_with(data).map_err(String::from);
     }
 
     let stand_ins: PrivateData =
@@ -88,26 +89,25 @@ fn without_body(email: Email) -> Email {
 }
 
 /// Explains why an email with private data cannot be sent, given its rendering with stand-ins.
-fn describe_failure(with_stand_ins: Result<Rendered, String>, stand_ins: &PrivateData) -> String {
+fn describe_failure(
+    with_stand_ins: Result<Rendered, RenderError>,
+    stand_ins: &PrivateData,
+) -> String {
     let problem = match with_stand_ins {
-        Ok((_, omitted, _)) => omitted.into_iter().next(),
+        Ok((_, omitted, _)) => omitted.into_iter().next().map(RenderError::from),
         Err(error) => Some(error),
     };
-    let Some(problem) = problem else {
+    let Some(RenderError { message, missing }) = problem else {
         return "the template cannot be rendered with the private data; the reason is withheld, \
                 because it could quote a value, so preview the template with values like them"
             .to_owned();
     };
 
-    let lacks_private_value = problem.contains("never arrived")
-        && problem
-            .split([' ', ','])
-            .filter_map(|word| word.strip_prefix("vars."))
-            .any(|name| stand_ins.contains_key(name));
-    if lacks_private_value {
-        format!("{problem}; the subject and the addresses cannot read private data")
+    let mut missing_variables = missing.iter().filter_map(|path| path.strip_prefix("vars."));
+    if missing_variables.any(|name| stand_ins.contains_key(name)) {
+        format!("{message}; the subject and the addresses cannot read private data")
     } else {
-        problem
+        message
     }
 }
 
@@ -143,6 +143,20 @@ mod tests {
     use super::*;
     use crate::messages::smtp_reply::{SmtpStep, classify};
     use sojourn_proto::legacy::{MESSAGE, RCPT_TO, RelayRefusal};
+
+    #[test]
+    fn a_failure_mentions_private_data_only_if_a_private_value_is_missing() {
+        let stand_ins = PrivateData::from([("code".to_owned(), Value::Int(0))]);
+        let describe = |missing: &str| {
+            let error =
+                RenderError { message: "failed".to_owned(), missing: vec![missing.to_owned()] };
+            describe_failure(Err(error), &stand_ins)
+        };
+
+        assert!(describe("vars.code").ends_with("cannot read private data"));
+        assert_eq!(describe("vars.other"), "failed");
+        assert_eq!(describe("customer.code"), "failed");
+    }
 
     #[test]
     fn a_redacted_refusal_is_a_bounce_only_if_the_original_was() {

@@ -17,7 +17,6 @@ use http::{HeaderMap, StatusCode};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::endpoint::{Call, Response, ResponseVerdict};
 use sojourn_journey::limits::{MAX_FACT_BYTES, MAX_VALUE_DEPTH};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
@@ -54,9 +53,7 @@ pub(super) async fn interpret(
     let detail = status.as_u16().to_string();
     let is_awaited = attempt.action.awaited.is_some();
     // A message that nothing awaits still has a result, which takes its ID to the message record.
-    let needs_id = !is_awaited
-        && call.recipient().is_some()
-        && attempt.shard.iter().any(|shard| shard.has(Feature::DeliveryFailures));
+    let needs_id = !is_awaited && call.recipient().is_some() && attempt.shard.is_some();
     if status.is_success() && !is_awaited && !call.has_success_rule() {
         if !needs_id {
             return Ok(AttemptResult::Done { detail });

@@ -97,7 +97,7 @@ pub(super) fn decide_answers(state: &PendingState, step: &stored::MembershipAnsw
         );
     }
     let change = AccountChange { member_of, ..AccountChange::default() };
-    let cause = routine_cause(state, "an account was told of a change of membership");
+    let cause = routine_cause("an account was told of a change of membership");
     draft_with_cause(state, cause, change)
 }
 

@@ -36,7 +36,7 @@ pub(super) async fn duplicate_receipt(
         since: time.plus(Span(-TIME_MARGIN.0)),
         is_found: false,
     };
-    let scan = PastSignalScan::new(&state.context, search, &record.customer, false);
+    let scan = PastSignalScan::new(search, &record.customer, false);
     let scan = PastSignalReader::new(state).read_all(scan, &record).await?;
 
     let moment = Moment::for_signal(signal, state.next_decision_time());

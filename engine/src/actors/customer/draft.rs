@@ -17,7 +17,6 @@ use sojourn_journey::customers::audience::Memberships;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::turn::{Changes, DecisionPart};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -61,13 +60,12 @@ pub(super) fn housekeeping_cause(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause { why: why.to_owned(), passive, ..Default::default() })
 }
 
-/// The cause of a passive housekeeping decision that a timeline can omit. Below the feature level
-/// that stores this mark, only `why` identifies it.
-pub(super) fn routine_cause(state: &PendingState, why: &str) -> Cause {
+/// The cause of a passive housekeeping decision that a timeline can omit.
+pub(super) fn routine_cause(why: &str) -> Cause {
     Cause::Sweep(stored::SweepCause {
         why: why.to_owned(),
         passive: true,
-        routine: state.context.has(Feature::ReasonCodes),
+        routine: true,
         ..Default::default()
     })
 }
@@ -183,9 +181,6 @@ impl AwakeCustomer {
             self.state.record = Some(*record);
         }
         self.add_origins(&mut changes);
-        for note in &mut changes.notes {
-            note.limit_to_level(self.state.context.level());
-        }
 
         let id = self.state.session.next_id();
         let previous = self.state.last_decision();
@@ -193,10 +188,9 @@ impl AwakeCustomer {
 
         let outcome = DecidedState { customer: changes.customer, executions: changes.executions };
         let traced = self.is_traced(&draft.cause, &changes.parts, workspace);
-        let manual_skips = matches!(draft.cause, Cause::Command(_))
-            && self.state.context.has(Feature::MessageRecords);
-        let hourly_untracked = matches!(&draft.cause, Cause::Action(cause) if is_untracked_email(&cause.delivery))
-            && self.state.context.has(Feature::TrackingChoice);
+        let manual_skips = matches!(draft.cause, Cause::Command(_));
+        let hourly_untracked =
+            matches!(&draft.cause, Cause::Action(cause) if is_untracked_email(&cause.delivery));
         let mut decision = Decision {
             id,
             previous,
@@ -216,13 +210,12 @@ impl AwakeCustomer {
             notes: changes.notes,
             returned: self.state.reloaded_bytes.take(),
             traced,
-            counted: self.state.context.has(Feature::MessageCounts).then_some(CounterInputs {
+            counted: Some(CounterInputs {
                 engagement: changes.engagement,
-                hourly: self.state.context.has(Feature::DailyCounts),
+                hourly: true,
                 sends: None,
                 streamed: false,
-                by_event_time: outcome.executions.iter().any(|e| e.is_ended())
-                    && self.state.context.has(Feature::Corrections),
+                by_event_time: outcome.executions.iter().any(|e| e.is_ended()),
                 manual_skips,
                 subscribed,
                 hourly_untracked,
@@ -230,22 +223,14 @@ impl AwakeCustomer {
             outcome: Some(outcome),
         };
 
-        if self.state.context.has(Feature::SendLog) {
-            let sends = send_log::sends_recorded_by(
-                &self.state.context,
-                self.state.record.as_ref(),
-                &decision,
-            );
-            if let Some(counted) = &mut decision.counted {
-                counted.sends = Some(sends);
-            }
+        let record = self.state.record.as_ref();
+        let sends = send_log::sends_recorded_by(&self.state.context, record, &decision);
+        let streamed = workspace.has_streams && event_stream::is_relevant(&decision, workspace);
+        if let Some(counted) = &mut decision.counted {
+            counted.sends = Some(sends);
+            counted.streamed = streamed;
         }
-        if workspace.has_streams
-            && event_stream::is_relevant(&decision, workspace)
-            && let Some(counted) = &mut decision.counted
-        {
-            counted.streamed = true;
-        }
+
         if decision.erasure().is_some() {
             decision.customer =
                 RecordId::from_key(&decision.workspace, &decision.customer).anonymous_key();
@@ -256,24 +241,18 @@ impl AwakeCustomer {
     /// Whether a decision is added to the trace, the list of signals in the customer's record.
     fn is_traced(&self, cause: &Cause, parts: &[DecisionPart], workspace: &WorkspaceView) -> bool {
         let Cause::Signal(sent) = cause else { return false };
-        let context = &self.state.context;
 
         // Enrolments in broadcasts are not customer activity, and every broadcast would lengthen
         // the trace.
         let is_broadcast_entry = sent.r#type == ENROLLED_SIGNAL_TYPE
-            && parts.iter().any(|part| broadcast_of_journey(&part.journey).is_some())
-            && context.has(Feature::CompactBroadcasts);
+            && parts.iter().any(|part| broadcast_of_journey(&part.journey).is_some());
         // Leave out a broadcast's `email.sent` too if only audiences need it, because they read it
         // from history.
         let is_broadcast_send = sent.r#type == SENT_SIGNAL
             && is_about_broadcast(sent)
-            && !workspace.uses_signal_type(SENT_SIGNAL)
-            && context.has(Feature::MessageRecords);
+            && !workspace.uses_signal_type(SENT_SIGNAL);
 
-        !is_internal(&sent.r#type)
-            && !is_broadcast_entry
-            && !is_broadcast_send
-            && context.keeps_traces()
+        !is_internal(&sent.r#type) && !is_broadcast_entry && !is_broadcast_send
     }
 
     /// Adds the original key and run number to each part whose execution arrived in a merge. The

@@ -21,7 +21,6 @@ use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogBatch, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use sojourn_proto::v1::batch_operation::Enrol;
@@ -119,7 +118,6 @@ impl AwakeCustomer {
         let member = self.state.unerased_record().filter(|record| {
             record.erased_at.is_none_or(|at| at.0 < batch.created_at)
                 && listed.outcome(&record.customer).is_none()
-                && self.state.context.has(Feature::MessageRecords)
         });
         let Some(customer) = member.map(|record| record.customer.clone()) else {
             return Ok(());

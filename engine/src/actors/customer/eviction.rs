@@ -9,7 +9,6 @@ use crate::shard::replica::retention;
 use bytes::Bytes;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{LeaveCause, cause::Cause};
 
 /// A planned removal of a record from memory, or of its history from disk.
@@ -74,15 +73,12 @@ impl Eviction {
         state: &mut PendingState,
         record: CustomerState,
     ) -> DecisionDraft {
-        let active_at = || {
-            if state.context.has(Feature::CustomerRetention) { record.last_activity().0 } else { 0 }
-        };
-
+        let active_at = record.last_activity().0;
         let cause = match self {
-            Eviction::IdleRecord => LeaveCause { active_at: active_at(), ..LeaveCause::default() },
+            Eviction::IdleRecord => LeaveCause { active_at, ..LeaveCause::default() },
             Eviction::WholeHistory(remainder) => {
                 state.reloaded_bytes = Some(remainder);
-                LeaveCause { expires: true, active_at: active_at(), ..LeaveCause::default() }
+                LeaveCause { expires: true, active_at, ..LeaveCause::default() }
             }
             Eviction::OldHistory(remainder) => {
                 let stays = state.reloaded_bytes.replace(remainder).is_none();

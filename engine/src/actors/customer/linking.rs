@@ -30,7 +30,6 @@ use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Status};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, exceeds_limits};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_proto::stored::{self, link_step};
@@ -128,19 +127,14 @@ impl<'a> Linker<'a> {
         if freeze.claim {
             // A claim (the shortcut for linking a new identifier) requires that no record exists.
             // Evicted records and tombstones count too.
-            if self.state.record.is_some() || !self.state.context.has(Feature::Claims) {
+            if self.state.record.is_some() {
                 return Ok(Answer::No.into());
             }
         } else if let Some(reason) = merge_refusal_reason(&self.record) {
             return Ok(Answer::Refused(reason).into());
         }
 
-        let mut freeze = freeze.clone();
-        // A replica of an earlier release would drop these fields, and so differ from the others.
-        freeze.target.take_if(|_| !self.state.context.has(Feature::CurrentAddress));
-        freeze.occurred.take_if(|_| !self.state.context.has(Feature::Audiences));
-
-        let mut response = self.draft_step(link_step::Step::Freeze(freeze), "")?;
+        let mut response = self.draft_step(link_step::Step::Freeze(freeze.clone()), "")?;
         if let Response::Decision(draft) = &mut response {
             draft.changes.moment.level = self.state.context.level();
             draft.changes.keep_values_before_merge();
@@ -226,7 +220,7 @@ impl<'a> Linker<'a> {
             Arc::make_mut(&mut self.record.customer).activity.merge(&found);
         }
 
-        if offer.packed.is_empty() || !context.has(Feature::WholeHistory) {
+        if offer.packed.is_empty() {
             return Ok(());
         }
         let mut theirs = unpack_merged(&offer.packed).map_err(Reply::internal)?;
@@ -237,7 +231,7 @@ impl<'a> Linker<'a> {
         }
 
         if !watchers.is_current(&before.activity) {
-            let mut reading = PastSignalScan::for_activity(context, watchers, &before);
+            let mut reading = PastSignalScan::for_activity(watchers, &before);
             reading.include_remote_record(before.key.clone());
             reading
                 .read_other_records(context, &self.state.customer_key.workspace)
@@ -286,7 +280,7 @@ impl<'a> Linker<'a> {
             revision,
             at,
             cause: cause_from_proto(freeze.cause.clone()),
-            inherits_forgotten_runs: self.state.context.has(Feature::SignalGoals),
+            inherits_forgotten_runs: true,
         };
         let stored_link = link_to_proto(&link);
 

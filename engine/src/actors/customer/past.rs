@@ -62,7 +62,7 @@ impl<'a> PastSignalReader<'a> {
         watchers: &Arc<ActivityWatchers>,
     ) -> Result<Activity, Reply> {
         let record = self.state.record_with_trace()?;
-        let reading = PastSignalScan::for_activity(&self.state.context, watchers, &record.customer);
+        let reading = PastSignalScan::for_activity(watchers, &record.customer);
         Ok(self.read_all(reading, &record).await?.collector.activity)
     }
 
@@ -71,7 +71,7 @@ impl<'a> PastSignalReader<'a> {
         times: ActiveTimesCollector,
     ) -> Result<ActiveTimes, Reply> {
         let record = self.state.record_with_trace()?;
-        let reading = PastSignalScan::new(&self.state.context, times, &record.customer, false);
+        let reading = PastSignalScan::new(times, &record.customer, false);
         Ok(self.read_all(reading, &record).await?.collector.found)
     }
 

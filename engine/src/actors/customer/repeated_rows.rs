@@ -17,7 +17,6 @@ use crate::shard::receipt;
 use crate::shard::replica::customer::customer_of;
 use sojourn_journey::data::signal::{Identifier, is_derived_id};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{stored, v1};
 
 /// The results of earlier searches for repeated rows.
@@ -78,11 +77,9 @@ impl RowDeduplicator {
             content,
         )
         .await?;
-        let merged = state.unerased_record().filter(|known| {
-            own.is_none()
-                && known.customer.may_have_merged(&row.r#type)
-                && state.context.has(Feature::WholeHistory)
-        });
+        let merged = state
+            .unerased_record()
+            .filter(|known| own.is_none() && known.customer.may_have_merged(&row.r#type));
         let Some(customer) = merged.map(|known| known.customer.clone()) else {
             return Ok(own);
         };

@@ -7,7 +7,6 @@ use crate::request::linking::{Answer, ResolvedCustomer, Routing};
 use crate::request::{CustomerInput, MergeStep, Reply};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Signal;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
 use std::sync::Arc;
 
@@ -75,7 +74,7 @@ fn state_for_identifier_claims(state: &PendingState) -> Option<ResolvedCustomer>
     // Report only a committed revision. A stale revision merely gets the claim declined, but an
     // uncommitted number could later be reused by a different step.
     let is_committed = resolved.revision == 0 || state.all_decisions_applied().unwrap_or(false);
-    (is_committed && state.context.has(Feature::Claims)).then_some(resolved)
+    is_committed.then_some(resolved)
 }
 
 /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an

@@ -19,7 +19,6 @@ use sojourn_journey::customers::turn::future_consent::future_consent_time;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::{Moment, repair_time};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -99,7 +98,7 @@ impl<'a> TimeRepair<'a> {
             self.consent_backdating_change(rewind_to.unwrap_or(self.state.context.env.clock.now()));
         let cause = Cause::Sweep(stored::SweepCause {
             why: why.to_owned(),
-            corrects_time: self.state.context.has(Feature::ReasonCodes),
+            corrects_time: true,
             ..Default::default()
         });
         let mut draft = self.state.empty_draft(cause, self.record.customer.clone());

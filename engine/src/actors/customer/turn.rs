@@ -307,7 +307,7 @@ impl AwakeCustomer {
             _ if !changes.parts.is_empty() => {
                 housekeeping_cause("the customer left an audience", false)
             }
-            _ => routine_cause(&self.state, "audiences"),
+            _ => routine_cause("audiences"),
         }
     }
 

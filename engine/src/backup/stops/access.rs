@@ -2,7 +2,6 @@
 
 use crate::access::token::TokenKind;
 use crate::access::{AccessState, Permissions};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{
     Access, AccessChange, Account, Catalog, Credential, LoginSettings, Principal,
 };
@@ -64,7 +63,7 @@ fn restricted_logins(
     later: &LoginSettings,
     carried: &mut Vec<String>,
 ) -> Option<LoginSettings> {
-    // Before feature level 11, nothing is recorded about logins.
+    // Stops that were written before level 11 record nothing about logins.
     let after = later.policy?;
     let mut logins = backup.logins.clone();
     logins.providers.retain(|own| {
@@ -156,9 +155,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
         );
     }
 
-    if !info.carried.is_empty() || Feature::FormerStaff.is_available_at(catalog.level) {
-        change.departures = later.staff_departures().to_vec();
-    }
+    change.departures = later.staff_departures().to_vec();
     state.apply(state.position, change);
     catalog.access = state.to_stored();
 }

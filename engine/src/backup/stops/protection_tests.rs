@@ -6,9 +6,9 @@ use prost::Message;
 use sojourn_proto::stored::{Access, CatalogDraft, CatalogSecret, LoginSettings, PutEndpoint};
 use sojourn_proto::v1::{AllowList, ChangeSinceBackup, LoginPolicy, LoginProvider};
 
-/// Restores `backup` after its cluster has reached the state `later` at feature level 11.
+/// Restores `backup` after its cluster has reached the state `later`.
 fn restore(mut backup: Catalog, later: Catalog) -> (Catalog, RestoreInfo) {
-    let later = to_catalog_state(&Catalog { level: 11, ..later });
+    let later = to_catalog_state(&later);
     let mut info = RestoreInfo::default();
     apply(&mut backup, snapshot(&later), &mut info);
     (backup, info)
@@ -194,15 +194,16 @@ fn a_restore_lists_definitions_whose_content_or_secret_changed() {
             ("template", "edited", Changed, false),
         ]
     );
-    assert_eq!(restored.level, 11);
+    assert_eq!(restored.level, 0, "only a log entry raises the level, so that migrations run");
 }
 
 #[test]
-fn a_restore_at_feature_level_10_reports_no_changed_definitions() {
+fn stops_written_before_level_11_report_no_changed_definitions() {
     let mut backup =
         Catalog { level: 10, templates: vec![text("kept", "Hello")], ..Default::default() };
-    let stops = snapshot(&to_catalog_state(&backup));
-    assert!(stops.fingerprints.is_empty());
+    let mut stops = snapshot(&CatalogState::default());
+    stops.fingerprints.clear();
+    stops.access.get_or_insert_default().logins = None;
 
     let mut info = RestoreInfo::default();
     apply(&mut backup, stops, &mut info);

@@ -3,24 +3,16 @@
 
 use super::{Catalog, ChangeError};
 use crate::catalog::batcher::{Backlog, Batcher, SubmitError};
-use futures::future::join_all;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{EntryReservation, EntryReservations, catalog_change::Change};
 use sojourn_proto::v1::AuditRow;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::time::Instant;
 
 /// Reservations and audit rows share one queue for the right to propose, so together they delay
 /// another change by at most one batch.
 const PROPOSAL_LANE: &str = "bulk";
 /// The most reservations in one log entry or request.
-const MAX_RESERVATIONS_PER_BATCH: usize = 2_000;
-/// The most reservations in flight below level 9, where each needs its own log entry and request.
-const MAX_UNBATCHED_RESERVATIONS: usize = 16;
-/// How long a group of unbatched reservations should block other catalog changes. The next group is
-/// smaller if this is exceeded.
-const TARGET_TURN_DURATION: Duration = Duration::from_millis(100);
+pub const MAX_RESERVATIONS_PER_BATCH: usize = 2_000;
 /// A log entry takes no further requests once it has this many audit rows.
 const BATCH_AUDIT_ROWS: usize = 500;
 
@@ -39,13 +31,6 @@ impl From<SubmitError> for ChangeError {
     }
 }
 
-/// How many unbatched reservations should fit in [`TARGET_TURN_DURATION`], given that the last
-/// `count` of them took `took`.
-fn next_unbatched_reservation_limit(count: usize, took: Duration) -> usize {
-    let fitting = count as f64 * TARGET_TURN_DURATION.div_duration_f64(took);
-    (fitting as usize).clamp(1, MAX_UNBATCHED_RESERVATIONS)
-}
-
 impl Catalog {
     /// Reserves a place under an entry rule's `at_most`, and returns whether there was one. The
     /// state machine decides this when it applies the reservation.
@@ -61,49 +46,27 @@ impl Catalog {
         self.bulk.reservations.submit(reservation, until, serve).await?
     }
 
-    /// The most reservations that the cluster's level allows in flight.
-    pub fn max_reservations_in_flight(&self) -> usize {
-        if self.level.has(Feature::ReservationBatches) {
-            MAX_RESERVATIONS_PER_BATCH
-        } else {
-            MAX_UNBATCHED_RESERVATIONS
-        }
-    }
-
     async fn propose_reservations(
         self: Arc<Self>,
         mut backlog: Backlog<EntryReservation, Result<bool, ChangeError>>,
     ) {
         let known =
             |wanted: &EntryReservation| self.state().entry_caps.known_reservation_result(wanted);
-        let mut singles = 1;
         while backlog.has_more() {
             let turn = self.turns.take(PROPOSAL_LANE).await;
-
-            let is_batched = self.level.has(Feature::ReservationBatches);
-            let limit = if is_batched { MAX_RESERVATIONS_PER_BATCH } else { singles };
-            let batch = backlog.take(limit, |_| Some(1));
+            let batch = backlog.take(MAX_RESERVATIONS_PER_BATCH, |_| Some(1));
 
             let reservations: Vec<_> = batch
                 .iter()
                 .filter(|w| known(&w.request).is_none())
                 .map(|w| w.request.clone())
                 .collect();
-            let changes = if is_batched && reservations.len() > 1 {
-                vec![Change::ReserveEntries(EntryReservations { reservations })]
+            let failure = if reservations.is_empty() {
+                None
             } else {
-                reservations.into_iter().map(Change::ReserveEntry).collect()
+                let change = Change::ReserveEntries(EntryReservations { reservations });
+                self.commit(change, "", Vec::new(), turn).await.err()
             };
-
-            let started = Instant::now();
-            let commit = |change| self.commit(change, "", Vec::new(), turn.clone());
-            let results = join_all(changes.into_iter().map(commit)).await;
-            drop(turn);
-            singles = next_unbatched_reservation_limit(
-                results.iter().flatten().count(),
-                started.elapsed(),
-            );
-            let failure = results.into_iter().find_map(Result::err);
 
             // Read each result from the state. An applied reservation either holds a place or found
             // the cap full, so no result means that its proposal failed.
@@ -145,19 +108,5 @@ impl Catalog {
                 waiter.respond(result.clone().map(drop));
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn fewer_unbatched_reservations_are_proposed_when_syncs_are_slow() {
-        let next = |count, ms| next_unbatched_reservation_limit(count, Duration::from_millis(ms));
-        assert_eq!(next(1, 1), MAX_UNBATCHED_RESERVATIONS);
-        assert_eq!(next(16, 350), 4);
-        assert_eq!(next(1, 900), 1);
-        assert_eq!(next(0, 0), 1);
     }
 }

@@ -14,7 +14,7 @@ const BATCH_BYTES: usize = 256 << 10;
 pub(super) type Queue = Batcher<HookDataChange, Result<(), ChangeError>>;
 
 impl Catalog {
-    /// Changes a hook's data, and waits until that is applied here. Needs `Feature::HookData`.
+    /// Changes a hook's data, and waits until that is applied here.
     ///
     /// # Errors
     /// As for [`ChangeError`]. Repeating a change is safe.

@@ -15,7 +15,6 @@ use crate::catalog::topics::{
 use crate::record_id::RecordId;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 
 /// Whether an entry preserves a customer's overall opt-out or consent across an erasure. Such
@@ -42,20 +41,15 @@ pub struct InheritedOptOuts {
 
 impl CatalogState {
     /// Builds the suppression list entry that preserves a record's opt-out ([`REASON_LEFT`]) or
-    /// consent ([`REASON_JOINED`]) across an erasure; `None` if the feature level is too low.
+    /// consent ([`REASON_JOINED`]) across an erasure.
     pub fn entry_outlasting_erasure(
         &self,
         workspace: &str,
         record: RecordId,
         reason: i32,
         at: i64,
-    ) -> Option<Suppression> {
-        Feature::LastingOptOuts.is_available_at(self.cluster.level).then(|| Suppression {
-            address: choice_key(workspace, record),
-            reason,
-            at,
-            ..Suppression::default()
-        })
+    ) -> Suppression {
+        Suppression { address: choice_key(workspace, record), reason, at, ..Suppression::default() }
     }
 
     /// Builds entries that record the customer's consent under each identifier, which permanently
@@ -68,7 +62,8 @@ impl CatalogState {
     ) -> Vec<Suppression> {
         let entries = customer.owned_identifiers().filter_map(|identifier| {
             let record = RecordId::from_key(workspace, identifier);
-            self.entry_outlasting_erasure(workspace, record, REASON_JOINED, consented_at(customer)?)
+            let at = consented_at(customer)?;
+            Some(self.entry_outlasting_erasure(workspace, record, REASON_JOINED, at))
         });
         entries.collect()
     }

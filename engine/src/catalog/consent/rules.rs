@@ -7,7 +7,6 @@ use sojourn_journey::customers::contact::permission::{
 };
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{ConsentState, TopicChoice};
 
 /// The topics that a person has joined or left, without those that they get by default.
@@ -17,19 +16,13 @@ pub fn explicit_topic_choices(topics: &[TopicChoice]) -> ExplicitTopicChoices<'_
 }
 
 impl CatalogState {
-    /// The consent that a customer needs for the messages of an origin, at a feature level.
+    /// The consent that a customer needs for the messages of an origin.
     pub fn consent_rules(
         &self,
         workspace: &str,
         policy: &ContactPolicy,
         (origin, customer): (MessageOrigin, &Customer),
-        level: u32,
     ) -> ConsentRules {
-        // A node may have the setting before it learns of the level, so the setting always applies.
-        if !Feature::ConsentRules.is_available_at(level) && !origin.requires_consent(policy) {
-            return ConsentRules::default();
-        }
-
         let form_topics = |name: &str| {
             self.hooks.public_form(workspace, name).map(|form| form.topics).unwrap_or_default()
         };
@@ -42,13 +35,12 @@ impl CatalogState {
         workspace: &str,
         policy: &ContactPolicy,
         customer: &Customer,
-        level: u32,
     ) -> Option<ConsentObjection> {
         let address = customer.address(EMAIL_CHANNEL);
         let to = address.and_then(|address| crate::catalog::address::normalize(&address).ok());
         let message = (MessageOrigin::Broadcast, customer);
         let query = ConsentQuery {
-            rules: self.consent_rules(workspace, policy, message, level),
+            rules: self.consent_rules(workspace, policy, message),
             ..ConsentQuery::new(customer, to, None)
         };
         self.objection(workspace, policy, &query)

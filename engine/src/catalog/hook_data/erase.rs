@@ -9,9 +9,12 @@
 use super::{HookData, HookState};
 use crate::catalog::address::hashed_address;
 use crate::record_id::RecordId;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, HookDataChange, KeptEvent};
 use std::collections::BTreeSet;
+
+/// Erasures that were committed below this feature level also deleted the waiting events that
+/// [`matches_at_level_9`] finds, and must do the same when they are replayed.
+const SEARCH_OUTSIDE_LOG_LEVEL: u32 = 10;
 
 /// The latest time of the data that an erasure deletes. Anything newer was received after the
 /// erasure, when the person returned.
@@ -26,8 +29,8 @@ pub fn erasure_cutoff(erasure: &Erasure) -> i64 {
     }
 }
 
-/// Whether an event matches an erasure under the rule of release 0.3.0. Replicas of both releases
-/// must agree, so this cannot change.
+/// Whether an event matches an erasure under the rule of release 0.3.0. Old log entries replay
+/// with it, so it cannot change.
 fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
     event.signal.iter().flat_map(|s| [&s.data, &s.attributes]).any(|json| {
         let text = String::from_utf8_lossy(json);
@@ -67,8 +70,7 @@ impl HookState {
         for mut event in waiting.entries_after(0).filter(|event| event.at <= until) {
             let route = self.route(&event);
             let is_theirs = if route.is_empty() {
-                !Feature::ErasureMatching.is_available_at(level)
-                    && matches_at_level_9(&event, workspace, &hashes)
+                level < SEARCH_OUTSIDE_LOG_LEVEL && matches_at_level_9(&event, workspace, &hashes)
             } else {
                 route.iter().all(|link| link.customer.is_none())
             };
@@ -84,7 +86,7 @@ impl HookState {
 }
 
 impl HookData {
-    /// Applies erasures. Repeating one is safe.
+    /// Applies erasures that were committed at a feature level. Repeating one is safe.
     pub fn erase(&mut self, erasures: &[&Erasure], level: u32) {
         for ((workspace, _), data) in &mut self.0 {
             let own = erasures.iter().filter(|e| e.workspace == *workspace);

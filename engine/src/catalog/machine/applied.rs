@@ -4,9 +4,8 @@
 //! A record is named by [`AppliedKind::record_id`]. Its text is the fingerprint, which only that
 //! command interprets. Only records with a fingerprint outlive their definition.
 
-use super::CatalogState;
+use super::{CatalogState, replay_levels};
 use crate::catalog::workspaces::with_defaults;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::catalog_change::Change;
@@ -50,7 +49,7 @@ impl CatalogState {
 
     /// The definitions that a change is about to save or delete.
     pub(super) fn definition_edits_in(&self, entry: &stored::CatalogChange) -> Vec<DefinitionEdit> {
-        let is_on = Feature::Drift.is_available_at(self.cluster.level);
+        let is_on = self.cluster.level >= replay_levels::DEFINITION_EDITORS;
         let Some(change) = entry.change.as_ref().filter(|_| is_on) else {
             return Vec::new();
         };

@@ -2,12 +2,11 @@
 //! advance its position.
 
 use self::CatalogPositionChange::{Advance, Keep};
-use super::CatalogState;
+use super::{CatalogState, replay_levels};
 use crate::catalog::consent::resent_signals::expire_original_signal_times;
 use crate::catalog::revised::{ConditionalSave, SavedTexts};
 use crate::catalog::undecided::{is_same_definition, matches_definition};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::definition_kinds::DefinitionKind;
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::{self, catalog_change::Change};
@@ -180,7 +179,7 @@ impl CatalogState {
         at: i64,
         backup: sojourn_proto::v1::BackupInfo,
     ) -> CatalogPositionChange {
-        if Feature::Erasure.is_available_at(self.cluster.level) {
+        if self.cluster.level >= replay_levels::BACKUP_LOCATIONS {
             self.erasures.record_backup(&backup);
         }
         if let Some(restored) = &mut self.restored_consent {
@@ -196,10 +195,9 @@ impl CatalogState {
             restored.suspended = false;
         }
         self.repeats = Vec::new();
-        // A restore can raise the feature level without going through `raise_level`, so check for
-        // `Feature::Corrections` here too.
+        // Up to release 0.6.0, a restore could raise the level without a `Change::Level` entry.
         self.adopt_corrections(index, at);
-        if Feature::Audiences.is_available_at(self.cluster.level) {
+        if self.cluster.level >= replay_levels::START_POSITIONS {
             let position = index;
             self.resumed = Some(stored::Resumed { position, at, ..Default::default() });
         }
@@ -218,23 +216,24 @@ impl CatalogState {
         Advance
     }
 
+    /// Raises the level, and runs the migrations of every level that this reaches or skips.
     fn raise_level(&mut self, index: u64, at: i64, level: u32) -> CatalogPositionChange {
+        let old_level = self.cluster.level;
+        let reaches = |threshold: u32| old_level < threshold && threshold <= level;
+
         // Lower levels keep no list of backup locations, so start the list with the last backup's
         // location.
-        if !Feature::Erasure.is_available_at(self.cluster.level)
-            && Feature::Erasure.is_available_at(level)
+        if reaches(replay_levels::BACKUP_LOCATIONS)
             && let Some(backup) = &self.cluster.last_backup
         {
             self.erasures.record_backup(backup);
         }
-        // The index of audiences depends on this feature, so the views must be rebuilt.
-        if !Feature::QuietChanges.is_available_at(self.cluster.level)
-            && Feature::QuietChanges.is_available_at(level)
-            && self.audiences.all().next().is_some()
-        {
+        // Audiences follow quiet changes from this position on.
+        if reaches(replay_levels::QUIET_CHANGES) && self.audiences.all().next().is_some() {
             self.position = index;
         }
-        self.cluster.level = self.cluster.level.max(level);
+
+        self.cluster.level = old_level.max(level);
         self.adopt_corrections(index, at);
         self.cluster.position = index;
         Keep
@@ -527,7 +526,7 @@ impl CatalogState {
     }
 
     fn record_usage(&mut self, report: stored::UsageReport) -> CatalogPositionChange {
-        if Feature::TimeRepair.is_available_at(self.cluster.level) {
+        if self.cluster.level >= replay_levels::FUTURE_USAGE_DROPPED {
             self.workspaces.drop_future_usage(&report);
         }
         self.workspaces.apply_usage_report(report);

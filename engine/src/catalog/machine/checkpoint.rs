@@ -6,7 +6,6 @@ use crate::catalog::wire::EncodedPieces;
 use crate::catalog::{CatalogDecoder, CatalogParts};
 use crate::history::Store;
 use sojourn_cluster::Cut;
-use sojourn_journey::feature::Feature;
 use std::sync::Arc;
 
 const FORMAT: u8 = 1;
@@ -37,14 +36,8 @@ impl CatalogSnapshot {
 impl Cut for CatalogSnapshot {
     fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
         let pieces = encode(&self.state.to_parts(), HISTORY_PIECE_BYTES);
-        let written = if Feature::CatalogPieces.is_available_at(self.state.cluster.level) {
-            self.history.write_catalog_pieces(manifest, pieces)
-        } else {
-            let mut whole = Vec::new();
-            pieces.for_each(|piece| whole.extend(piece));
-            self.history.write_catalog(manifest, &whole)
-        };
-        written
+        self.history
+            .write_catalog_pieces(manifest, pieces)
             .and_then(|()| {
                 self.history.expire_audit(None, crate::clock::confirmed_now().unwrap_or_default())
             })

@@ -2,15 +2,14 @@
 //! `ParsingRules::Current` for interpreting values in expressions, so that every node switches at
 //! the same catalog position.
 
-use super::CatalogState;
+use super::{CatalogState, replay_levels};
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
 
 impl CatalogState {
     pub(super) fn adopt_corrections(&mut self, position: u64, at: i64) {
-        if self.corrected.is_some() || !Feature::Corrections.is_available_at(self.cluster.level) {
+        if self.corrected.is_some() || self.cluster.level < replay_levels::CURRENT_PARSING_RULES {
             return;
         }
         if self.journeys.is_empty() && self.audiences.all().next().is_none() {

@@ -1,8 +1,7 @@
 //! Applies the publication of a journey's version, and changes of its state.
 
-use super::CatalogState;
+use super::{CatalogState, replay_levels};
 use sojourn_journey::customers::form;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
 use sojourn_proto::v1::JourneyState;
 
@@ -63,7 +62,7 @@ impl CatalogState {
 
         journey.live = p.version;
         journey.rollout = p.rollout;
-        if Feature::Audiences.is_available_at(self.cluster.level) {
+        if self.cluster.level >= replay_levels::START_POSITIONS {
             journey.live_position = index;
             journey.live_at = at;
         }
@@ -120,13 +119,13 @@ impl CatalogState {
             // Deleting a journey cancels its scheduled date-based entries. When it is restored,
             // treat it as newly published, so that they are scheduled again from now.
             let returns = journey.deleted && !s.deleted;
-            if returns && Feature::Audiences.is_available_at(self.cluster.level) {
+            if returns && self.cluster.level >= replay_levels::START_POSITIONS {
                 journey.live_position = index;
                 journey.live_at = at;
             }
             journey.state = s.state;
             journey.entries_wait = s.entries_wait;
-            if Feature::WaitingEntries.is_available_at(self.cluster.level) {
+            if self.cluster.level >= replay_levels::STATE_POSITIONS {
                 journey.state_position = index;
             }
             if s.discard_entries {

@@ -4,7 +4,9 @@ use super::*;
 use crate::catalog::CatalogDecoder;
 use prost::Message;
 use sojourn_cluster::{Machine, Position};
-use sojourn_journey::feature::Feature;
+use sojourn_journey::data::reading::ParsingRules;
+use sojourn_journey::feature::OLDEST_LEVEL;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{BackupInfo, Suppression};
 
@@ -18,16 +20,36 @@ fn erasures_record_the_location_of_the_last_backup_before_the_upgrade() {
     let mut state = CatalogState::default();
     state.change(1, entry(backup("/before")));
     assert_eq!(state.erasures, Erasures::default());
-    state.change(2, entry(Change::Level(Feature::Erasure.min_level())));
+    state.change(2, entry(Change::Level(replay_levels::BACKUP_LOCATIONS)));
     state.change(3, entry(backup("/after")));
     assert_eq!(state.erasures.locations, ["/before", "/after"]);
+}
+
+#[test]
+fn one_entry_that_skips_levels_runs_all_of_their_migrations() {
+    for old_level in [0, 7] {
+        let mut state = CatalogState::default();
+        state.cluster.level = old_level;
+        state.cluster.last_backup =
+            Some(BackupInfo { place: "/before".to_owned(), ..Default::default() });
+        state.audiences.put(SavedText::default());
+
+        let change = Some(Change::Level(OLDEST_LEVEL));
+        state.change(5, stored::CatalogChange { change, at: 70, ..Default::default() });
+
+        assert_eq!(state.cluster.level, OLDEST_LEVEL);
+        assert_eq!(state.erasures.locations, ["/before"]);
+        assert_eq!(state.parsing_rules(), ParsingRules::Current);
+        assert_eq!(state.corrected.map(|since| (since.position, since.at)), Some((5, 70)));
+        assert_eq!(state.position, 5);
+    }
 }
 
 #[test]
 fn restoring_a_deleted_journey_reschedules_its_date_entries() {
     let key = ("shop".to_owned(), "birthday".to_owned());
     let mut state = CatalogState::default();
-    state.cluster.level = Feature::Audiences.min_level();
+    state.cluster.level = replay_levels::START_POSITIONS;
     let journey = stored::CatalogJourney::default();
     state.journeys.insert(key.clone(), journey);
     for (index, deleted) in [(1, true), (2, false), (3, false)] {
@@ -133,17 +155,13 @@ fn a_checkpoint_is_restored_from_its_chunks_or_from_history() {
     let dir = tempfile::tempdir().unwrap();
     let history = Arc::new(Store::open(dir.path()).unwrap());
     let at = Position { term: 1, node: 1, index: 300 };
-    for level in [8, 9] {
+    for level in [8, OLDEST_LEVEL] {
         let bytes = stored_catalog(level, 800).encode_to_vec();
         let machine = CatalogMachine::from_parts(history.clone(), decode(&bytes, 999).unwrap());
         let expected = machine.state();
         let mut cut = machine.cut(at, true);
         machine.replace_state(CatalogState::default());
         cut.before(b"manifest").unwrap();
-        // At feature level 8, the history store's copy must be a single value, because that is how
-        // the older release reads it.
-        let whole = [vec![1], bytes].concat();
-        assert_eq!(history.has_value(|v| v == whole).unwrap(), level == 8);
         machine.restore_begin();
         while let Some(chunk) = cut.next_chunk() {
             machine.restore_chunk(&chunk).unwrap();

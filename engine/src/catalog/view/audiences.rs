@@ -40,7 +40,7 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
             index = index.with_held_notices_admitted(Time(released_at));
         }
         let index = index.with_subscription_source(old.live_catalog.subscription_source_for(name));
-        workspace.audiences = Arc::new(index.at_level(state.cluster.level));
+        workspace.audiences = Arc::new(index);
     }
 }
 

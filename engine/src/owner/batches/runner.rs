@@ -251,8 +251,7 @@ async fn send_command_with_retries(
             Reply::Receipt(_) | Reply::Link(Answer::Done) => {
                 return verdict_with_truncated_reason(BatchOutcome::Done, String::new());
             }
-            Reply::Link(Answer::Skipped(mut why)) => {
-                why.limit_to_level(shard.context.level());
+            Reply::Link(Answer::Skipped(why)) => {
                 let verdict =
                     verdict_with_truncated_reason(BatchOutcome::Skipped, why.to_string())?;
                 let skip_code = skip_code_to_proto(why.stored_code());

@@ -30,7 +30,7 @@ use sojourn_proto::stored::EntryReservation;
 use sojourn_proto::v1;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::watch;
 
 /// The requests that a shard makes of the rest of the cluster.
@@ -118,10 +118,8 @@ pub struct ShardContext {
     pub(crate) old_ids: Mutex<OldSignalIdCache>,
     /// The catalog that decisions are made with.
     view: RwLock<Arc<View>>,
-    pub(in crate::shard) level: ClusterLevel,
+    level: ClusterLevel,
     decides_with: watch::Sender<u64>,
-    /// Caches a true result of [`Self::keeps_traces`].
-    traces: AtomicBool,
     no_match: AtomicU64,
     sample: Mutex<VecDeque<NoMatchSignal>>,
 }
@@ -168,7 +166,6 @@ impl ShardContext {
             stage_paths: StagePaths::default(),
             earlier_stages: PreMergeStageCache::default(),
             old_ids: Mutex::default(),
-            traces: AtomicBool::new(false),
             no_match: AtomicU64::new(0),
             sample: Mutex::default(),
         }
@@ -201,17 +198,6 @@ impl ShardContext {
     /// decided.
     pub fn has(&self, feature: Feature) -> bool {
         self.level.has(feature)
-    }
-
-    /// Whether each signal is added to its customer's [trace](crate::shard::replica::traces). Once
-    /// true, this stays true.
-    pub fn keeps_traces(&self) -> bool {
-        if self.traces.load(Ordering::Relaxed) {
-            return true;
-        }
-        let begun = self.has(Feature::Traces) || self.state.lock().traces.first_traced_index() > 0;
-        self.traces.store(begun, Ordering::Relaxed);
-        begun
     }
 
     /// Watches the position of the catalog that decisions are made with.

@@ -7,7 +7,6 @@
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::{Bucket, CustomerState, pack, unpack};
 use bytes::Bytes;
-use sojourn_journey::feature::Feature;
 
 /// An evicted bucket's customer, if their history has passed the retention period.
 pub(crate) fn expired_customer<'a>(
@@ -20,11 +19,7 @@ pub(crate) fn expired_customer<'a>(
     // one deduplication window.
     let idle = context.env.clock.now().since(customer.last_at).0 + context.dedup_window.0;
     let has_history = !customer.recent.is_empty();
-    (has_history
-        && idle > retention.0
-        && context.has(Feature::Retention)
-        && !context.view().suspended)
-        .then_some(customer)
+    (has_history && idle > retention.0 && !context.view().suspended).then_some(customer)
 }
 
 /// The packed record that remains, if the customer's history has passed the retention period.

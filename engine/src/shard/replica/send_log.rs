@@ -111,8 +111,8 @@ fn pending_action<'a>(
 /// Adds a decision's messages to its record, before the record's `last_at` is updated.
 pub(in crate::shard) fn apply(record: &mut CustomerState, decision: &Decision) {
     let Some(sends) = decision.counted.as_ref().and_then(|c| c.sends.as_ref()) else {
-        // The owner made this decision below the send log's feature level, so it may have sent
-        // messages without listing them. Drop the log rather than undercount.
+        // This decision was made before level 9, so it may have sent messages without listing
+        // them. Drop the log rather than undercount.
         if !decision.parts.is_empty() || matches!(decision.cause, Cause::Link(_)) {
             record.sends = None;
         }

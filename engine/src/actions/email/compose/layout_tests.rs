@@ -62,7 +62,6 @@ fn a_template_that_starts_with_its_subject_has_no_other_headers() {
     assert_eq!((email.html(), &*email.from), (expected, "Shop <shop@x.test>"));
     let warnings = fill(text, BRAND, "Ann").expect("content").warnings();
     assert!(warnings[0].contains("move it above"), "{warnings:?}");
-    assert_eq!(Source::read(text, Syntax::Liquid).expect("a template").required_feature(), None);
 }
 
 #[test]

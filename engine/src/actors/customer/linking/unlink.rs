@@ -13,7 +13,6 @@ use crate::shard::replica::customer::pack_for_merge;
 use crate::shard::replica::link_record::RecordState;
 use sojourn_journey::customers::activity::{Activity, OccurrenceRange};
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, link_step};
 use std::sync::Arc;
 
@@ -45,10 +44,8 @@ impl Linker<'_> {
             Customer::from_unlinked(identifier, links, self.record.customer.consent_attributes());
         detached.members = members;
 
-        let mut leaving = PastSignalScan::for_types(&self.state.context, &detached);
-        if self.state.context.has(Feature::WholeHistory) {
-            leaving.include_remote_record(detached.key.clone());
-        }
+        let mut leaving = PastSignalScan::for_types(&detached);
+        leaving.include_remote_record(detached.key.clone());
         leaving
             .read_other_records(&self.state.context, &self.state.customer_key.workspace)
             .await
@@ -138,36 +135,34 @@ impl Linker<'_> {
             audiences.initialize_record(Arc::make_mut(&mut changes.customer));
         }
 
-        if context.has(Feature::WholeHistory) {
-            let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
-            let mut record = self.state.record_with_trace()?;
+        let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
+        let mut record = self.state.record_with_trace()?;
 
-            let reading = PastSignalScan::for_types(context, &changes.customer);
-            let mut seen =
-                self.state.past_signal_reader().read_all(reading, &record).await?.collector.0;
-            seen.signals.retain(|kind, _| is_wanted(kind));
-            changes.add_activity(&seen);
+        let reading = PastSignalScan::for_types(&changes.customer);
+        let mut seen =
+            self.state.past_signal_reader().read_all(reading, &record).await?.collector.0;
+        seen.signals.retain(|kind, _| is_wanted(kind));
+        changes.add_activity(&seen);
 
-            if !watchers.is_current(&changes.customer.activity) {
-                let reading = PastSignalScan::for_activity(context, watchers, &changes.customer);
-                changes.add_activity(
-                    &self
-                        .state
-                        .past_signal_reader()
-                        .read_all(reading, &record)
-                        .await?
-                        .collector
-                        .activity,
-                );
-            }
-
-            record.customer = changes.customer.clone();
-            record.last_at = now;
-            let fill = audiences
-                .start_recount(&record.customer, now, |measure| is_wanted(&measure.signal_type));
-            let fill = self.state.past_signal_reader().feed_backfill(fill, &record).await?;
-            audiences.recount(Arc::make_mut(&mut changes.customer), fill);
+        if !watchers.is_current(&changes.customer.activity) {
+            let reading = PastSignalScan::for_activity(watchers, &changes.customer);
+            changes.add_activity(
+                &self
+                    .state
+                    .past_signal_reader()
+                    .read_all(reading, &record)
+                    .await?
+                    .collector
+                    .activity,
+            );
         }
+
+        record.customer = changes.customer.clone();
+        record.last_at = now;
+        let fill = audiences
+            .start_recount(&record.customer, now, |measure| is_wanted(&measure.signal_type));
+        let fill = self.state.past_signal_reader().feed_backfill(fill, &record).await?;
+        audiences.recount(Arc::make_mut(&mut changes.customer), fill);
 
         // The definitions may have changed during the reads.
         let newest = context.view();

@@ -64,7 +64,7 @@ fn sample_save(kind: AppliedKind) -> (Change, &'static str) {
 #[test]
 fn saving_any_applied_kind_records_its_editor_under_the_released_id() {
     let mut state = CatalogState::default();
-    state.cluster.level = Feature::Drift.min_level();
+    state.cluster.level = replay_levels::DEFINITION_EDITORS;
 
     for kind in AppliedKind::ALL {
         let (change, id) = sample_save(*kind);
