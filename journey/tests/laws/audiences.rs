@@ -250,8 +250,8 @@ fn join_and_leave_notices_alternate_and_report_each_lasting_change_once() {
                 let entry = run.entry(customer, audience);
                 let member = entry.is_some_and(|entry| entry.member);
                 if has_merged(customer) {
-                    // Accept the state after a merge as it is. `tests/rules/membership/merges.rs`
-                    // checks which notices a merge keeps.
+                    // Accept the state after a merge as it is. The notices that a merge keeps are
+                    // checked in `tests/rules/audiences/membership/merges.rs`.
                     told.member[customer][audience] = entry.is_some_and(|entry| entry.announced);
                     told.changed[customer][audience] = None;
                 } else if member != was && !matches!(step, Step::Wait(_)) {

@@ -1,79 +1,119 @@
 //! Table-driven tests of the rules. Every statement in docs/reference/language.md about the effect
 //! of a signal, timer or command has a case here.
 
-mod actions;
-mod adoption;
-mod audience_files;
-mod audience_values;
-mod by_hand;
-mod catalog;
-mod consent;
-mod customer;
-mod customer_changes;
-mod date_entries;
-mod early;
-mod edges;
-mod email_extras;
-mod emails;
-mod emails_to_members;
-mod entry;
-mod entry_options;
-mod event_order;
-mod experiments;
-mod expressions;
-mod failed;
-mod goals;
-mod happened;
 mod helper;
-mod history;
-mod idle;
-mod incidents;
-mod interactions;
-mod late_entries;
-mod linking;
-mod liquid;
-mod local_waits;
-mod membership;
-mod memberships_of_accounts;
-mod message_counts;
-mod messages;
-mod migrating;
-mod migration;
-mod migration_properties;
-mod new_subscribers;
-mod newest;
-mod notices;
-mod patterns;
-mod pause;
-mod profiles;
-mod properties;
-mod proving;
-mod quiet_changes;
-mod quiet_exits;
-mod reasons;
-mod reminders;
-mod repair_time;
-mod rhythm;
-mod satisfied;
-mod seen;
-mod sign_ups;
-mod signals;
-mod simulation;
-mod splits;
-mod stay;
-mod steps;
-mod stored_text;
-mod swapped_examples;
-mod tags;
-mod tasks;
-mod testfile;
-mod time;
-mod tour;
-mod tracking;
-mod unaddressed;
-mod unreceived;
-mod upgraded;
-mod values;
-mod visitor_text;
-mod warnings;
-mod why_values;
+
+/// Actions, from their rendering to their results.
+mod actions {
+    mod email_extras;
+    mod emails;
+    mod emails_to_members;
+    mod failed;
+    mod messages;
+    mod pending;
+    mod tasks;
+    mod unaddressed;
+    mod values;
+}
+
+/// Audiences, and the journeys that follow them.
+mod audiences {
+    mod files;
+    mod membership;
+    mod notices;
+    mod quiet_changes;
+    mod quiet_exits;
+    mod upgraded;
+    mod values;
+}
+
+/// Who may be contacted and tracked.
+mod consent {
+    mod new_subscribers;
+    mod opt_outs;
+    mod profiles;
+    mod sign_ups;
+    mod tracking;
+    mod visitor_text;
+}
+
+/// Customer records: their values, links and merges.
+mod customers {
+    mod adoption;
+    mod customer;
+    mod early;
+    mod happened;
+    mod linking;
+    mod memberships_of_accounts;
+    mod newest;
+    mod tags;
+}
+
+/// How executions start.
+mod entries {
+    mod catalog;
+    mod date_entries;
+    mod entry;
+    mod entry_options;
+    mod late_entries;
+    mod pause;
+}
+
+/// How an execution handles signals, commands and migrations.
+mod executions {
+    mod by_hand;
+    mod edges;
+    mod event_order;
+    pub mod history;
+    mod incidents;
+    mod migrating;
+    mod migration;
+    mod migration_properties;
+    mod patterns;
+    mod properties;
+    mod reasons;
+    mod satisfied;
+    mod signals;
+    mod stay;
+    mod steps;
+    mod stored_text;
+    mod why_values;
+}
+
+/// Expressions, templates and lint.
+mod language {
+    mod expressions;
+    mod liquid;
+    mod seen;
+    mod unreceived;
+    mod warnings;
+}
+
+/// Goals, experiments and counts.
+mod reports {
+    mod experiments;
+    mod goals;
+    mod message_counts;
+    mod splits;
+}
+
+/// The simulator, test files and the examples.
+mod testing {
+    mod customer_changes;
+    mod interactions;
+    mod proving;
+    mod simulation;
+    mod swapped_examples;
+    mod testfile;
+    mod tour;
+}
+
+/// Waits, repeats and reminders.
+mod timers {
+    mod idle;
+    mod local_waits;
+    mod reminders;
+    mod repair_time;
+    mod rhythm;
+    pub mod time;
+}

@@ -4,7 +4,7 @@ use crate::helper::check;
 
 #[test]
 fn the_colour_example_runs_from_application_to_disbursement() {
-    let text = include_str!("../../../examples/colour/journey.yaml");
+    let text = include_str!("../../../../examples/colour/journey.yaml");
     check(
         text,
         &[
@@ -42,7 +42,7 @@ fn the_colour_example_runs_from_application_to_disbursement() {
 
 #[test]
 fn an_unresponsive_customer_fires_the_examples_absent_trigger_and_then_its_delay() {
-    let text = include_str!("../../../examples/colour/journey.yaml");
+    let text = include_str!("../../../../examples/colour/journey.yaml");
     check(
         text,
         &[
@@ -63,12 +63,12 @@ fn an_unresponsive_customer_fires_the_examples_absent_trigger_and_then_its_delay
 fn the_test_files_of_the_examples_pass() {
     let examples = [
         (
-            include_str!("../../../examples/colour/journey.yaml"),
-            include_str!("../../../examples/colour/colour.test.yaml"),
+            include_str!("../../../../examples/colour/journey.yaml"),
+            include_str!("../../../../examples/colour/colour.test.yaml"),
         ),
         (
-            include_str!("../../../examples/loan/journey.yaml"),
-            include_str!("../../../examples/loan/loan.test.yaml"),
+            include_str!("../../../../examples/loan/journey.yaml"),
+            include_str!("../../../../examples/loan/loan.test.yaml"),
         ),
     ];
     for (journey, tests) in examples {

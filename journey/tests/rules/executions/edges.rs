@@ -1,7 +1,7 @@
 //! Boundary cases, each found by a mutation of the rules that no other test caught.
 
 use crate::helper::{World, at, check};
-use crate::time::stage;
+use crate::timers::time::stage;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::limits;

@@ -1,7 +1,7 @@
 //! Entries that wait while their journey is paused.
 
+use super::late_entries::CART;
 use crate::helper::{World, at, compile, key, signal};
-use crate::late_entries::CART;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use sojourn_journey::customers::audience::Audience;

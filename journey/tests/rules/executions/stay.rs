@@ -1,7 +1,7 @@
 //! Transitions without `to`: they act, and the visit continues.
 
+use super::history::ImportDriver;
 use crate::helper::{check, compile, problems};
-use crate::history::ImportDriver;
 use sojourn_journey::language::changes::diff_versions;
 use sojourn_journey::language::graph::mermaid;
 

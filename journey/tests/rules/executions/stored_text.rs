@@ -1,7 +1,7 @@
 //! The string formats of places and internal notes must match what released versions have stored.
 
 use crate::helper::World;
-use crate::time::stage;
+use crate::timers::time::stage;
 use sojourn_journey::executions::notes::NoteKey;
 use sojourn_journey::executions::withdrawal::MessageWithdrawalReason;
 use sojourn_journey::language::place::{Item, Part, Place};

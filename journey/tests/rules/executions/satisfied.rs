@@ -2,7 +2,7 @@
 //! is reported.
 
 use crate::helper::{World, check};
-use crate::time::stage;
+use crate::timers::time::stage;
 use sojourn_journey::executions::why::AwaitedTrigger;
 
 #[test]

@@ -2,7 +2,7 @@
 //! `docs/reference/liquid.md`.
 
 #[allow(clippy::disallowed_methods)] // The test prints; the rules do not.
-#[path = "../../../../chaos-tests/src/skip.rs"]
+#[path = "../../../../../chaos-tests/src/skip.rs"]
 mod skip;
 
 use super::with_scope;

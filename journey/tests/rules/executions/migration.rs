@@ -1,7 +1,7 @@
 //! What a migration keeps, adds and drops.
 
+use super::migrating::{Run, journey};
 use crate::helper::at;
-use crate::migrating::{Run, journey};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::executions::migration::TimerFate;

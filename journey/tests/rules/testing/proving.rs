@@ -7,10 +7,10 @@ use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::testing::testfile::{self, NextSignal, Trial, run_trial};
 use std::sync::Arc;
 
-const COLOUR_JOURNEY: &str = include_str!("../../../examples/colour/journey.yaml");
-const COLOUR_TESTS: &str = include_str!("../../../examples/colour/colour.test.yaml");
-const LOAN_JOURNEY: &str = include_str!("../../../examples/loan/journey.yaml");
-const LOAN_TESTS: &str = include_str!("../../../examples/loan/loan.test.yaml");
+const COLOUR_JOURNEY: &str = include_str!("../../../../examples/colour/journey.yaml");
+const COLOUR_TESTS: &str = include_str!("../../../../examples/colour/colour.test.yaml");
+const LOAN_JOURNEY: &str = include_str!("../../../../examples/loan/journey.yaml");
+const LOAN_TESTS: &str = include_str!("../../../../examples/loan/loan.test.yaml");
 
 /// Runs a trial, and formats each step as `line receipt stage`.
 fn format_trial(tests: &str, compiled: &Arc<CompiledJourney>) -> Trial<String> {

@@ -1,7 +1,7 @@
 //! The schedules, limits and missed rounds of repeats.
 
+use super::time::stage;
 use crate::helper::{World, check, signal};
-use crate::time::stage;
 use sojourn_journey::data::time::Time;
 
 #[test]

@@ -1,7 +1,7 @@
 //! Test files: what they expect, how they read values, and which execution a step checks.
 
+use super::simulation::TWO_STAGE_JOURNEY;
 use crate::helper::compile;
-use crate::simulation::TWO_STAGE_JOURNEY;
 use sojourn_journey::testing::testfile;
 
 const TEST_FILE: &str = r#"

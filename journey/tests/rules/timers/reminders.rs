@@ -1,7 +1,7 @@
 //! Reminders before a date. The clock starts on 5 January 2026 at 08:00 UTC.
 
+use crate::executions::history::ImportDriver;
 use crate::helper::{World, at, check, compile, key, problems};
-use crate::history::ImportDriver;
 use sojourn_journey::customers::contact::message::{SendStatus, send_status};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::executions::reminder::outdated_reason;

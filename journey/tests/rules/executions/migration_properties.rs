@@ -1,6 +1,6 @@
 //! Properties that hold for a migration at any point in any run.
 
-use crate::migrating::{Run, journey};
+use super::migrating::{Run, journey};
 use proptest::prelude::*;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::executions::execution::Execution;

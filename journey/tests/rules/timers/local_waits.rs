@@ -1,8 +1,8 @@
 //! Waits that use the customer's time zone or end on given weekdays. The clock starts on Monday, 5
 //! January 2026, at 08:00 UTC.
 
+use super::idle::{journey, timer_due_times, world};
 use crate::helper::{at, compile, problems};
-use crate::idle::{journey, timer_due_times, world};
 
 const IN_TOKYO: &str = r#"a.start attributes={"tz":"Asia/Tokyo","due":"2026-01-10"}"#;
 const TO_NEW_YORK: &str = r#"b.moved attributes={"tz":"America/New_York"}"#;

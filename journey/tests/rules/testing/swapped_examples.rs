@@ -122,7 +122,7 @@ fn read_file(name: &str) -> String {
 }
 
 fn read_paths() -> Vec<SuccessfulPath> {
-    let text = read_file("journey/tests/rules/swapped_examples.yaml");
+    let text = read_file("journey/tests/rules/testing/swapped_examples.yaml");
     serde_saphyr::from_str(&text).expect("valid paths")
 }
 
