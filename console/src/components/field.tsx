@@ -1,4 +1,4 @@
-import { type ComponentProps, type ReactNode, useId } from "react";
+import { type ComponentProps, type MouseEvent, type ReactNode, useId } from "react";
 import style from "./field.module.css";
 
 export interface LabelProps {
@@ -44,6 +44,17 @@ export function LabelledControl({
 
 export const inputClass = (code?: boolean) => `${style.input} ${code ? style.code : ""}`;
 
+/**
+ * Browsers report no change when a file is selected again, even if the user has corrected it since. So the input is
+ * emptied while the picker is open.
+ */
+function allowSameFile({ currentTarget: input }: MouseEvent<HTMLInputElement>) {
+  const selected = new DataTransfer();
+  for (const file of input.files ?? []) selected.items.add(file);
+  input.value = "";
+  input.addEventListener("cancel", () => (input.files = selected.files), { once: true });
+}
+
 export function TextField({
   label,
   hint,
@@ -54,7 +65,14 @@ export function TextField({
   return (
     <LabelledControl label={label} hint={hint} error={error}>
       {(control) => (
-        <input autoComplete="off" spellCheck={false} {...others} {...control} className={inputClass(code)} />
+        <input
+          autoComplete="off"
+          spellCheck={false}
+          onClick={others.type === "file" ? allowSameFile : undefined}
+          {...others}
+          {...control}
+          className={inputClass(code)}
+        />
       )}
     </LabelledControl>
   );

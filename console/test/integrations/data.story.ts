@@ -153,6 +153,7 @@ test("enrolling from an Excel export shows how many people will be contacted, an
   await user.page.getByLabel("How to read “GDPR”").selectOption("Yes means subscribed");
   await row(user, /bo@example.com Must not be contacted/).waitFor();
   await upload(user, file);
+  await user.page.getByLabel("Encoding", { exact: true }).selectOption("windows-1252");
   await user.sees("4 rows, of which 2 cannot be imported");
   await user.page.getByLabel("Name for Vorname").fill("score");
   await user.sees(/Two columns are both imported as/);

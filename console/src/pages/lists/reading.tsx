@@ -2,8 +2,10 @@
 import { type ReactNode, useState } from "react";
 import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
+import { EncodingField } from "../../components/encoding-field";
 import { splitTags } from "../../components/tags";
 import { fieldErrors } from "../../format/api-error";
+import { encodingRefusal } from "../../components/encodings";
 import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
@@ -11,7 +13,6 @@ import { toSentence } from "../../format/states";
 import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
-import { supportsTags } from "../../api/customers/tags";
 import { ApplicationIdsPanel, linkColumn, openIdQuestions } from "./application-ids";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, isTrackingColumn, PreviewTable } from "./columns";
@@ -27,6 +28,8 @@ interface Upload {
   id: string;
   name?: string;
   content?: Uint8Array;
+  /** Set once the user has chosen one. */
+  encoding?: string;
   error?: string;
 }
 
@@ -87,6 +90,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     purpose,
     fileName: upload?.name,
     file: upload?.content,
+    encoding: upload?.encoding,
     columns: chosen,
     consent,
     tags,
@@ -105,15 +109,20 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
   );
   const columns = chosen ?? read.data?.file.columns ?? [];
   const idQuestions = openIdQuestions(read.data?.file.idQuestions ?? [], columns, decidedIds);
+  const refusal = encodingRefusal(read.error);
   return {
     read,
     request: { ...request, columns },
     upload,
     setUpload,
     canRead,
-    ...fieldErrors(read.error, { file: "file" }),
+    refusal,
+    // The headings may change with the encoding, so the file starts afresh under a new ID.
+    setEncoding: (encoding: string) => setUpload({ ...upload, id: newIdempotencyId(), encoding }),
+    ...fieldErrors(refusal === undefined ? read.error : undefined, { file: "file" }),
     file: read.data?.file,
     flags:
+      repeatFlag("encoding", upload?.encoding ? [upload.encoding] : []) +
       repeatFlag("column", [...columns.flatMap(unproposedColumnFlag), ...columns.flatMap(linkFlag)]) +
       repeatFlag("consent", consent) +
       repeatFlag("tag", tags),
@@ -150,6 +159,16 @@ export function FileField({ label, reading }: { label: string; reading: ParsedFi
   );
 }
 
+function EncodingPanel({ reading: { upload, refusal, setEncoding } }: { reading: ParsedFileState }) {
+  const { name = "", content, encoding = "" } = upload ?? {};
+  if (!content || (refusal === undefined && encoding === "")) return null;
+  return (
+    <Panel>
+      <EncodingField file={{ name, content, encoding }} refusal={refusal} choose={setEncoding} />
+    </Panel>
+  );
+}
+
 /** The file's columns, consent and first rows. Any children come before the rows. */
 export function ParsedFileView({
   reading,
@@ -164,6 +183,7 @@ export function ParsedFileView({
   const { columns } = request;
   return (
     <>
+      <EncodingPanel reading={reading} />
       {rest && <ErrorBox error={rest} again={read.again} />}
       {!file && reading.canRead && !read.error && <LoadingSkeleton what="Reading the file" />}
       {file && (
@@ -206,17 +226,15 @@ export function ParsedFileView({
             </div>
           </Panel>
           <PersonalDetailsPanel columns={columns} set={setColumns} />
-          {supportsTags() && (
-            <Panel title="Tag">
-              <TextField
-                label="Tag everyone in this file"
-                hint="Optional. A tag such as “spring-fair” lets you find and email these people afterwards."
-                autoComplete="off"
-                value={reading.tag}
-                onChange={({ target }) => reading.setTag(target.value)}
-              />
-            </Panel>
-          )}
+          <Panel title="Tag">
+            <TextField
+              label="Tag everyone in this file"
+              hint="Optional. A tag such as “spring-fair” lets you find and email these people afterwards."
+              autoComplete="off"
+              value={reading.tag}
+              onChange={({ target }) => reading.setTag(target.value)}
+            />
+          </Panel>
           {children}
           {file.problem === "" ? (
             <Panel

@@ -13,6 +13,7 @@ import {
   LoadingSkeleton,
 } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
+import { EncodingField } from "../../components/encoding-field";
 import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise } from "../../format/numbers";
 import { zoneName } from "../../format/times";
@@ -144,14 +145,27 @@ function LogImportForm({
   ].find((one) => !can(one));
   const messages = [...preview.notes, ...preview.rejections.map(({ reason }) => reason)];
   const isReady = isCurrent && problem === "" && preview.definitionProblem === "" && preview.events > 0n;
+  const refusal = preview.needsEncoding ? preview.problem : undefined;
+  const hasMappingChoices = preview.columns.length > 0 || preview.sheets.length > 1 || preview.format === "ocel";
   return (
     <>
+      {upload.content && (refusal !== undefined || encoding !== "") && (
+        <Panel>
+          <EncodingField
+            file={{ name: upload.name, content: upload.content, encoding }}
+            refusal={isCurrent || encoding === "" ? refusal : undefined}
+            choose={(next) => change({ encoding: next }, true)}
+          />
+        </Panel>
+      )}
       {isShopExport ? (
         <ShopExportPanel preview={preview} mapping={mapping} change={change} mapManually={mapManually} />
       ) : (
-        <Panel title="Columns">
-          <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
-        </Panel>
+        hasMappingChoices && (
+          <Panel title="Columns">
+            <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
+          </Panel>
+        )
       )}
       {preview.consentColumns.length > 0 && (
         <Panel title="Consent" beside={<MutedText>Opt-outs in the file are recorded</MutedText>}>
@@ -213,6 +227,7 @@ function LogImportForm({
           </CliEquivalent>
         </>
       ) : (
+        !preview.needsEncoding &&
         !hasQuestions(preview.consentColumns) && (
           <Notice tone="bad">
             {preview.format === "" && "This file cannot be read. "}

@@ -64,7 +64,7 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
           <SelectField
             label="Sheet or file"
             value={mapping.sheet}
-            onChange={({ target }) => change({ sheet: target.value }, true)}
+            onChange={({ target }) => change({ sheet: target.value, encoding: "" }, true)}
           >
             <option value="">Automatic</option>
             {sheets.map((sheet) => (
@@ -99,13 +99,6 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
             {isText && column("timeOfDay", "Time of day", "In the time column")}
           </>
         )}
-        <TextField
-          label="Encoding"
-          placeholder="Automatic"
-          hint="For text files, such as windows-1250 or shift_jis."
-          value={mapping.encoding}
-          onChange={({ target }) => change({ encoding: target.value }, true)}
-        />
       </div>
       {format === "table" && shape === "events" && (
         <fieldset className={style.stages}>

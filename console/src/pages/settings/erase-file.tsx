@@ -17,7 +17,9 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
+import { EncodingField } from "../../components/encoding-field";
 import { OperationError, clientSideError } from "../../format/api-error";
+import { encodingRefusal, type TextFile } from "../../components/encodings";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import style from "./access.module.css";
@@ -103,6 +105,8 @@ async function processErasureRow(row: ErasureRow, request: Parameters<typeof era
 export default function EraseFileDialog({ workspace, close }: { workspace: string; close: () => void }) {
   const who = useActorFields();
   const [file, setFile] = useState<File>();
+  /** The file as the server last read it, with the encoding for the next check. */
+  const [sent, setSent] = useState<TextFile>();
   const [options, setOptions] = useState({ column: "", identifier: "", keyOnly: false });
   const [progress, setProgress] = useState<{ results: RowResult[]; total: number; notes: string[] }>();
   // Erasing uses the rows that were checked, even if the file has changed on disk since.
@@ -118,10 +122,14 @@ export default function EraseFileDialog({ workspace, close }: { workspace: strin
   const run = useWrite(async (dryRun: boolean) => {
     if (dryRun) {
       setProgress(undefined);
-      const content = await file?.arrayBuffer().catch(() => undefined);
-      if (!content) throw new OperationError(clientSideError("The file could not be read", "Select it again."));
+      const buffer = await file?.arrayBuffer().catch(() => undefined);
+      if (!file || !buffer) throw new OperationError(clientSideError("The file could not be read", "Select it again."));
+
+      const content = new Uint8Array(buffer);
+      const encoding = sent?.encoding ?? "";
+      setSent({ name: file.name, content, encoding });
       const names = { column: options.column.trim(), identifier: options.identifier.trim() };
-      const request = { workspace, file: new Uint8Array(content), ...names };
+      const request = { workspace, file: content, encoding, ...names };
       checked.current = await callWrite(ErasureLists.method.read, request, 60_000);
     }
     const { rows, notes } = checked.current;
@@ -156,6 +164,7 @@ export default function EraseFileDialog({ workspace, close }: { workspace: strin
   const due = countWithOutcome(RowOutcome.WOULD_ERASE);
   const doubtful = results.filter(({ tone }) => tone === "warn").length;
   const tooLarge = file !== undefined && file.size > MAX_FILE_BYTES;
+  const refusal = encodingRefusal(run.error);
   const isChecked = run.done && run.input === true;
   return (
     <Dialog title="Erase from a file" close={close} wide>
@@ -169,9 +178,21 @@ export default function EraseFileDialog({ workspace, close }: { workspace: strin
           disabled={run.busy}
           onChange={({ target }) => {
             setFile(target.files?.[0]);
+            setSent(undefined);
             restart();
           }}
         />
+        {sent && (
+          <EncodingField
+            file={sent}
+            refusal={refusal}
+            disabled={run.busy}
+            choose={(encoding) => {
+              setSent({ ...sent, encoding });
+              restart();
+            }}
+          />
+        )}
         <div className={style.filters}>
           <TextField
             label="Column (optional)"
@@ -196,7 +217,7 @@ export default function EraseFileDialog({ workspace, close }: { workspace: strin
           onChange={({ target }) => edit({ keyOnly: target.checked })}
         />
         {who.fields}
-        {run.error && <ErrorBox error={run.error} />}
+        {run.error && refusal === undefined && <ErrorBox error={run.error} />}
         {progress?.notes.map((note) => (
           <p key={note}>{toSentence(note)}</p>
         ))}

@@ -14,7 +14,9 @@ import { useSession } from "../../api/access/session";
 import { EmailSetup } from "../../api/messaging/email-setup";
 import { connectionTitle } from "../../api/integrations/connection-title";
 import { useSecretFields } from "../../api/integrations/secrets";
+import { EncodingField } from "../../components/encoding-field";
 import { hasSecret } from "../../components/secret-field";
+import { decodeTextFile, type TextFile } from "../../components/encodings";
 import { generateSecret } from "../../format/secret-draft";
 import { useIdentityOffer } from "./connection/identity-offer";
 import { type SaveOutcome, subscribe, warningsOf, warningsOfStep } from "./connection/outcome";
@@ -296,17 +298,30 @@ const parsePairs = (text: string) =>
 const toCredential = ([name, location]: [string, string]) =>
   location.startsWith("$") ? { name, env: location.slice(1) } : { name, file: location };
 
+const readTextFile = async (file: File): Promise<TextFile> => ({
+  name: file.name,
+  content: new Uint8Array(await file.arrayBuffer()),
+  encoding: "",
+});
+
 export function AddCustomIntegrationDialog({ workspace, close, saved }: FormProps) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState("");
-  const [files, setFiles] = useState<File[]>([]);
+  const [files, setFiles] = useState<TextFile[]>([]);
+  const [fileError, setFileError] = useState<string>();
   const [settings, setSettings] = useState("");
   const [credentials, setCredentials] = useState("");
-  const fileFor = (part: string) => files.find((file) => file.name === `${part}.yaml`);
-  const submit = async () => {
-    const texts = await Promise.all(
-      fileNames.map(async (part) => [part, (await fileFor(part)?.text()) ?? ""] as const),
+  const decoded = files.map(decodeTextFile);
+  const textOf = (part: string) => decoded[files.findIndex((file) => file.name === `${part}.yaml`)]?.text;
+  const selectFiles = (selected: File[]) => {
+    setFiles([]);
+    setFileError(undefined);
+    Promise.all(selected.map(readTextFile)).then(setFiles, () =>
+      setFileError("A file could not be read. Select the files again."),
     );
+  };
+  const submit = async () => {
+    const texts = fileNames.map((part) => [part, textOf(part) ?? ""] as const);
     const response = await callWrite(Integrations.method.put, {
       workspace,
       name,
@@ -321,8 +336,8 @@ export function AddCustomIntegrationDialog({ workspace, close, saved }: FormProp
     <ConfirmDialog
       title="Add your own preset"
       verb="Connect"
-      ready={nameProblem(name, []) === undefined}
-      needs={[...who.needs, ...(fileFor("preset") ? [] : ["preset.yaml"])]}
+      ready={nameProblem(name, []) === undefined && decoded.every(({ refusal }) => refusal === undefined)}
+      needs={[...who.needs, ...(textOf("preset") === undefined ? ["preset.yaml"] : [])]}
       close={close}
       act={submit}
       done={`Integration ${name} saved`}
@@ -342,8 +357,18 @@ export function AddCustomIntegrationDialog({ workspace, close, saved }: FormProp
         type="file"
         accept=".yaml"
         multiple
-        onChange={({ target }) => setFiles([...(target.files ?? [])])}
+        error={fileError}
+        onChange={({ target }) => selectFiles([...(target.files ?? [])])}
       />
+      {files.map((file, index) => (
+        <EncodingField
+          key={file.name}
+          label={`Encoding of ${file.name}`}
+          file={file}
+          refusal={decoded[index]?.refusal}
+          choose={(encoding) => setFiles(files.with(index, { ...file, encoding }))}
+        />
+      ))}
       <TextArea
         code
         label="Settings"

@@ -1,7 +1,9 @@
-// Uploads a file of addresses. The server detects its encoding, separator and columns.
+// Uploads a file of addresses. The server detects its separator and columns.
 import { useRef, useState } from "react";
 import { Button, ConfirmDialog, Dialog, Notice, TextField, useActorFields } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
+import { EncodingField } from "../../components/encoding-field";
+import { encodingRefusal, type TextFile } from "../../components/encodings";
 import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { OperationError, clientSideError } from "../../format/api-error";
@@ -51,6 +53,7 @@ function ImportResult({ result, close }: { result: ImportSuppressionsResponse; c
 export function ImportFileDialog({ workspace, close }: DialogProps) {
   const who = useActorFields({ why: false });
   const [file, setFile] = useState<File>();
+  const [undecoded, setUndecoded] = useState<TextFile & { refusal?: string }>();
   const [column, setColumn] = useState("");
   const [reason, setReason] = useState(SuppressionReason.UNSUBSCRIBED);
   const response = useRef<ImportSuppressionsResponse>(undefined);
@@ -59,15 +62,32 @@ export function ImportFileDialog({ workspace, close }: DialogProps) {
   const [consentColumns, setConsentColumns] = useState<ImportSuppressionsResponse["consentColumns"]>([]);
   if (result) return <ImportResult result={result} close={close} />;
   const tooLarge = file !== undefined && file.size > MAX_FILE_BYTES;
+  const forgetQuestions = () => {
+    setConsent([]);
+    setConsentColumns([]);
+  };
   const upload = async () => {
-    const content = await file?.arrayBuffer().catch(() => undefined);
-    if (!content)
+    const buffer = await file?.arrayBuffer().catch(() => undefined);
+    if (!file || !buffer)
       throw new OperationError(
         clientSideError("The file could not be read", "It may have changed on disk. Select it again."),
       );
-    const request = { workspace, file: new Uint8Array(content), column: column.trim(), reason, actor: who.actor() };
+
+    const content = new Uint8Array(buffer);
+    const encoding = undecoded?.encoding ?? "";
+    const request = { workspace, file: content, encoding, column: column.trim(), reason, actor: who.actor() };
     const asking = { ...request, consent, returnQuestions: true };
-    const imported = await callWrite(Suppressions.method.import, asking, TIMEOUT_MS).finally(refreshAll);
+    const imported = await callWrite(Suppressions.method.import, asking, TIMEOUT_MS)
+      .catch((error: OperationError) => {
+        const refusal = encodingRefusal(error.apiError);
+        if (refusal === undefined) throw error;
+        setUndecoded({ name: file.name, content, encoding, refusal });
+        throw new OperationError(
+          clientSideError("Nothing was imported yet", "Choose the encoding above, then choose Import again."),
+        );
+      })
+      .finally(refreshAll);
+
     if (hasQuestions(imported.consentColumns)) {
       setConsentColumns(imported.consentColumns);
       throw new OperationError(
@@ -95,10 +115,20 @@ export function ImportFileDialog({ workspace, close }: DialogProps) {
         error={tooLarge ? `This file is ${formatBytes(file.size)}. Split it into files of up to 8 MiB.` : undefined}
         onChange={({ target }) => {
           setFile(target.files?.[0]);
-          setConsent([]);
-          setConsentColumns([]);
+          setUndecoded(undefined);
+          forgetQuestions();
         }}
       />
+      {undecoded && (
+        <EncodingField
+          file={undecoded}
+          refusal={undecoded.refusal}
+          choose={(encoding) => {
+            setUndecoded({ ...undecoded, encoding, refusal: undefined });
+            forgetQuestions();
+          }}
+        />
+      )}
       <TextField
         label="Address column (optional)"
         placeholder="Detect automatically"
