@@ -1,4 +1,7 @@
 // Writes an Excel workbook. Its cells have types, so identifiers such as 007 stay text and nothing runs as a formula.
+//
+// `write-excel-file` (4.1) would change exported values: it silently deletes control characters and U+FFFD. The garbled
+// address m\uFFFDller@example.com would become mller@example.com, which may be somebody else's.
 import type { Cell } from "./csv";
 
 /** Excel's limits. Further rows go on another sheet. */
