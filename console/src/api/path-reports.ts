@@ -146,7 +146,7 @@ export interface Case {
 export interface Cases {
   /** The most recently active cases. */
   cases: Case[];
-  /** The number of distinct customers, or 0 from an older server that doesn't count them. */
+  /** The number of distinct customers. */
   customers: number;
   total: number;
 }
@@ -280,24 +280,24 @@ export interface DistinctCount {
   estimated: boolean;
 }
 
-/** The period from `since` to `until`, compared with the one from `before` to `since`. Older servers omit the optional keys. */
+/** The period from `since` to `until`, compared with the one from `before` to `since`. */
 export interface Drift {
   before: string | null;
   /** The number of `follows` and `stalls` that differ. */
   changed: number;
   follows: StepDifference[];
   /** The number of events that were ignored because they are dated long after all others. */
-  ignored_events?: number;
+  ignored_events: number;
   /** The number of steps that an activity needs in each period for a test. */
   least_steps: number;
   since: string | null;
   stalls: Stall[];
   /** The number of steps in each period. */
-  steps?: readonly [number, number];
+  steps: readonly [number, number];
   /** The number of tests that had enough steps. */
-  tests?: number;
+  tests: number;
   /** The activities with too few steps for a test. */
-  too_few_steps?: string[];
+  too_few_steps: string[];
   until: string | null;
 }
 
@@ -485,7 +485,7 @@ export interface PivotCell {
   conversion?: number;
   /** Omitted, like `conversion`, if the query has no goals. */
   converted?: number;
-  /** The number of distinct customers, or 0 from an older server that doesn't count them. */
+  /** The number of distinct customers. */
   customers: number;
   /** Omitted if the table has no `distinct`. */
   distinct?: DistinctCount;

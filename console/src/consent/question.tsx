@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { useRead } from "../api";
 import { useCan } from "../api/access/can";
-import { type ConsentRequirement, saveConsentRequirement, supportsConsentRules } from "../api/messaging/consent";
+import { type ConsentRequirement, saveConsentRequirement } from "../api/messaging/consent";
 import { Templates } from "../api/messaging/templates";
 import { announce, Button, ErrorBox, Panel, useActorFields, useWrite } from "../components";
 import { Link } from "../routing";
@@ -45,7 +45,7 @@ function QuestionPanel({ workspace }: { workspace: string }) {
 }
 
 export function ConsentQuestion({ workspace }: { workspace: string }) {
-  const canAnswer = useCan("workspace.write") && supportsConsentRules();
+  const canAnswer = useCan("workspace.write");
   const { data } = useRead(Templates.method.getContactPolicy, { workspace }, { every: 30_000, when: canAnswer });
   const isUnanswered = data !== undefined && !data.policy?.requireConsent;
   return canAnswer && isUnanswered && <QuestionPanel workspace={workspace} />;

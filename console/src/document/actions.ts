@@ -1,5 +1,4 @@
 /** The kinds of action, and where a stage lists them. */
-import { TAGS_FEATURE_LEVEL } from "./feature-levels";
 import type { Path, Value } from "./nodes";
 import { isMap, itemPaths, valueAt } from "./values";
 import { parsePlace } from "./place";
@@ -29,9 +28,6 @@ export const offeredActions = (Object.keys(actionKinds) as ActionKind[])
 
 /** Whether an action changes the customer's own tags. The kind `tag` changes a record in a CRM. */
 export const isTagAction = (kind: ActionKind) => kind === "add_tags" || kind === "remove_tags";
-
-/** The feature level from which a journey with this action can be published. */
-export const actionFeatureLevel = (kind: ActionKind) => (isTagAction(kind) ? TAGS_FEATURE_LEVEL : 0);
 
 export const isActionKind = (word: string): word is ActionKind => Object.hasOwn(actionKinds, word);
 

@@ -1,6 +1,5 @@
 // The ready-made designs, as the server renders them in the workspace's brand.
 import { useApiQuery } from "../api";
-import { supportsBrand } from "../api/workspaces/brand";
 import { ReadResult } from "../components";
 import { EmailFrame } from "../components/email/frame";
 import style from "./design-gallery.module.css";
@@ -33,7 +32,6 @@ export function DesignGallery({ workspace, chosen, choose }: DesignGalleryProps)
   const read = useApiQuery(["template starter", workspace], (signal) => loadStarterContext(workspace, signal), {
     every: false,
   });
-  if (!supportsBrand()) return null;
   return (
     <ReadResult read={read} lines={8}>
       {(context) => (

@@ -36,7 +36,7 @@ import { lacksOnlySamples } from "./value-sources";
 
 /** Long enough for a slow SMTP server. */
 const SEND_TIMEOUT_MS = 60_000;
-/** Earlier releases put this into the footer of every new layout. */
+/** Layouts that earlier releases stored may have this in their footer. */
 const LEGACY_FOOTER_PLACEHOLDER = "Your postal address";
 const LAST_RECIPIENT_KEY = "test recipient";
 

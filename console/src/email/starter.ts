@@ -1,16 +1,13 @@
 // The first text of a new template or layout, from the workspace's attributes and company details.
 import { call } from "../api";
 import { SignalCatalogue } from "../api/signals/catalogue";
-import { clusterFeatureLevel } from "../api/access/session";
-import { BRAND_LAYOUT, supportsBrand } from "../api/workspaces/brand";
+import { BRAND_LAYOUT } from "../api/workspaces/brand";
 import { Workspaces } from "../api/workspaces/workspaces";
 import { FIRST_NAME_PATTERN, FULL_NAME_PATTERN } from "../format/person";
 import { blankDesign, type Design, type DesignValues } from "./designs/designs";
 import { mjmlDocument } from "./designs/markup";
-import { findStarterEmail, starterDesign, starterMarkdown } from "./designs/starter-emails";
+import { findStarterEmail, starterDesign } from "./designs/starter-emails";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
-
-const LIQUID_FEATURE_LEVEL = 9;
 
 export interface StarterContext {
   attributes: readonly string[];
@@ -35,9 +32,8 @@ export async function loadStarterContext(workspace: string, signal?: AbortSignal
 function defaultGreeting(attributes: readonly string[]): string {
   const first = attributes.find((name) => FIRST_NAME_PATTERN.test(name));
   const full = attributes.find((name) => FULL_NAME_PATTERN.test(name));
-  const firstWord = clusterFeatureLevel() >= LIQUID_FEATURE_LEVEL ? ' | split: " " | first' : "";
   // Imports write `first_name`, so it is the best guess for an empty workspace.
-  const field = first ?? (full ? full + firstWord : "first_name");
+  const field = first ?? (full ? `${full} | split: " " | first` : "first_name");
   return `Hi {{ customer.${field} | default: "there" }},`;
 }
 
@@ -64,20 +60,17 @@ export const designedTemplate = (context: StarterContext, { subject, sections }:
   revision: 0n,
 });
 
-/** On a cluster without brands, the template has its own footer. */
-export function markdownTemplate({ attributes, company }: StarterContext, subject = "", message = ""): Draft {
-  const body = `${defaultGreeting(attributes)}\n\n${message}`;
-  return supportsBrand()
-    ? { subject, layout: BRAND_LAYOUT, body, revision: 0n }
-    : { subject, body: `${body}\n\n---\n\n${defaultFooter(company)}`, revision: 0n };
-}
+export const markdownTemplate = ({ attributes }: StarterContext): Draft => ({
+  subject: "",
+  layout: BRAND_LAYOUT,
+  body: `${defaultGreeting(attributes)}\n\n`,
+  revision: 0n,
+});
 
 /** The email of a starter journey if one has this name, and otherwise only a greeting. */
 export function newTemplate(context: StarterContext, name = ""): Draft {
   const starter = findStarterEmail(name);
-  return supportsBrand()
-    ? designedTemplate(context, starter ? starterDesign(starter) : blankDesign)
-    : markdownTemplate(context, starter?.subject, starter && starterMarkdown(starter, designValues(context)));
+  return designedTemplate(context, starter ? starterDesign(starter) : blankDesign);
 }
 
 export const newLayout = ({ company, colour }: StarterContext): Draft => ({

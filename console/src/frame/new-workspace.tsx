@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { callWrite, withLegacyFallback, refreshAll } from "../api";
+import { callWrite, refreshAll } from "../api";
 import { Workspaces } from "../api/workspaces/workspaces";
 import { Checkbox, ConfirmDialog, TextField } from "../components";
 import { RecordingCheckbox } from "../components/recording-check";
@@ -29,13 +29,11 @@ export default function NewWorkspaceDialog({ close, created }: { close: () => vo
   const name = typed ?? suggestName(title);
   const isValid = WORKSPACE_NAME_PATTERN.test(name);
   const create = async () => {
-    await withLegacyFallback(recordEverything, (records) =>
-      callWrite(Workspaces.method.create, {
-        workspace: name,
-        settings: { title, timeZone, sandbox, recordEverything: records },
-        actor: currentUserName(),
-      }),
-    );
+    await callWrite(Workspaces.method.create, {
+      workspace: name,
+      settings: { title, timeZone, sandbox, recordEverything },
+      actor: currentUserName(),
+    });
     await refreshAll();
     created(name);
   };

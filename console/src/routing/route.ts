@@ -41,13 +41,6 @@ export const settingsParts = [
 ] as const;
 export type SettingsPart = (typeof settingsParts)[number];
 
-/** Where the URLs of earlier releases lead. */
-const movedSettings = new Map<string, SettingsPart>([
-  ["quotas", "limits"],
-  ["restrictions", "limits"],
-  ["erasures", "protection"],
-]);
-
 export const broadcastSteps = ["audience", "message", "time", "review"] as const;
 export type BroadcastStep = (typeof broadcastSteps)[number];
 
@@ -578,7 +571,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
   if (first === "hooks" && second === undefined) return { page: "hooks", at: taker.text("at") };
   if (first === "settings") {
     const name = second ?? "me";
-    const part = movedSettings.get(name) ?? settingsParts.find((part) => part === name);
+    const part = settingsParts.find((part) => part === name);
     return part && { page: "settings", part, at: taker.text("at") };
   }
   return undefined;

@@ -64,7 +64,7 @@ test("a privacy search finds records by email address, and erasure keeps records
     });
   }
   const user = await User.create(browser, server.page);
-  await user.open("/w/default/settings/erasures");
+  await user.open("/w/default/settings/protection");
   await user.page.getByLabel("Email address or identifier").fill("bo@example.com");
   await user.click(user.button("Continue"));
   await user.click(user.button("Export"));
@@ -87,7 +87,7 @@ test("an administrator erases the people in a file, sets a retention period and 
   const attributes = new TextEncoder().encode(JSON.stringify({ city: "Gent" }));
   await server.api.signals.send({ signal: { id: "di", source: "shop", type: "shop.signup", identifiers, attributes } });
   const user = await User.create(browser, server.page);
-  await user.open("/w/default/settings/erasures");
+  await user.open("/w/default/settings/protection");
   await user.click(user.button("Erase from a file…"));
   const buffer = Buffer.from("Name;E-Mail\nDi;di@example.com\nEd;ed@example.com\nFlo;none\n");
   await user.page.getByLabel("File", { exact: true }).setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });

@@ -107,7 +107,7 @@ test("a quota warns at 80% and shows when it is reached", async () => {
     }
   };
   const user = await User.create(browser, inject("console"));
-  await user.open(`/w/${workspace}/settings/quotas`);
+  await user.open(`/w/${workspace}/settings/limits`);
   await user.click(user.button("Edit quotas"));
   await user.page.getByRole("textbox", { name: "Moves per day" }).fill("5");
   await user.click(user.button("Save quotas"));

@@ -52,7 +52,7 @@ test("an administrator previews and sends an endpoint test request, then sets wo
   expect(await user.page.getByRole("region", { name: "Result for the journey" }).innerText()).toContain("<b>won</b>");
   expect(await user.accessibilityViolations()).toEqual([]);
 
-  await user.open(`/w/${workspace}/settings/restrictions`);
+  await user.open(`/w/${workspace}/settings/limits`);
   await user.click(user.button("Edit destinations"));
   await user.page.getByLabel("Allow only the listed destinations").check();
   await user.page.getByLabel("Entries").fill("API.example\npublic:443");

@@ -145,13 +145,13 @@ test("an unfinished upgrade is shown, and finished from the Cluster page", async
     archive: join(consoleDirectory, "../chaos-tests/fixtures/0.1.0+7/data.tar.gz"),
   });
   await user.click(user.link("The upgrade is not finished"));
-  await user.sees(/^feature level 7/);
+  await user.sees(/^feature level 12/);
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.button("Finish upgrade…"));
   await user.sees("you can no longer roll back");
-  await user.click(user.button(/^Raise to feature level/));
+  await user.click(user.button("Raise to feature level 13"));
   await user.page.getByRole("region", { name: "Upgrade not finished" }).waitFor({ state: "detached" });
-  expect((await api.cluster.getStatus({})).featureLevel).toBeGreaterThan(7);
+  expect((await api.cluster.getStatus({})).featureLevel).toBe(13);
 });
 
 test("a workspace records every signal only once that is set, and a paused journey queues customers waiting to enter", async () => {

@@ -75,11 +75,10 @@ describe("every page", () => {
   );
 });
 
-test("an old settings URL redirects, and commands appear only in developer mode", async () => {
+test("commands appear only in developer mode", async () => {
   const user = await User.create(browser, inject("console"));
-  await user.open(`${basePath}/settings/restrictions`);
+  await user.open(`${basePath}/settings/limits`);
   await user.button("Edit destinations").waitFor();
-  expect(user.page.url()).toMatch(/\/settings\/limits$/);
   expect(await user.page.getByText("Command line").count()).toBe(0);
 
   await user.click(user.link("Account"));

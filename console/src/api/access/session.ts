@@ -32,7 +32,7 @@ export const SessionContext = createContext(unrestrictedSession);
 export const useSession = () => useContext(SessionContext);
 
 let currentFeatureLevel = 0;
-/** The cluster's feature level when the session was loaded. */
+/** The cluster's feature level when the session was loaded. Pages hide a new feature until the upgrade is finished. */
 export const clusterFeatureLevel = () => currentFeatureLevel;
 
 export const sessionKey = ["session"];

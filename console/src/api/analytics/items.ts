@@ -1,6 +1,4 @@
 // The lists of items that cards can group and sum over, such as the products of an order.
-import { ITEM_REPORTS_FEATURE_LEVEL } from "../../document/feature-levels";
-import { clusterFeatureLevel } from "../access/session";
 import { fieldName, itemFieldsOf, type SignalType, useCatalogue } from "../signals/catalogue";
 import { type BusinessEvent, useMeanings } from "../signals/meanings";
 
@@ -79,8 +77,8 @@ export function useItemLists(workspace: string, purchase: BusinessEvent | undefi
   const types = useCatalogue(workspace).data?.types ?? [];
   const preset = useMeanings(workspace).data?.sources.find(({ name }) => name === purchase?.source)?.preset;
   const ofPurchase = purchase && purchaseItemList(purchase, preset);
-  return (accepts: (type: string) => boolean): ItemList[] => {
-    if (clusterFeatureLevel() < ITEM_REPORTS_FEATURE_LEVEL) return [];
-    return [...(ofPurchase ? [ofPurchase] : []), ...receivedItemLists(types.filter(({ type }) => accepts(type)))];
-  };
+  return (accepts: (type: string) => boolean): ItemList[] => [
+    ...(ofPurchase ? [ofPurchase] : []),
+    ...receivedItemLists(types.filter(({ type }) => accepts(type))),
+  ];
 }

@@ -31,6 +31,5 @@ export function useLastResult(run: CardsRequest, isWaiting: boolean) {
     (signal) => call(Dashboards.method.run, request, signal),
     { when: isWanted, every: false },
   );
-  // An earlier release ignores `lastResult`, and its response has no time.
-  return isWanted && !error && data?.computedAt ? data : undefined;
+  return isWanted && !error ? data : undefined;
 }

@@ -9,7 +9,6 @@ import { type ReportState, useLongReport } from "./long-reports";
 export interface ReportsResult<K extends keyof Reports> {
   reports: Pick<Reports, K>;
   missingShards: number;
-  dropped: bigint;
 }
 
 const REFRESH_INTERVAL_MS = 30_000;
@@ -111,11 +110,11 @@ export function usePathReports<K extends keyof Reports>(
   options: ApiQueryOptions = {},
 ): ReportState<ReportsResult<K>> {
   const request = reportRequest(whose, names, config);
-  const parse = ({ report, missingShards, dropped }: PathReportResponse) => {
+  const parse = ({ report, missingShards }: PathReportResponse) => {
     const json = JSON.parse(report) as Reports;
     // The server returns a single report directly, and several as an object keyed by name.
     const reports = (names.length === 1 ? { [names[0] ?? ""]: json } : json) as Pick<Reports, K>;
-    return { reports, missingShards: missingShards.length, dropped };
+    return { reports, missingShards: missingShards.length };
   };
   return useLongReport(Paths.method.report, request, parse, {
     every: REFRESH_INTERVAL_MS,

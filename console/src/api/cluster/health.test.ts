@@ -65,7 +65,7 @@ test("problems reported by the server are included without duplicates", () => {
 });
 
 test("an upgrade is unfinished while a node supports a higher feature level than the cluster uses", () => {
-  const nodes = [node(1n, { maxFeatureLevel: 8 }), node(2n, { maxFeatureLevel: 7 }), node(3n, { reachable: false })];
-  expect(pendingUpgrade(status({ featureLevel: 7, nodes }))).toEqual({ level: 8, behind: ["node-2"] });
-  expect(pendingUpgrade(status({ featureLevel: 8, nodes: nodes.slice(0, 1) }))).toBeUndefined();
+  const nodes = [node(1n, { maxFeatureLevel: 13 }), node(2n, { maxFeatureLevel: 12 }), node(3n, { reachable: false })];
+  expect(pendingUpgrade(status({ featureLevel: 12, nodes }))).toEqual({ level: 13, behind: ["node-2"] });
+  expect(pendingUpgrade(status({ featureLevel: 13, nodes: nodes.slice(0, 1) }))).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 // Turns server errors into messages for the user, and decodes the three google.rpc detail types that the server sends.
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type ApiError, OperationError, clientSideError } from "../../format/api-error";
+import { type ApiError, clientSideError } from "../../format/api-error";
 
 interface ErrorDetails {
   reason?: string;
@@ -175,14 +175,4 @@ export function toApiError(error: unknown, changes = false): ApiError {
     missing: wrong.code === Code.NotFound,
     retryAfter: details.retryAfter,
   };
-}
-
-/** Sends a request with a newer option, and again without it if the cluster's upgrade has not been finished. */
-export async function withLegacyFallback<T>(option: boolean, send: (option: boolean) => Promise<T>): Promise<T> {
-  try {
-    return await send(option);
-  } catch (error) {
-    if (option && error instanceof OperationError && error.apiError.cause === "earlier_version") return send(false);
-    throw error;
-  }
 }

@@ -1,10 +1,8 @@
 // The tags that customers have, and changes to them.
 import { useMemo } from "react";
-import { TAGS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { pluralise } from "../../format/numbers";
 import { type Identifier, usePermissions } from "../../routing";
-import { clusterFeatureLevel } from "../access/session";
 import { call, callWrite } from "../core/client";
 import { collectPages } from "../core/pages";
 import { refreshAll, useApiQuery, useRead } from "../core/read";
@@ -14,18 +12,15 @@ const MAX_CUSTOMERS_PER_REQUEST = 1_000;
 const MAX_FAILURES_SHOWN = 10;
 const CHANGE_TIMEOUT_MS = 60_000;
 
-export const supportsTags = () => clusterFeatureLevel() >= TAGS_FEATURE_LEVEL;
-
 export function useCanChangeTags(): boolean {
   const can = usePermissions();
-  return supportsTags() && can("executions.act") && can("signals.send");
+  return can("executions.act") && can("signals.send");
 }
 
-/** The tags of as many customers as one request examines. Undefined if the cluster does not support tags yet. */
-export function useTagSuggestions(workspace: string, when = true): string[] | undefined {
-  const isSupported = supportsTags();
-  const { data } = useRead(Customers.method.listTags, { workspace }, { every: false, when: when && isSupported });
-  return useMemo(() => (isSupported ? (data?.tags.map(({ tag }) => tag) ?? []) : undefined), [isSupported, data]);
+/** The tags of as many customers as one request examines. */
+export function useTagSuggestions(workspace: string, when = true): string[] {
+  const { data } = useRead(Customers.method.listTags, { workspace }, { every: false, when });
+  return useMemo(() => data?.tags.map(({ tag }) => tag) ?? [], [data]);
 }
 
 async function countTags(workspace: string, signal: AbortSignal): Promise<TagCount[]> {
@@ -45,10 +40,7 @@ async function countTags(workspace: string, signal: AbortSignal): Promise<TagCou
 
 /** Every tag in use, with its number of customers. This reads all customers. */
 export const useTagCounts = (workspace: string) =>
-  useApiQuery(["tag counts", workspace], (signal) => countTags(workspace, signal), {
-    every: false,
-    when: supportsTags(),
-  });
+  useApiQuery(["tag counts", workspace], (signal) => countTags(workspace, signal), { every: false });
 
 export interface TagChange {
   add?: string[];

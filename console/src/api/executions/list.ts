@@ -14,7 +14,6 @@ import {
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
 import { collectPages } from "../core/pages";
 import { type ReadState, useApiQuery } from "../core/read";
-import { clusterFeatureLevel } from "../access/session";
 
 export const statusesByKeyword = {
   active: Status.ACTIVE,
@@ -79,8 +78,8 @@ export function toApiFilter(filter: Filter): MessageInitShape<typeof ExecutionFi
     started: parseTimeRanges(filter.started),
     entered: parseTimeRanges(filter.entered),
     ended: parseTimeRanges(filter.ended),
-    // The list must match the counts on Home, which use event time from level 10.
-    ...(filter.ended && clusterFeatureLevel() >= 10 && { endedByEventTime: true }),
+    // The list must match the counts on Home, which use event time.
+    ...(filter.ended && { endedByEventTime: true }),
     due: parseTimeRanges(filter.due, true),
     visited: filter.visited,
     moved: filter.moved?.flatMap((move) => {

@@ -5,9 +5,9 @@ import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
 import { type Action, type Event, Status } from "../generated/sojourn/v1/types_pb";
-import { isImportSkip, isRoutineCheck } from "../core/legacy";
+import { isRoutineCheck } from "../core/legacy";
 import { readJson } from "../core/values";
-import { type JourneyLookup, type TimelineItem, timelineItems } from "./timeline";
+import { isImportSkip, type JourneyLookup, type TimelineItem, timelineItems } from "./timeline";
 
 /** Sojourn's signals about an email. */
 const emailSignals = new Map<string, (email: string) => string>([

@@ -4,7 +4,7 @@ import { journeyFromJson } from "../../document/model";
 import { toMicros, setClockSettings } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
-import { Status } from "../generated/sojourn/v1/types_pb";
+import { SkipCode, Status } from "../generated/sojourn/v1/types_pb";
 import { describeEffect, groupByDay, timelineItems, attributeSource } from "./timeline";
 import { plainTimelineItems } from "./timeline-plain";
 
@@ -168,7 +168,7 @@ test("an attribute is traced to the application that set it", () => {
 });
 
 test("an imported action is skipped without a warning, and is not listed as queued", () => {
-  const outcome = { outcome: { case: "skipped", value: "history import" } } as const;
+  const outcome = { outcome: { case: "skipped", value: "history import" }, skipCode: SkipCode.HISTORY_IMPORT } as const;
   const events: Events = [
     { number: 1n, what: { case: "moved", value: { from: "viewed", to: "booked" } } },
     { number: 2n, what: { case: "action", value: { kind: "email", to: "ann@example.org" } } },

@@ -7,13 +7,16 @@ import { describePlace } from "../../document/place-words";
 import { humaniseId } from "../../format/states";
 import { formatTimePhrase, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
-import { type Event, Status } from "../generated/sojourn/v1/types_pb";
+import { type Event, SkipCode, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";
 import { type ArrivalTiming, classifyArrivals, splitAtCatchUps } from "./arrival";
 import { toStatusKeyword } from "./list";
 import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
 import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
-import { changesIdentity, isImportSkip } from "../core/legacy";
+
+/** Whether an action was skipped because it belongs to imported history. */
+export const isImportSkip = ({ what }: Event) =>
+  what.case === "settled" && what.value.outcome?.skipCode === SkipCode.HISTORY_IMPORT;
 
 /** The place of the timer that ends a skipped message's wait for the customer's address. */
 const ADDRESS_WAIT_PLACE = "address_wait";
@@ -332,7 +335,7 @@ function describeCause(
       };
     }
     case "other":
-      if (changesIdentity(entry)) {
+      if (entry.cause?.identity) {
         const title = cause.value.charAt(0).toUpperCase() + cause.value.slice(1);
         return { source: "identity", sourceKind: "server", title };
       }

@@ -106,21 +106,19 @@ test("a partly matched pattern names its missing signals", () => {
   );
 });
 
-test("a transition's state is read from its status code, or from the message text of an older server", () => {
+test("a transition's state is read from its status code, not from its text", () => {
   const closed = "to `a`: not in this visit any more, its time ended at noon";
   const { ways } = whyResponse("a", {
     ways: [
       { state: Way_State.WINDOW_CLOSED },
       { state: Way_State.DONE },
       { state: Way_State.OPEN, text: closed, absent: ["a.b"] },
-      { text: closed },
     ],
   });
   expect(ways.map((way) => transitionRow(way, undefined).state)).toEqual([
     "window closed",
     "done in this visit",
     "not scheduled",
-    "window closed",
   ]);
 });
 
@@ -147,7 +145,7 @@ test("the summary is built from the response alone if the journey's source is un
         place: "stage/signed_up/transition/1",
         to: "nudged",
         opensAt: today + 60_000_000n,
-        text: "to `nudged`: waits for no `web.email.confirmed` until 2026",
+        absent: ["web.email.confirmed"],
       },
     ],
   });

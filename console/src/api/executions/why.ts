@@ -15,7 +15,6 @@ import {
   type WhyResponse,
 } from "../generated/sojourn/v1/executions_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { decodeTransition } from "../core/legacy";
 import { toStatusKeyword } from "./list";
 
 export type TriggerCategory = "signal" | "time" | "condition" | "hand";
@@ -108,8 +107,7 @@ function describeTransitionState(way: Way, sign: TriggerCategory, signals: numbe
 export const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
   journey?.stages.find((stage) => stage.name === name)?.title ?? humaniseId(name);
 
-export function transitionRow(given: Way, journey: Journey | undefined): TransitionRow {
-  const way = decodeTransition(given);
+export function transitionRow(way: Way, journey: Journey | undefined): TransitionRow {
   const { index } = parsePlace(way.place);
   const { sign, text } = describeTrigger(way, journey);
   const path = journey ? parseProblemPath(way.place, journey) : [];

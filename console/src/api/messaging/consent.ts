@@ -1,6 +1,4 @@
 // Which messages need consent, how many customers have given it, and recording it for a whole list.
-import { CONSENT_RULES_FEATURE_LEVEL } from "../../document/feature-levels";
-import { clusterFeatureLevel } from "../access/session";
 import { call, callWrite } from "../core/client";
 import { collectPages } from "../core/pages";
 import { refreshAll, useApiQuery } from "../core/read";
@@ -23,8 +21,6 @@ export interface ConsentTotals {
   subscribed: bigint;
   neverAsked: bigint;
 }
-
-export const supportsConsentRules = () => clusterFeatureLevel() >= CONSENT_RULES_FEATURE_LEVEL;
 
 /** Changes this one setting in the latest contact policy. */
 export async function saveConsentRequirement(workspace: string, requirement: ConsentRequirement, actor: string) {

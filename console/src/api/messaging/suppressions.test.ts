@@ -24,6 +24,6 @@ test("a blank or pending answer is not labelled as an opt-out, and a first conse
   expect(label({ state: ConsentState.SUBSCRIBED, resubscribedAt: 5n })).toBe("Subscribed");
 });
 
-test("consent is unknown if an older node leaves it out", () => {
+test("consent is unknown if a node that has lost contact with the catalog leaves it out", () => {
   expect(describeConsent(create(GetCustomerResponseSchema).consent)).toMatchObject({ label: "Unknown", tone: "warn" });
 });

@@ -1,5 +1,5 @@
 // The emails of the starter journeys, by template name. They promise nothing on the sender's behalf.
-import type { Design, DesignValues } from "./designs";
+import type { Design } from "./designs";
 import { button, heading, section, text, wrapInLiquidTag } from "./markup";
 
 interface StarterEmail {
@@ -162,10 +162,3 @@ export const starterDesign = ({ subject, title, message, details, action, opensW
     ]),
   ],
 });
-
-/** What follows the greeting on a cluster without MJML. Liquid may be missing too, so it has no details and no `money`. */
-export function starterMarkdown({ message, action, opensWebsite }: StarterEmail, { website }: DesignValues) {
-  const paragraph = message.replaceAll(/<\/?strong>/g, "**").replaceAll(" | money", "");
-  if (!action) return paragraph;
-  return `${paragraph}\n\n[${action}](${opensWebsite ? website : ""}){.button}`;
-}

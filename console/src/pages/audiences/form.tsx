@@ -5,7 +5,7 @@ import { Audiences } from "../../api/audiences/audiences";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
 import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
-import { supportsTags, useTagSuggestions } from "../../api/customers/tags";
+import { useTagSuggestions } from "../../api/customers/tags";
 import { useTopics } from "../../api/messaging/topics";
 import { fieldTypes } from "../../api/signals/field-types";
 import { Templates } from "../../api/messaging/templates";
@@ -77,7 +77,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
     emails: useEmails(workspace),
     LinkSelect: FilteredLinkSelect,
     tags: useTagSuggestions(workspace),
-    testableTopics: supportsTags() ? topics : [],
+    testableTopics: topics,
   };
   const [asExpression, setAsExpression] = useState(false);
   const value = (key: string) => textOf(values[key]);

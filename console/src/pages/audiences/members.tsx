@@ -19,7 +19,6 @@ import {
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
 import { fetchContactList } from "../../api/customers/contact-list";
-import { supportsTags } from "../../api/customers/tags";
 import { describeConsent, describeMissingConsent } from "../../api/messaging/suppressions";
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
@@ -74,13 +73,11 @@ function MemberExport({ workspace, name }: { workspace: string; name: string }) 
   const fetchRows = asContactList ? fetchContactList : fetchMemberExportRows;
   return (
     <div className={style.export}>
-      {supportsTags() && (
-        <Checkbox
-          label="Export with tags and topics"
-          checked={asContactList}
-          onChange={({ target }) => setAsContactList(target.checked)}
-        />
-      )}
+      <Checkbox
+        label="Export with tags and topics"
+        checked={asContactList}
+        onChange={({ target }) => setAsContactList(target.checked)}
+      />
       <SaveTable file={name} importable={asContactList} cells={() => fetchRows(workspace, name)} />
     </div>
   );

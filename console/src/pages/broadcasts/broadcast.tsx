@@ -22,7 +22,7 @@ import { formatTimePhrase, zoneName } from "../../format/times";
 import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, broadcastHeading, completeChoices, withSubject } from "./choices";
-import { DuplicateButton, supportsInlineEmails } from "./drafts";
+import { DuplicateButton } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { RecipientsPanel } from "./recipients";
 import { RevenuePanel } from "./revenue";
@@ -250,7 +250,7 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
   const mayReadPaths = useCan("paths.read");
   const mayReadSignals = useCan("signals.read");
   const showsRevenue = useCan("reports.read") && mayReadSignals && mayReadPaths && !!broadcast.counts?.sent;
-  const showsLinks = mayReadPaths && supportsInlineEmails() && !!broadcast.counts?.clicked;
+  const showsLinks = mayReadPaths && !!broadcast.counts?.clicked;
   return (
     <>
       {note !== "" && <Notice tone="warn">{toSentence(note)}</Notice>}
@@ -329,9 +329,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
                 Edit email
               </Button>
             )}
-            {mayCompose && content && supportsInlineEmails() && (
-              <DuplicateButton workspace={workspace} name={name} content={content} />
-            )}
+            {mayCompose && content && <DuplicateButton workspace={workspace} name={name} content={content} />}
             {mayPublish && content && endedAt !== undefined && hasNonOpeners && (
               <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content)}>
                 Resend to non-openers…

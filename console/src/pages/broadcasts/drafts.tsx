@@ -1,7 +1,6 @@
 // Saves, duplicates, lists and deletes the drafts of broadcasts.
 import { useState } from "react";
 import { call, callWrite, refreshAll, toApiError, useRead } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
 import {
@@ -18,7 +17,6 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
-import { BROADCAST_EMAILS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { broadcastTitle } from "../../format/states";
 import { type BroadcastStep, Link, navigate } from "../../routing";
@@ -26,11 +24,7 @@ import { type BroadcastChoices, completeChoices, nameFromTitle, inlineEmailSubje
 import { summariseRecipients } from "./status";
 import { type BroadcastComposerState, storeEdits } from "./use-composition";
 
-/** Whether broadcasts can have drafts, their own email, a subject and UTM tags. */
-export const supportsInlineEmails = () => clusterFeatureLevel() >= BROADCAST_EMAILS_FEATURE_LEVEL;
-
-export const useDrafts = (workspace: string) =>
-  useRead(Audiences.method.listBroadcastDrafts, { workspace }, { when: supportsInlineEmails() });
+export const useDrafts = (workspace: string) => useRead(Audiences.method.listBroadcastDrafts, { workspace });
 
 function draftConflict(current: BroadcastDraft | undefined, revision: bigint) {
   if (!current) return clientSideError("This draft has been sent or deleted", "Nothing more was sent.");
@@ -44,7 +38,6 @@ function draftConflict(current: BroadcastDraft | undefined, revision: bigint) {
 
 /** Rejects with `OperationError` if sending would replace a draft that the user has not seen. */
 export async function requireDraftRevision(workspace: string, name: string, revision: bigint) {
-  if (!supportsInlineEmails()) return;
   const { drafts } = await call(Audiences.method.listBroadcastDrafts, { workspace, name }).catch((error: unknown) =>
     Promise.reject(new OperationError(toApiError(error))),
   );

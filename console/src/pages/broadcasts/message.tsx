@@ -27,7 +27,6 @@ import { EmailReview } from "../../email/review";
 import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, withSubject } from "./choices";
-import { supportsInlineEmails } from "./drafts";
 import { type StepProps, useOriginalBroadcast } from "./steps";
 import { WebVersionCheckbox } from "./web-version";
 
@@ -64,14 +63,12 @@ function MessageOptions({ workspace, content, choose }: StepProps) {
           ))}
         </SelectField>
       )}
-      {supportsInlineEmails() && (
-        <Checkbox
-          label="Add UTM tags to links"
-          hint="Your website’s analytics then credit visits to this broadcast. Tags can break signed download or login links."
-          checked={utmTags}
-          onChange={({ target }) => choose({ utmTags: target.checked })}
-        />
-      )}
+      <Checkbox
+        label="Add UTM tags to links"
+        hint="Your website’s analytics then credit visits to this broadcast. Tags can break signed download or login links."
+        checked={utmTags}
+        onChange={({ target }) => choose({ utmTags: target.checked })}
+      />
       <WebVersionCheckbox checked={content.webVersion} set={(webVersion) => choose({ webVersion })} />
     </>
   );
@@ -143,14 +140,12 @@ export function MessageStep(props: StepProps) {
       <ReadResult read={read} lines={2}>
         {() => (
           <div className={style.stack}>
-            {supportsInlineEmails() && (
-              <div className={style.buttons}>
-                <Button look={template === "" ? "primary" : "plain"} onClick={() => start.run(undefined)}>
-                  Write an email
-                </Button>
-                <MutedText>or send one of your templates</MutedText>
-              </div>
-            )}
+            <div className={style.buttons}>
+              <Button look={template === "" ? "primary" : "plain"} onClick={() => start.run(undefined)}>
+                Write an email
+              </Button>
+              <MutedText>or send one of your templates</MutedText>
+            </div>
             <div className={style.pair}>
               <SelectField
                 label="Template"
@@ -166,12 +161,12 @@ export function MessageStep(props: StepProps) {
                   </option>
                 ))}
               </SelectField>
-              {template !== "" && supportsInlineEmails() && !content.subjectTest && <SubjectField {...props} />}
+              {template !== "" && !content.subjectTest && <SubjectField {...props} />}
             </div>
             {template !== "" && (
               <>
                 <p className={style.buttons}>
-                  {supportsInlineEmails() && !isTranslated && (
+                  {!isTranslated && (
                     <Button small onClick={() => start.run(template)}>
                       Edit for this broadcast only
                     </Button>

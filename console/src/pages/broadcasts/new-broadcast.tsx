@@ -10,7 +10,7 @@ import { LeaveGuard } from "../../email/unsaved-changes";
 import { broadcastTitle, humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, inlineEmailSubject, isCompleteSubjectTest } from "./choices";
-import { DraftActions, SaveAsDraftButton, supportsInlineEmails } from "./drafts";
+import { DraftActions, SaveAsDraftButton } from "./drafts";
 import { InlineEmailActions, MessagePreview, MessageStep } from "./message";
 import { ReviewStep } from "./review";
 import { AudienceStep, hasCompleteTimes, TimeStep } from "./steps";
@@ -76,7 +76,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
   );
   const draftActions =
     draft === undefined ? (
-      supportsInlineEmails() && <SaveAsDraftButton workspace={workspace} step={step} composition={composition} />
+      <SaveAsDraftButton workspace={workspace} step={step} composition={composition} />
     ) : (
       <DraftActions workspace={workspace} name={draft} composition={composition} />
     );

@@ -63,14 +63,6 @@ export function RecipientsPanel({ workspace, name }: { workspace: string; name: 
   const pager = usePager(JSON.stringify(query));
   // A filter may have to read every recipient's history, so it does not refresh by itself.
   const read = useMessages(query, pager.token, 10, only === MessageStatus.UNSPECIFIED && 5_000);
-  if (read.error?.cause === "earlier_version") {
-    return (
-      <Panel title="Recipients">
-        Each recipient’s result appears once the upgrade is finished. Until then, see{" "}
-        <Link to={{ page: "executions", filter: { journey: [`broadcast.${name}`] } }}>their records</Link>.
-      </Panel>
-    );
-  }
   return (
     <Panel
       title="Recipients"

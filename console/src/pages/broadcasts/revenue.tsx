@@ -2,7 +2,7 @@
 import { type Card, type CardResult, useCards } from "../../api/analytics/dashboards";
 import { useSignalChoices } from "../../api/analytics/use-signal-choices";
 import type { Broadcast } from "../../api/audiences/audiences";
-import { decodeWarnings } from "../../api/core/legacy";
+import { warningsExcept } from "../../api/core/warnings";
 import { ErrorBox, LoadingSkeleton, MutedText, Notice, Panel, ReadResult } from "../../components";
 import { MeaningHint } from "../../components/meaning-hint";
 import { RequiredSelect } from "../../components/required-select";
@@ -30,9 +30,7 @@ function formatColumnTotal({ columns, rows }: CardResult, label: string): string
 function RevenueFigures({ result }: { result: CardResult }) {
   if (result.error) return <Notice tone="warn">{toSentence(result.error)}</Notice>;
   // Revenue does not depend on the tracking of opens.
-  const warnings = decodeWarnings(result)
-    .filter(({ kind }) => kind !== "no_opens")
-    .map(({ warning }) => warning);
+  const warnings = warningsExcept(result, ({ kind }) => kind === "no_opens");
   return (
     <>
       <dl className={style.numbers}>

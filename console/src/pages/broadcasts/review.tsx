@@ -107,11 +107,8 @@ interface ReviewStepProps extends StepProps {
   onSent: () => void;
 }
 
-export function ReviewStep({ workspace, draft, revision, content: choices, choose, back, onSent }: ReviewStepProps) {
-  // The option is unavailable until the cluster's upgrade is finished.
-  const [isOffered, setOffered] = useState(true);
-  const oncePerAddress = isOffered && choices.oncePerAddress;
-  const content = { ...choices, oncePerAddress };
+export function ReviewStep({ workspace, draft, revision, content, choose, back, onSent }: ReviewStepProps) {
+  const { oncePerAddress } = content;
   const who = useActorFields({ why: false });
   const [name, setName] = useState(() => draft ?? suggestBroadcastName(content));
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
@@ -125,7 +122,6 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
     !isComputing,
   );
   const noun = content.audience === "" ? "customer" : "member";
-  if (oncePerAddress && read.error?.cause === "earlier_version") setOffered(false);
   const reach = read.error ? undefined : read.data?.reach;
   const isNow = content.at === "";
   const ceiling = useRecipientLimit(
@@ -169,7 +165,7 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
             <dl className={style.details}>
               <ContentRows
                 workspace={workspace}
-                content={{ ...choices, oncePerAddress: false }}
+                content={{ ...content, oncePerAddress: false }}
                 zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
               {read.data?.duration && !waitsForSender && (
@@ -201,7 +197,7 @@ export function ReviewStep({ workspace, draft, revision, content: choices, choos
               label="Send once per address"
               hint="Members who share an email address get one email between them."
               checked={oncePerAddress}
-              disabled={!isOffered || send.error?.unknown}
+              disabled={send.error?.unknown}
               onChange={({ target }) => choose({ oncePerAddress: target.checked })}
             />
             {isComputing && (

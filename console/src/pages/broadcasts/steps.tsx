@@ -3,8 +3,7 @@ import { Link } from "../../routing";
 import { type TagCount, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState } from "../../api/audiences/audiences";
-import { supportsTags, useTagCounts } from "../../api/customers/tags";
-import { supportsLongBroadcasts } from "../../api/messaging/email-setup";
+import { useTagCounts } from "../../api/customers/tags";
 import { useWording } from "../../api/signals/wording";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Checkbox, Icon, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
@@ -90,7 +89,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                 </option>
               ))}
               {tagOptions.length > 0 && <optgroup label="Tags">{tagOptions}</optgroup>}
-              {supportsTags() && !tagCounts.data && (
+              {!tagCounts.data && (
                 <option disabled>{tagCounts.error ? "The tags could not be loaded" : "Loading tags…"}</option>
               )}
             </SelectField>
@@ -225,7 +224,7 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
         <DateTimeFields labels={["Date", "Time of day"]} value={at} set={(start) => choose({ at: start })} />
       )}
       {isDateTime(at) && <p>{describeSendTime(content, zone)}.</p>}
-      {supportsLongBroadcasts() && <EndTimeFields content={content} choose={choose} zone={zone} />}
+      <EndTimeFields content={content} choose={choose} zone={zone} />
       <MutedText>Quiet hours and frequency caps still apply.</MutedText>
     </div>
   );

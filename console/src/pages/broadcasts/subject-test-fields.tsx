@@ -1,6 +1,5 @@
 // The choices for a broadcast's subject test.
 import { call, useApiQuery, useRead } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import {
   Audiences,
   COUNT_TIMEOUT_MS,
@@ -9,7 +8,6 @@ import {
 } from "../../api/audiences/audiences";
 import { Templates } from "../../api/messaging/templates";
 import { Button, Checkbox, IconButton, MutedText, Notice, Panel, SelectField, TextField } from "../../components";
-import { SUBJECT_TESTS_FEATURE_LEVEL } from "../../document/feature-levels";
 import { parseTemplate } from "../../email/draft";
 import { pluralise } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
@@ -135,7 +133,6 @@ export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
   const { subjectTest: test, local } = content;
   const review = usePlainReview(workspace, content);
   const ownSubject = useOwnSubject(workspace, content);
-  if (clusterFeatureLevel() < SUBJECT_TESTS_FEATURE_LEVEL) return null;
 
   const change = (part: Partial<SubjectTest>) => choose({ subjectTest: completeSubjectTest({ ...test, ...part }) });
   const start = () => change({ subjects: [ownSubject, ""] });

@@ -1,15 +1,12 @@
 // A broadcast's web version: the choice to have one, its link, and taking it down.
 import { useState } from "react";
 import { callWrite, refreshAll } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { Audiences, type Broadcast } from "../../api/audiences/audiences";
 import { Button, Checkbox, ConfirmDialog, CopyableCommand, MutedText, Panel, useActorFields } from "../../components";
-import { WEB_VERSION_FEATURE_LEVEL } from "../../document/feature-levels";
 import { useCan } from "../../routing";
 import style from "./broadcasts.module.css";
 
 export function WebVersionCheckbox({ checked, set }: { checked: boolean; set: (checked: boolean) => void }) {
-  if (clusterFeatureLevel() < WEB_VERSION_FEATURE_LEVEL) return null;
   return (
     <Checkbox
       label="Add a “View in browser” link"

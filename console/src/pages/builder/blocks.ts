@@ -1,8 +1,7 @@
 // What the palette and the + buttons offer, and the edit that each block makes.
 import type { EndpointOperation } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import type { Journey, Stage, Transition } from "../../document";
-import { actionFeatureLevel, offeredActions } from "../../document/actions";
+import { offeredActions } from "../../document/actions";
 import { type CustomerChange, customerChanges } from "../../document/customer-changes";
 import type { Gap } from "../../document/steps/flow";
 import type { IconName, MenuItem } from "../../components";
@@ -43,8 +42,6 @@ export interface BlockTarget {
 export interface Block {
   label: string;
   icon: IconName;
-  /** The block is left out below this feature level. */
-  featureLevel?: number;
   /** Returns undefined if the block does not fit there. */
   add: (target: BlockTarget) => Edit | undefined;
 }
@@ -90,7 +87,6 @@ const actionBlocks = offeredActions
   .map(([kind, label]): Block => ({
     label,
     icon: actionIcons[kind],
-    featureLevel: actionFeatureLevel(kind),
     add: insertAt(actionStep(label, newAction(kind))),
   }));
 
@@ -110,8 +106,6 @@ export const otherStepBlocks: Block[] = [
   { label: "Split", icon: "paths", add: insertAt(splitStep) },
 ];
 
-export const isBlockAvailable = ({ featureLevel = 0 }: Block) => featureLevel <= clusterFeatureLevel();
-
 /** The drag data type. Its value is a block's label. */
 export const BLOCK_DRAG_TYPE = "application/x-sojourn-block";
 
@@ -120,7 +114,7 @@ export const findBlockByLabel = (label: string) =>
 
 /** The items of a + button's menu. Steps that don't fit there are left out. */
 export const stepMenuItems = (target: BlockTarget, act: (edit: Edit) => void): MenuItem[] =>
-  [...mainBlocks, ...otherStepBlocks].filter(isBlockAvailable).flatMap((block) => {
+  [...mainBlocks, ...otherStepBlocks].flatMap((block) => {
     const edit = block.add(target);
     const group = mainBlocks.includes(block) ? undefined : "More";
     return edit ? { label: block.label, icon: block.icon, group, run: () => act(edit) } : [];

@@ -5,7 +5,6 @@ import { isId } from "../../document/ids";
 import { prepareNewJourney } from "../../document/new-journey";
 import { currentUserName } from "../../format/me";
 import { type Draft, Journeys, call, callWrite } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { blankJourney } from "./gestures";
@@ -85,7 +84,7 @@ export async function openDraft(
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
     const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
-    return uneditedDraft({ text: prepareNewJourney(blankJourney(taken, zone), clusterFeatureLevel()), tests: "" }, 0);
+    return uneditedDraft({ text: prepareNewJourney(blankJourney(taken, zone)), tests: "" }, 0);
   }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);

@@ -1,7 +1,7 @@
 // The palette. Clicking a step inserts it after the selection; a block can also be dragged onto a card or a +.
 import { useState } from "react";
 import { Button, Checkbox, Icon } from "../../components";
-import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, isBlockAvailable, mainBlocks, otherStepBlocks } from "./blocks";
+import { BLOCK_DRAG_TYPE, type Block, type BlockTarget, mainBlocks, otherStepBlocks } from "./blocks";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 
@@ -40,7 +40,7 @@ export function Palette({ target, act, counting, setCounting, showShortcuts }: P
       <Button small look="quiet" aria-expanded={showsMore} onClick={() => setShowsMore(!showsMore)}>
         More <Icon name={showsMore ? "up" : "down"} size={14} />
       </Button>
-      {showsMore && <div className={style.blocks}>{otherStepBlocks.filter(isBlockAvailable).map(blockButton)}</div>}
+      {showsMore && <div className={style.blocks}>{otherStepBlocks.map(blockButton)}</div>}
       <div className={style.paletteEnd}>
         {counting !== undefined && (
           <Checkbox label="Show counts" checked={counting} onChange={(event) => setCounting(event.target.checked)} />

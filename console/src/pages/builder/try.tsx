@@ -229,13 +229,6 @@ export default function TestPanel({
             Line {line} of the tests: <InlineCode>{message}</InlineCode>
           </p>
         ))}
-        {response?.tests
-          .filter(({ warning }) => warning !== "")
-          .map(({ line, warning }) => (
-            <p key={line} className={style.note} data-tone="warn">
-              Line {line} of the tests: <InlineCode>{warning}</InlineCode>
-            </p>
-          ))}
       </div>
       {trial && (
         <NextSteps

@@ -5,7 +5,6 @@ import { allActionPaths, actionKindOf } from "../../document/actions";
 import type { KnownNames } from "../../document/complete";
 import { listTriggerSignals } from "../../document/model";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { useCatalogue } from "../../api/signals/catalogue";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
@@ -18,12 +17,10 @@ import { emailSignalTitles } from "../../document/wording/signals";
 import { useTopics } from "../../api/messaging/topics";
 
 export interface WorkspaceVocabulary extends KnownNames {
-  /** The cluster's feature level, which decides the keys that the forms offer. */
-  featureLevel: number;
   templates: readonly { name: string; subject: string }[];
   /** The ID and title of each topic in the contact policy. */
   topics?: readonly (readonly [string, string])[];
-  /** Tags to suggest; undefined if the cluster does not support tags yet. */
+  /** Tags to suggest. */
   tags?: readonly string[];
   operations: readonly EndpointOperation[];
   /** Fields for conditions and messages, such as `customer.email`. */
@@ -73,7 +70,6 @@ export function useWorkspaceVocabulary(
     const named = journey ? listTriggerSignals(journey) : [];
     const values = new Map([...received.examples, ...actionResultFields(value)]);
     return {
-      featureLevel: clusterFeatureLevel(),
       stages,
       variables,
       endpoints: endpoints?.map(({ name }) => name) ?? [],

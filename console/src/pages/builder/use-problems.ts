@@ -16,7 +16,6 @@ import type { ProblemMarker } from "../../components/drawing";
 import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError } from "../../api";
 import { findStarterEmail } from "../../email/designs/starter-emails";
-import { unseenSignalType } from "../../api/core/legacy";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
 import { rewordProblem } from "./plain-problems";
@@ -163,7 +162,8 @@ function serverProblems({ text, problems, isKey }: ValidationResult): LocatedPro
     const place = formPath(parseProblemPath(path, journey), value, isKey);
     if (own.some((finding) => findingDuplicatesServerProblem(finding, place.path, problem))) return [];
     // A nudge's signal cannot arrive until the nudge is published.
-    if (unseenSignalType(problem)?.startsWith(NUDGE_SIGNAL_PREFIX)) return [];
+    if (problem.code === Problem_Code.UNSEEN_SIGNAL_TYPE && problem.signalType.startsWith(NUDGE_SIGNAL_PREFIX))
+      return [];
     // Publishing saves a starter's emails.
     if (problem.code === Problem_Code.MISSING_TEMPLATE && findStarterEmail(textOf(valueAt(value, place.path))))
       return [];

@@ -23,7 +23,7 @@ import { humaniseId } from "../../format/states";
 import { call, Customers, type CustomerSummary, useApiQuery, useDebounced } from "../../api";
 import { useTitleLookup } from "../../api/journeys/titles";
 import { fetchContactList } from "../../api/customers/contact-list";
-import { supportsTags, useCanChangeTags } from "../../api/customers/tags";
+import { useCanChangeTags } from "../../api/customers/tags";
 import { AddCustomerDialog } from "./add-customer";
 import { customerColumns, customerKey, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
@@ -123,7 +123,7 @@ function CustomerList({ place }: { place: CustomersRoute }) {
           set={(next) => navigate({ ...place, search: next || undefined }, true)}
         />
         <MutedText>By name, identifier or any attribute. To search one field, type city=Paris.</MutedText>
-        {supportsTags() && isUnfiltered && !!current?.customers.length && (
+        {isUnfiltered && !!current?.customers.length && (
           <SaveTable importable file="customers" cells={() => fetchContactList(workspace)} />
         )}
         {offered.length > 0 && (

@@ -27,10 +27,8 @@ import {
   type Value,
   formatProtoValue,
 } from "../../api";
-import { supportsTags } from "../../api/customers/tags";
 import { attributeSource } from "../../api/executions/timeline";
-import { supportsConsentRules } from "../../api/messaging/consent";
-import { supportsTrackingChoice, TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
+import { TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
 import style from "./attributes.module.css";
 
 const valueTypeLabels = {
@@ -152,7 +150,7 @@ function EditAttributeDialog({
       {isUnconfirmed && (
         <Notice tone="warn">
           This person has not confirmed their sign-up. Saving an attribute makes them a known customer, whom journeys
-          can email. {supportsConsentRules() ? "Broadcasts still leave them out." : "Broadcasts then reach them too."}
+          can email. Broadcasts still leave them out.
         </Notice>
       )}
       <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>
@@ -175,9 +173,7 @@ export function AttributesPanel({ record: { identifiers, attributes, consent }, 
   const [showsAll, setShowsAll] = useState(false);
   const isUnconfirmed = consent?.state === ConsentState.PENDING && consent.unsubscribedAt === undefined;
   const hasOwnPanel = (name: string, value: Value | undefined) =>
-    isConsentAttribute(name) ||
-    (name === TRACKING_ATTRIBUTE && supportsTrackingChoice()) ||
-    (name === "tags" && value?.kind.case === "list" && supportsTags());
+    isConsentAttribute(name) || name === TRACKING_ATTRIBUTE || (name === "tags" && value?.kind.case === "list");
   const rows = Object.entries(attributes)
     .filter(([name, { value }]) => !hasOwnPanel(name, value))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));

@@ -23,7 +23,6 @@ import {
 } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
-import { supportsTags } from "../../api/customers/tags";
 import { customerName } from "../../api/customers/customer-name";
 import { AttributesPanel } from "./attributes";
 import { CustomerConsent } from "./consent";
@@ -162,7 +161,7 @@ function CustomerDetails({
           <CustomerConsent workspace={workspace} customer={key} record={known} />
           <CustomerTracking workspace={workspace} customer={key} record={known} />
           <TopicsPanel workspace={workspace} customer={key} record={known} />
-          {supportsTags() && <TagsPanel workspace={workspace} customer={key} tags={known.tags} />}
+          <TagsPanel workspace={workspace} customer={key} tags={known.tags} />
           <MembershipsPanel workspace={workspace} customer={key} memberships={known.audiences} />
           <IdentifiersPanel workspace={workspace} customer={key} record={known} />
           {rest.length > 0 && (

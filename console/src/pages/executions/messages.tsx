@@ -34,7 +34,7 @@ export function MessagesPanel({ workspace, customer: { name, value } }: { worksp
   const pager = usePager(`${name}=${value}`);
   const read = useMessages({ workspace, customer: { name, value } }, pager.token, 5, 10_000);
   const { data, error } = read;
-  if (error ? error.cause === "earlier_version" : !data?.items.length) return null;
+  if (!error && !data?.items.length) return null;
   return (
     <Panel title="Messages" flush>
       <ReadResult read={read}>

@@ -4,7 +4,6 @@ import type { Identifier } from "../../routing";
 import { Button, ConfirmDialog, Panel, useActorFields } from "../../components";
 import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
 import { Suppressions } from "../../api/messaging/suppressions";
-import { supportsTrackingChoice } from "../../api/messaging/tracking";
 import { EvidenceList } from "./consent-evidence";
 import style from "./executions.module.css";
 
@@ -51,7 +50,7 @@ function ChoiceDialog({ workspace, customer, agreed, close }: CustomerRef & { ag
 
 export function CustomerTracking({ record: { tracking }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const [choice, setChoice] = useState<boolean>();
-  if (!tracking || !supportsTrackingChoice() || (!tracking.enabled && tracking.agreed === undefined)) return null;
+  if (!tracking || (!tracking.enabled && tracking.agreed === undefined)) return null;
 
   const isAllowed = tracking.agreed ?? tracking.tracked;
   return (

@@ -6,7 +6,6 @@ import { EmailSetup, Source } from "../../api/messaging/email-setup";
 import { useSession } from "../../api/access/session";
 import { Integrations } from "../../api/integrations/integrations";
 import { SignalCatalogue } from "../../api/signals/catalogue";
-import { supportsBrand } from "../../api/workspaces/brand";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./home.module.css";
 
@@ -75,7 +74,7 @@ export default function ChecklistPanel({
   };
   const steps: ChecklistStep[] = [
     ...(setup && setup.source !== Source.INBOX ? [sending] : []),
-    ...(supportsBrand() && can("workspace.write", workspace) ? [branding] : []),
+    ...(can("workspace.write", workspace) ? [branding] : []),
     // An import that follows the connection is linked to that application's customers.
     ...(connected ? [connecting] : []),
     ...(catalogue ? [importing] : []),

@@ -119,9 +119,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
   const chosen = place.period ?? "30d";
   const dayCount = chosen === "week" ? 30 : Number.parseInt(chosen);
   const daily = useDaysWithGoals(workspace, useDailyCounts(workspace, dayCount, chosen !== "week"));
-  // A cluster whose upgrade is not finished has no daily counts.
-  const lacksDays = !seesReports || (daily.data === undefined && daily.error?.passing === false);
-  const byWeek = seesRecords && (chosen === "week" || (lacksDays && place.period === undefined));
+  const byWeek = seesRecords && (chosen === "week" || (!seesReports && place.period === undefined));
   const byDay = seesReports && !byWeek;
   const weeks = useWeeksWithGoals(workspace, useWeeklyCounts(workspace, byWeek));
   const counts = byWeek ? weeks : daily;

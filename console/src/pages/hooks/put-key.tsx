@@ -5,7 +5,6 @@ import { ChoiceGroup, ConfirmDialog, MutedText, TextField, useActorFields } from
 import { GroupAccountsField } from "../../components/group-accounts";
 import { bindInput } from "../../components/submit";
 import { callWrite, refreshAll } from "../../api";
-import { supportsAccounts } from "../../api/customers/accounts";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { splitCommaList, NameField, unmetNameRequirements } from "./fields";
 import style from "./hooks.module.css";
@@ -92,7 +91,7 @@ export function PutKeyDialog({ workspace, hook, taken = [], close }: Props) {
           {...bindInput(anonymousId, setAnonymousId)}
         />
       </div>
-      {!browser && supportsAccounts() && <GroupAccountsField checked={accounts} set={setAccounts} />}
+      {!browser && <GroupAccountsField checked={accounts} set={setAccounts} />}
       {browser && (
         <TextField
           label="Traits that become attributes"

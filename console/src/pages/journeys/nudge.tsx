@@ -1,10 +1,8 @@
 // Leads a nudge's page with its result, and offers to update an outdated nudge.
 import { Link, useCan } from "../../routing";
 import { MutedText, Notice, Panel } from "../../components";
-import { clusterFeatureLevel } from "../../api/access/session";
 import type { ExperimentGroup, ExperimentMetric, ExperimentPeriod } from "../../api/analytics/experiments";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { STEP_ORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import type { Journey } from "../../document/model";
 import { isOutdatedNudge, NUDGE_SPLIT } from "../../document/nudge";
 import { formatMoney } from "../../format/money";
@@ -99,7 +97,7 @@ function NudgeResult({ workspace, journey }: { workspace: string; journey: strin
 function UpdateOffer({ workspace, journey }: { workspace: string; journey: Journey }) {
   const titles = useSignalTitles(workspace);
   const mayDraft = useCan("paths.draft");
-  if (!mayDraft || clusterFeatureLevel() < STEP_ORDER_FEATURE_LEVEL) return null;
+  if (!mayDraft) return null;
 
   // The map opens at the nudge's step and goal, as far as their signal types tell them.
   const step = journey.entry[0]?.signals[0];

@@ -4,7 +4,7 @@ import { Checkbox, ConfirmDialog, Notice, Tag, useActorFields } from "../../comp
 import { RadioCards } from "../../components/radio-cards";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
-import { callWrite, withLegacyFallback, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
+import { callWrite, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
 import { StaleEntries, useStaleEntries } from "./stale-entries";
 import { stateStyleOf, stateStyles } from "./state-tag";
 
@@ -81,11 +81,6 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
   const word = stateStyleOf(state)?.word ?? "";
   const submit = () => {
     const request = { workspace, journey: journey.name, actor: who.actor() };
-    const send = (wait: boolean) =>
-      callWrite(Journeys.method.deactivate, { ...request, mode: state, entriesWait: wait });
-    // Stopping a journey must work during an upgrade too. Its page then says that entries are refused.
-    const deactivate = () =>
-      state === journey.state ? send(entriesWait) : withLegacyFallback(isHeld && entriesWait, send);
     const done =
       state === JourneyState.ACTIVE
         ? callWrite(Journeys.method.activate, {
@@ -93,7 +88,7 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
             discardEntries,
             admitStaleEntries: releasesEntries && admitsStale,
           })
-        : deactivate();
+        : callWrite(Journeys.method.deactivate, { ...request, mode: state, entriesWait: isHeld && entriesWait });
     return done.finally(refreshAll);
   };
   return (
@@ -126,7 +121,7 @@ export function ChangeStateDialog({ workspace, journey, close }: DialogProps) {
       {isHeld && (
         <Checkbox
           label="Let new entries wait"
-          hint="Otherwise, customers who would enter during the pause are refused, not queued. They are also refused while a server upgrade is unfinished."
+          hint="Otherwise, customers who would enter during the pause are refused, not queued."
           checked={entriesWait}
           onChange={({ target }) => setEntriesWait(target.checked)}
         />

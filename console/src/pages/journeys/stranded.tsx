@@ -1,10 +1,8 @@
 // Counts the customers whom catching up would have moved, and suggests turning it on.
 import { Link } from "../../routing";
-import { REORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import { Notice } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { Journeys, useRead } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 
 interface Props {
   workspace: string;
@@ -14,9 +12,8 @@ interface Props {
 }
 
 export default function StrandedNotice({ workspace, journey, version }: Props) {
-  const canCount = clusterFeatureLevel() >= REORDER_FEATURE_LEVEL;
   // Counting reads the customers' history, so it is not polled.
-  const read = useRead(Journeys.method.getStranded, { workspace, journey, version }, { every: false, when: canCount });
+  const read = useRead(Journeys.method.getStranded, { workspace, journey, version }, { every: false });
   const stranded = read.data;
   const hasStranded = stranded !== undefined && stranded.customers > 0n;
   const live = useRead(Journeys.method.get, { workspace, journey, values: true }, { when: hasStranded }).data;

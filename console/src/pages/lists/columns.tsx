@@ -4,10 +4,8 @@ import { formatNumber } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
-import { supportsAccounts } from "../../api/customers/accounts";
-import { supportsTags } from "../../api/customers/tags";
 import { SuppressionReason } from "../../api/messaging/suppressions";
-import { supportsTrackingChoice, TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
+import { TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
 import style from "./lists.module.css";
 
 /** Offered like a role, but stands for one particular attribute. */
@@ -117,11 +115,10 @@ function ColumnName({ column: { heading, role, name }, topics, set }: ColumnName
 }
 
 export function ColumnMapping({ columns, set, hasData, consent, topics }: ColumnMappingProps) {
-  const formats: SelectProps<ColumnFormat>["options"] = [...columnFormats, ...(supportsTags() ? listFormats : [])];
-  const hasTopics =
-    (supportsTags() && Object.keys(topics).length > 0) || columns.some(({ role }) => role === ColumnRole.TOPIC);
+  const formats: SelectProps<ColumnFormat>["options"] = [...columnFormats, ...listFormats];
+  const hasTopics = Object.keys(topics).length > 0 || columns.some(({ role }) => role === ColumnRole.TOPIC);
   // Only an import records memberships, and only an enrolment has signal data.
-  const hasAccounts = !hasData && supportsAccounts();
+  const hasAccounts = !hasData;
   const roleOptionsFor = (heading: string) =>
     columnRoles
       .filter(([role]) => (hasData || role !== ColumnRole.DATA) && (hasTopics || role !== ColumnRole.TOPIC))
@@ -130,8 +127,6 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
         ([role, label]) =>
           [role, role === ColumnRole.UNSPECIFIED && consent.includes(heading) ? "Consent only" : label] as const,
       );
-  const trackingOptions = supportsTrackingChoice() ? ([[TRACKING_ROLE, "Tracking consent"]] as const) : [];
-  const isShownAsTracking = (column: AudienceColumn) => supportsTrackingChoice() && isTrackingColumn(column);
   const rows = columns.map((column, index) => ({ ...column, index }));
   const change = (index: number, changed: Partial<AudienceColumn>) =>
     set(
@@ -154,12 +149,12 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
       render: (column) => (
         <Select<ColumnRole | typeof TRACKING_ROLE>
           label={`Import ${column.heading} as`}
-          options={[...roleOptionsFor(column.heading), ...trackingOptions]}
-          value={isShownAsTracking(column) ? TRACKING_ROLE : column.role}
+          options={[...roleOptionsFor(column.heading), [TRACKING_ROLE, "Tracking consent"]]}
+          value={isTrackingColumn(column) ? TRACKING_ROLE : column.role}
           set={(role) => {
             if (role === TRACKING_ROLE) change(column.index, trackingColumn);
             else if (isMembershipRole(role)) change(column.index, { role, format: ColumnFormat.UNSPECIFIED });
-            else change(column.index, { role, ...(isShownAsTracking(column) && { name: "" }) });
+            else change(column.index, { role, ...(isTrackingColumn(column) && { name: "" }) });
           }}
         />
       ),
@@ -168,7 +163,7 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
       key: "name",
       title: "Name",
       render: (column) =>
-        !isShownAsTracking(column) && (
+        !isTrackingColumn(column) && (
           <ColumnName column={column} topics={topics} set={(name) => change(column.index, { name })} />
         ),
     },
@@ -177,7 +172,7 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
       title: "Format",
       render: (column) =>
         [ColumnRole.ATTRIBUTE, ColumnRole.DATA, ColumnRole.ACCOUNT].includes(column.role) &&
-        !isShownAsTracking(column) && (
+        !isTrackingColumn(column) && (
           <Select
             label={`Format of ${column.heading}`}
             options={column.role === ColumnRole.ACCOUNT ? accountFormats : formats}

@@ -19,17 +19,11 @@ import { listTriggerSignals } from "../../document/model";
 import { shellQuote } from "../../format/shell";
 import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
-import { Access } from "../../api/access/access";
 import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { useJourneys } from "../../api/journeys/journey";
 import style from "./lists.module.css";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
 import { EnrolmentRun } from "./run";
-
-/** The feature level from which a cluster can record a file's opt-outs. */
-const OPT_OUT_FEATURE_LEVEL = 10;
-/** The feature level from which a file can send a signal to the people in a journey. */
-const LATER_SIGNAL_FEATURE_LEVEL = 11;
 
 function EnrolForm({
   place,
@@ -42,21 +36,17 @@ function EnrolForm({
   const info = journeys.find(({ name }) => name === place.journey) ?? (journeys.length === 1 ? journeys[0] : undefined);
   const journey = info?.name ?? "";
   const version = { name: journey, version: info?.liveVersion ?? 0 };
-  const level = useRead(Access.method.whoAmI, {}, { every: false }).data?.featureLevel ?? OPT_OUT_FEATURE_LEVEL;
-
   const definition = useJourneys(workspace, [version])(version);
   const [wantsLaterSignal, setWantsLaterSignal] = useState(false);
-  const laterTypes =
-    definition && level >= LATER_SIGNAL_FEATURE_LEVEL
-      ? listTriggerSignals({ ...definition, entry: [] }).filter((one) => !one.startsWith("email."))
-      : [];
+  const laterTypes = definition
+    ? listTriggerSignals({ ...definition, entry: [] }).filter((one) => !one.startsWith("email."))
+    : [];
   const toEnrolled = wantsLaterSignal && laterTypes.length > 0;
   const types = toEnrolled ? laterTypes : [...new Set(definition?.entry.flatMap(({ signals }) => signals))];
   const [chosenType, setType] = useState("");
   const type = types.includes(chosenType) ? chosenType : (types[0] ?? "");
 
-  const [wantsOptOuts, setWantsOptOuts] = useState(true);
-  const recordsOptOuts = wantsOptOuts && level >= OPT_OUT_FEATURE_LEVEL;
+  const [recordsOptOuts, setRecordsOptOuts] = useState(true);
   const [again, setAgain] = useState(false);
   const [reviewing, setReviewing] = useState(false);
   const reading = useParsedFile(
@@ -146,12 +136,12 @@ function EnrolForm({
         </ParsedFileView>
         {file && (
           <>
-            {file.consentColumns.length > 0 && level >= OPT_OUT_FEATURE_LEVEL && (
+            {file.consentColumns.length > 0 && (
               <Checkbox
                 label="Record the file’s opt-outs"
                 hint="Later broadcasts and journeys then leave these people out too. A blank or pending cell doesn’t unsubscribe anyone."
                 checked={recordsOptOuts}
-                onChange={({ target }) => setWantsOptOuts(target.checked)}
+                onChange={({ target }) => setRecordsOptOuts(target.checked)}
               />
             )}
             {!toEnrolled && (

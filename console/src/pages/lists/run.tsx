@@ -9,7 +9,6 @@ import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
 import { useTitleLookup } from "../../api/journeys/titles";
-import { supportsConsentRules } from "../../api/messaging/consent";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,
@@ -189,7 +188,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
           </p>
           <ul className={style.details}>
             {campaign.toEnrolled && <li>The signal is {campaign.type}.</li>}
-            {contacted > 0 && supportsConsentRules() && (
+            {contacted > 0 && (
               <li>
                 Recipients by consent: {formatNumber(subscribed)} subscribed, {formatNumber(contacted - subscribed)}{" "}
                 never asked.

@@ -9,8 +9,8 @@ import {
   type EventLogRequestSchema,
   EventLogs,
 } from "../../api/signals/event-logs";
-import { hasSameTimeNote } from "../../api/core/legacy";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
+import { NoteCode_Code } from "../../api/generated/sojourn/v1/types_pb";
 import { History, type Receipt } from "../../api/generated/sojourn/v1/types_pb";
 import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
 
@@ -42,7 +42,8 @@ const MAX_TYPE_CHARS_IN_ID = 80;
 function countPossiblyEditedRow(totals: ImportTotals, { identifiers, type, time }: Signal, receipt: Receipt) {
   const event = `${type} ${time} ${identifiers[0]?.value}`;
   totals.newEvents ??= new Set();
-  if (!hasSameTimeNote(receipt)) totals.newEvents.add(event);
+  const hasSameTime = receipt.noteCodes.some(({ code }) => code === NoteCode_Code.SAME_TIME);
+  if (!hasSameTime) totals.newEvents.add(event);
   else if (!totals.newEvents.has(event)) totals.possiblyEdited = (totals.possiblyEdited ?? 0) + 1;
 }
 

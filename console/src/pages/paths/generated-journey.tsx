@@ -2,7 +2,7 @@
 import { navigate } from "../../routing";
 import { Notice } from "../../components";
 import { callWrite, Journeys } from "../../api";
-import { decodeWarnings, type WithWarnings } from "../../api/core/legacy";
+import { warningsExcept, type WithWarnings } from "../../api/core/warnings";
 import { createUnderFreeId } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { slugify } from "../../document/ids";
@@ -37,9 +37,7 @@ const AUDIENCE_WARNING = "the journey and these numbers include customers outsid
 
 export function GenerationWarnings({ place, ...draft }: Pick<ViewProps, "place"> & WithWarnings) {
   // The console hides these signals whether or not there are any.
-  const all = decodeWarnings(draft)
-    .filter(({ name }) => !name.startsWith(NUDGE_SIGNAL_PREFIX))
-    .map(({ warning }) => warning);
+  const all = warningsExcept(draft, ({ name }) => name.startsWith(NUDGE_SIGNAL_PREFIX));
   if (place.audience !== undefined) all.unshift(AUDIENCE_WARNING);
   if (all.length === 0) return null;
   return (

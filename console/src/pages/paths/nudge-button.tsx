@@ -2,9 +2,7 @@
 import { lazy, Suspense, useState } from "react";
 import { useCan } from "../../routing";
 import { Button } from "../../components";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { usePathDefinitions } from "../../api/analytics/paths";
-import { REORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import { useCatalogue } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { slugify } from "../../document/ids";
@@ -55,7 +53,7 @@ export function NudgeButton(props: NudgeProps) {
 
   const [goal] = reports.goal_progress.goals;
   if (goal === undefined) return null;
-  if (!mayGenerate || !canGenerateJourney(place) || clusterFeatureLevel() < REORDER_FEATURE_LEVEL) return null;
+  if (!mayGenerate || !canGenerateJourney(place)) return null;
 
   const dialog = { ...props, goal, entrySignal, close: () => setOpen(false) };
   const enrols = journeys.length > 0 && place.nudge === undefined;

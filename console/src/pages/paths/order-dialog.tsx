@@ -3,13 +3,11 @@ import { useState } from "react";
 import { useCan } from "../../routing";
 import { Checkbox, ConfirmDialog, IconButton, SelectField } from "../../components";
 import { callWrite, refreshAll, useRead } from "../../api";
-import { clusterFeatureLevel } from "../../api/access/session";
 import { usePathDefinitions } from "../../api/analytics/paths";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { GoalProgress } from "../../api/path-reports";
 import { useCatalogue } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { STEP_ORDER_FEATURE_LEVEL } from "../../document/feature-levels";
 import { firstUnusedId, slugify } from "../../document/ids";
 import { currentUserName } from "../../format/me";
 import { formatNumber } from "../../format/numbers";
@@ -101,7 +99,7 @@ export default function OrderDialog({ place, ranked, names, change, progress, cl
   const others = ranked.activities.filter((name) => !steps.includes(name) && !goals.includes(name));
 
   const isSavable = canGenerateJourney(place) && place.by === undefined && goals.length === 1;
-  const maySave = useCan("paths.publish") && isSavable && clusterFeatureLevel() >= STEP_ORDER_FEATURE_LEVEL;
+  const maySave = useCan("paths.publish") && isSavable;
   const [wantsSaving, setWantsSaving] = useState(place.of !== undefined);
   const saves = maySave && wantsSaving;
   const save = useSaving(place, maySave);

@@ -104,15 +104,13 @@ function PathsSummary({
 }
 
 /** Notes on the data that the reports leave out. */
-function MissingDataNotes({ missingShards, dropped, reports }: ReportsResult<"summary" | "totals">) {
+function MissingDataNotes({ missingShards, reports }: ReportsResult<"summary" | "totals">) {
   const notes = [
     missingShards > 0 && (
       <>
         Incomplete: {pluralise(missingShards, "shard")} unavailable. See <Link to={{ page: "cluster" }}>Cluster</Link>.
       </>
     ),
-    dropped > 0n &&
-      `Excludes ${pluralise(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.`,
     reports.summary.cases < MIN_RELIABLE_CUSTOMERS &&
       `Small sample: fewer than ${MIN_RELIABLE_CUSTOMERS} ${reports.totals.cases === reports.totals.customers ? "customers" : "paths"}.`,
   ].filter((note) => note !== false);

@@ -2,7 +2,6 @@
 import { useState } from "react";
 import { callWrite, refreshAll, useDebounced } from "../../api";
 import { useSession } from "../../api/access/session";
-import { supportsBrand, supportsPrivacyLink } from "../../api/workspaces/brand";
 import { useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
 import {
   Button,
@@ -70,14 +69,12 @@ const withScheme = (website: string) => (website === "" || website.includes("://
 /** The colour is always stated, so that the workspace has a brand even if only its company was filled in. */
 const toSettings = ({ name, address, email, phone, website, logoWidth, colour, privacyUrl, ...brand }: FormValues) => ({
   company: { name, address, email, phone, website: withScheme(website.trim()) },
-  brand: supportsBrand()
-    ? {
-        ...brand,
-        colour: colour || DEFAULT_COLOUR,
-        logoWidth: Number(logoWidth),
-        privacyUrl: withScheme(privacyUrl.trim()),
-      }
-    : undefined,
+  brand: {
+    ...brand,
+    colour: colour || DEFAULT_COLOUR,
+    logoWidth: Number(logoWidth),
+    privacyUrl: withScheme(privacyUrl.trim()),
+  },
 });
 
 /** It has no mistakes of its own, so that every warning concerns the settings. */
@@ -135,23 +132,19 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
   return (
     <form className={style.page} onSubmit={submit}>
       <div className={style.stack}>
-        {supportsBrand() ? (
-          <Panel title="Look">
-            <div className={style.stack}>
-              <LogoField workspace={workspace.name} logo={values.logo} disabled={disabled} set={setter("logo")} />
-              <div className={shared.pair}>
-                <ColourField label="Brand colour" placeholder={DEFAULT_COLOUR} {...field("colour")} />
-                <ColourField label="Background" placeholder={DEFAULT_BACKGROUND} {...field("background")} />
-                <PresetField label="Font" options={FONT_OPTIONS} {...field("font")} />
-                {values.logo !== "" && (
-                  <PresetField label="Logo size" options={LOGO_WIDTH_OPTIONS} {...field("logoWidth")} />
-                )}
-              </div>
+        <Panel title="Look">
+          <div className={style.stack}>
+            <LogoField workspace={workspace.name} logo={values.logo} disabled={disabled} set={setter("logo")} />
+            <div className={shared.pair}>
+              <ColourField label="Brand colour" placeholder={DEFAULT_COLOUR} {...field("colour")} />
+              <ColourField label="Background" placeholder={DEFAULT_BACKGROUND} {...field("background")} />
+              <PresetField label="Font" options={FONT_OPTIONS} {...field("font")} />
+              {values.logo !== "" && (
+                <PresetField label="Logo size" options={LOGO_WIDTH_OPTIONS} {...field("logoWidth")} />
+              )}
             </div>
-          </Panel>
-        ) : (
-          <Notice tone="warn">You can set a logo, colours and a sender once the cluster’s upgrade is finished.</Notice>
-        )}
+          </div>
+        </Panel>
         <Panel title="Company">
           <div className={style.stack}>
             <div className={shared.pair}>
@@ -168,35 +161,31 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
               <TextField label="Email" type="email" {...field("email")} />
               <TextField label="Phone" type="tel" {...field("phone")} />
             </div>
-            {supportsPrivacyLink() && (
-              <TextField
-                label="Privacy policy"
-                placeholder="https://example.com/privacy"
-                hint="Your forms, public pages and branded emails link to it."
-                {...field("privacyUrl")}
-              />
-            )}
+            <TextField
+              label="Privacy policy"
+              placeholder="https://example.com/privacy"
+              hint="Your forms, public pages and branded emails link to it."
+              {...field("privacyUrl")}
+            />
           </div>
         </Panel>
-        {supportsBrand() && (
-          <Panel title="Sender">
-            <div className={style.stack}>
-              <TextField label="Sender name" placeholder={values.name} {...field("senderName")} />
-              <TextField
-                label="Sender address"
-                type="email"
-                hint="Leave it empty for the default. Your email provider must allow any other address."
-                {...field("senderAddress")}
-              />
-              <TextField
-                label="Reply to"
-                type="email"
-                hint="For journeys to notice replies, connect your provider’s replies under Signals → Integrations."
-                {...field("replyTo")}
-              />
-            </div>
-          </Panel>
-        )}
+        <Panel title="Sender">
+          <div className={style.stack}>
+            <TextField label="Sender name" placeholder={values.name} {...field("senderName")} />
+            <TextField
+              label="Sender address"
+              type="email"
+              hint="Leave it empty for the default. Your email provider must allow any other address."
+              {...field("senderAddress")}
+            />
+            <TextField
+              label="Reply to"
+              type="email"
+              hint="For journeys to notice replies, connect your provider’s replies under Signals → Integrations."
+              {...field("replyTo")}
+            />
+          </div>
+        </Panel>
       </div>
       <div className={style.preview}>
         <Panel
@@ -217,7 +206,7 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
               Changes reach your forms, your unsubscribe page and every email that uses the brand, also in running
               journeys.
             </MutedText>
-            {supportsBrand() && session.can("journeys.read", workspace.name) && (
+            {session.can("journeys.read", workspace.name) && (
               <BrandPreview workspace={workspace.name} values={values} />
             )}
           </div>

@@ -1,13 +1,7 @@
 // The relays' daily limits for broadcasts.
 import { useState } from "react";
 import { callWrite, refreshAll } from "../../api";
-import {
-  type BroadcastLimitStatus,
-  EmailSetup,
-  type EmailSetupStatus,
-  Source,
-  supportsLongBroadcasts,
-} from "../../api/messaging/email-setup";
+import { type BroadcastLimitStatus, EmailSetup, type EmailSetupStatus, Source } from "../../api/messaging/email-setup";
 import { Button, Checkbox, type Column, ConfirmDialog, MutedText, Panel, Table, TextField } from "../../components";
 import { bindInput } from "../../components/submit";
 import { currentUserName } from "../../format/me";
@@ -94,7 +88,7 @@ function LimitDialog({ relay, status, close }: RelayLimit & { close: () => void 
 
 export function BroadcastLimitsPanel({ status }: { status: EmailSetupStatus }) {
   const [editing, setEditing] = useState<RelayLimit>();
-  if (status.source === Source.UNSPECIFIED || !supportsLongBroadcasts()) return null;
+  if (status.source === Source.UNSPECIFIED) return null;
 
   const named = status.source === Source.SAVED ? status.namedRelays.flatMap(({ relay }) => relay ?? []) : [];
   const carriers = named.filter(({ classes }) => classes.includes("broadcast"));

@@ -15,7 +15,6 @@ import {
 import { formatNumber } from "../../format/numbers";
 import { formatTimePhrase } from "../../format/times";
 import { Breaker, type Endpoint, type EndpointState, Journeys, useRead } from "../../api";
-import { awaitsRestoreDecision } from "../../api/core/legacy";
 import { DeleteEndpointDialog, PutEndpointDialog } from "./endpoint";
 import { FailedActions } from "./failed";
 import style from "./settings.module.css";
@@ -38,7 +37,7 @@ export function StateTag({ state }: { state: EndpointState | undefined }) {
   const details = [
     ...(state.failingSince === undefined ? [] : [`since ${formatTime(state.failingSince)}`]),
     // After a restore, saving could send data to a receiver that was removed on purpose.
-    ...(state.disabled && !awaitsRestoreDecision(state) ? ["save it again to resume deliveries"] : []),
+    ...(state.disabled && !state.disabledByRestore ? ["save it again to resume deliveries"] : []),
     ...(state.openUntil === undefined ? [] : [`next attempt ${formatTime(state.openUntil)}`]),
   ];
   return (

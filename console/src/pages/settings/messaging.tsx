@@ -18,7 +18,6 @@ import { OperationError, clientSideError } from "../../format/api-error";
 import { call, callWrite, Journeys, queryKeyOf, queryClient, toApiError, useRead } from "../../api";
 import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
-import { supportsConsentRules } from "../../api/messaging/consent";
 import { RecordConsentDialog } from "../../consent/record-dialog";
 import { RequirementFields } from "../../consent/requirement-fields";
 import { countries } from "./countries";
@@ -81,16 +80,14 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
   const mayEdit = useCan("workspace.write");
   return (
     <form className={style.sections} onSubmit={save.submit}>
-      {supportsConsentRules() && (
-        <Panel title="Consent">
-          <RequirementFields
-            workspace={workspace}
-            value={policy.requireConsent ?? "none"}
-            choose={(requireConsent) => edit({ requireConsent })}
-            onRecordConsent={onRecordConsent}
-          />
-        </Panel>
-      )}
+      <Panel title="Consent">
+        <RequirementFields
+          workspace={workspace}
+          value={policy.requireConsent ?? "none"}
+          choose={(requireConsent) => edit({ requireConsent })}
+          onRecordConsent={onRecordConsent}
+        />
+      </Panel>
       <TopicsPanel topics={policy.topics} set={(topics) => edit({ topics })} />
       <FrequencyCaps rules={policy.caps} names={names} set={(caps) => edit({ caps })} />
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />

@@ -1,13 +1,7 @@
 // The relays that carry some email instead of the default provider.
 import { useState } from "react";
 import { callWrite, Cluster, refreshAll, useRead } from "../../api";
-import {
-  EmailSetup,
-  type EmailSetupStatus,
-  type NamedRelay,
-  Source,
-  supportsNamedRelays,
-} from "../../api/messaging/email-setup";
+import { EmailSetup, type EmailSetupStatus, type NamedRelay, Source } from "../../api/messaging/email-setup";
 import { summariseRelay } from "../../api/messaging/relay";
 import { useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";
 import { Button, type Column, ConfirmDialog, MutedText, Notice, Panel, Table, Tag } from "../../components";
@@ -59,7 +53,7 @@ export function NamedRelaysPanel({ status }: { status: EmailSetupStatus }) {
   const workspaces = useWorkspaces().data?.workspaces.filter(({ state }) => state === WorkspaceState.ACTIVE);
   const workspaceTitles = new Map(workspaces?.map(({ name, title }) => [name, title]));
   const relays = status.namedRelays.flatMap(({ relay }) => relay ?? []);
-  const mayEdit = status.source === Source.SAVED && supportsNamedRelays();
+  const mayEdit = status.source === Source.SAVED;
   if (!mayEdit && relays.length === 0) return null;
 
   const columns: Column<NamedRelay>[] = [

@@ -1,6 +1,5 @@
 // Whose opens and clicks the workspace tracks.
 import { MutedText, Panel, SelectField } from "../../components";
-import { supportsTrackingChoice } from "../../api/messaging/tracking";
 import style from "./settings.module.css";
 
 const trackingModes = [
@@ -24,7 +23,6 @@ const trackingModes = [
 ];
 
 export function TrackingPanel({ mode, set }: { mode: string; set: (mode: string) => void }) {
-  if (!supportsTrackingChoice()) return null;
   return (
     <Panel title="Open and click tracking">
       <div className={style.section}>

@@ -36,7 +36,6 @@ import {
 } from "../../email/starter";
 import { DesignGallery } from "../../email/design-gallery";
 import { blankDesign } from "../../email/designs/designs";
-import { supportsBrand } from "../../api/workspaces/brand";
 
 type TemplateKind = "template" | "layout";
 
@@ -70,7 +69,7 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogP
   const existingKind = existing?.isLayout ? "layout" : "template";
   const [design, setDesign] = useState(blankDesign);
   const [writesCode, setWritesCode] = useState(false);
-  const offersDesigns = kind === "template" && supportsBrand();
+  const offersDesigns = kind === "template";
   const firstDraft = (context: StarterContext) => {
     if (kind === "layout") return newLayout(context);
     return offersDesigns && !writesCode ? designedTemplate(context, design) : markdownTemplate(context);

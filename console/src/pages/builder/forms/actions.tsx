@@ -4,7 +4,6 @@ import { Link } from "../../../routing";
 import { type Path, isMap, itemPaths, textOf, humaniseId, valueAt } from "../../../document";
 import {
   type ActionKind,
-  actionFeatureLevel,
   actionKinds,
   isActionKind,
   isTagAction,
@@ -479,7 +478,7 @@ export function ActionsSection({ path, title, hint }: { path: Path; title: strin
       value=""
       options={[
         ["", "Add action"],
-        ...offeredActions.filter(([kind]) => actionFeatureLevel(kind) <= known.featureLevel),
+        ...offeredActions,
         [SEND_SMS_OPERATION, "Send SMS"],
         ...Object.entries(customerChanges).map(([change, { label }]) => [change, label] as const),
         ...[...operations].map(([key, one]) => [key, `${humaniseId(one.endpoint)}: ${operationTitle(one)}`] as const),

@@ -16,7 +16,6 @@ import { suggestDailyLimit } from "../../../document/ceilings";
 import { emailFilter } from "../../../document/condition";
 import { requiredLink, withRequiredLink } from "../../../document/email-links";
 import { LinkSelect } from "../../../email/link-select";
-import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import type { FieldType } from "../../../document/field-types";
 import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { formatNumber } from "../../../format/numbers";
@@ -90,7 +89,7 @@ export function JourneyConditionRows({
       : received(field, enclosingSignalTypes(value, path)));
   const fields = useAvailableFields(path);
   const filtersClicks = rows.subject === "signal.data" && enclosingSignalTypes(value, path).join() === "email.clicked";
-  const recordsActivity = path[0] === "stages" && known.featureLevel >= VARIABLE_SIGNALS_FEATURE_LEVEL;
+  const recordsActivity = path[0] === "stages";
   const emails = (recordsActivity ? listTestableTemplates(value) : []).map(
     (template) => [emailFilter("template", template), `the email “${humaniseId(template)}”`] as const,
   );

@@ -9,7 +9,7 @@ import { useForm, useValue } from "./context";
 import { CheckboxField, Field, PersonalisedText, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
-import { RolesField, useTeamOptions } from "./members";
+import { RolesField, teamOptions } from "./members";
 
 const CUSTOMER_ADDRESS = "{{ customer.email }}";
 const UNSUBSCRIBE_LINK = "(unsubscribe:)";
@@ -81,7 +81,6 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
   const { to, recipient, required, text } = useEmailAction(path);
   const set = (key: string, value: Value | undefined) => setOrRemove([...path, key], value);
   const hasOwner = useValue(["owner"])[0] !== undefined || recipient === "owner";
-  const memberOptions = useTeamOptions("roles", "members");
   const addressTo = (next: string) => {
     if (next === "owner") return [set("to", "owner"), set("internal", undefined)];
     // An email to members cannot have copies.
@@ -107,7 +106,7 @@ export function RecipientFields({ path, foldsAddress }: { path: Path; foldsAddre
             value={recipient}
             options={[
               ["customer", "The customer"],
-              ...memberOptions,
+              ...teamOptions("roles", "members"),
               ...(hasOwner ? [["owner", "The owner"] as const] : []),
               ["colleague", "A colleague"],
             ]}

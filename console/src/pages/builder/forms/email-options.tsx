@@ -1,18 +1,14 @@
-// The fields of an email that older clusters ignore, and that are therefore not offered there.
+// An email's attachments, invitation, copies and tracking.
 import { Suspense, lazy } from "react";
 import type { Path } from "../../../document";
-import { EMAIL_EXTRAS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { isToMembers } from "../../../document/members";
-import { useForm, useValue } from "./context";
+import { useValue } from "./context";
 import { CheckboxField, ChipsField } from "./fields";
 
 const EmailExtras = lazy(() => import("./email-extras"));
 
-const useHasExtras = () => useForm().known.featureLevel >= EMAIL_EXTRAS_FEATURE_LEVEL;
-
 /** `path` is that of the action's map. */
 export function AttachmentAndInvitationFields({ path }: { path: Path }) {
-  if (!useHasExtras()) return null;
   return (
     <Suspense>
       <EmailExtras path={path} />
@@ -25,7 +21,6 @@ const validateAddress = (text: string) => (/@|\{\{/.test(text) ? undefined : "En
 export function CopyAndTrackingFields({ path }: { path: Path }) {
   const [body] = useValue(path);
   const allowsCopies = !isToMembers(body);
-  if (!useHasExtras()) return null;
   return (
     <>
       {allowsCopies && (

@@ -61,12 +61,11 @@ const pathsIn = (value: Value | undefined, path: Path): Path[] => [
 ];
 
 /** The side panel's HTML, with each selection and each list item expanded. */
-function renderForms(text: string, featureLevel = Infinity): string {
+function renderForms(text: string): string {
   const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   const { journey, value } = reading;
   const known: FormContextValue["known"] = {
-    featureLevel,
     stages: [],
     endpoints: [],
     signals: [],
@@ -143,11 +142,8 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
   expect(missing).toEqual([]);
 });
 
-test("below feature level 11, a level 11 key has a form field only if the journey already uses it", () => {
-  const newFields = /If signals arrive out of order|Updated by/;
-  expect(renderForms("journey: a\nvariables: { b: {} }\nstages: []", 10)).not.toMatch(newFields);
-
-  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []", 10);
+test("the forms show a reorder period that is not a usual one, and the signals that update a variable", () => {
+  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []");
   expect(html).toContain('selected="">Catch up within 36 hours');
   expect(html).toContain("Updated by");
 });

@@ -4,7 +4,6 @@ import { Checkbox } from "../../../components";
 import { Combobox } from "../../../components/combobox";
 import { fieldChoices, groupFields } from "../../../components/field-picker";
 import { textOf, valueAt } from "../../../document";
-import { SIGNAL_GOAL_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { isStripeSignal } from "../../../document/minor-units";
 import { listTriggerSignals } from "../../../document/model";
 import { canConvert, type GoalAmount, parseAmount, printAmount } from "../../../document/success";
@@ -198,15 +197,14 @@ function SignalGoalFields() {
 }
 
 export function GoalFields() {
-  const { journey, known, signalData, act } = useForm();
+  const { journey, signalData, act } = useForm();
   const { meanings = noMeanings } = signalData;
   const { goal, goalSignals, stages } = journey;
-  const offersSignal = goalSignals !== undefined || known.featureLevel >= SIGNAL_GOAL_FEATURE_LEVEL;
-  const purchases = offersSignal && !goalSignals ? meanings.events.filter(isPurchase).filter(isInUse) : [];
+  const purchases = goalSignals ? [] : meanings.events.filter(isPurchase).filter(isInUse);
   const options = [
     ["", canConvert(journey) ? "Ending as converted" : "Nothing, so show no rate"] as const,
     ...purchases.map((event) => [eventChoiceValue(event), event.sentence] as const),
-    ...(offersSignal ? [[SIGNAL_CHOICE, "The customer does something, like ordering"] as const] : []),
+    [SIGNAL_CHOICE, "The customer does something, like ordering"] as const,
     ...stages.map(({ name, title }) => [name, `Reaching “${title}”`] as const),
   ];
   const choose = (choice: string) => {

@@ -1,6 +1,5 @@
 // The form of the journey as a whole.
 import { type Path, renameKey } from "../../../document";
-import { LIVE_ENTRIES_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { firstUnusedId } from "../../../document/ids";
 import { useDeveloperMode } from "../../../components";
 import { describeEnd } from "../../../components/drawing/words";
@@ -42,7 +41,7 @@ import { KeptFieldProblems, VariableSourceFields } from "./variable-fields";
 import { DurationField } from "./wait";
 
 function EntryTriggersSection() {
-  const { journey, value, known, act } = useForm();
+  const { journey, value, act } = useForm();
   const isSignal = (path: Path) => ruleKindOf(value, path) === "on";
   const stages = useStageOptions();
   return (
@@ -70,10 +69,10 @@ function EntryTriggersSection() {
               hint="For all customers together, such as the first 500."
             />
             {isSignal(path) && (
-              <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
-            )}
-            {isSignal(path) && known.featureLevel >= LIVE_ENTRIES_FEATURE_LEVEL && (
-              <CheckboxField path={[...path, "history"]} label="Also start from imported history" fallback />
+              <>
+                <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
+                <CheckboxField path={[...path, "history"]} label="Also start from imported history" fallback />
+              </>
             )}
           </AdvancedFields>
         </SectionItem>

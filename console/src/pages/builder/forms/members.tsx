@@ -1,8 +1,7 @@
 // The fields that address an email or a signal to an account's members, or a signal to a person's accounts.
 import type { Path } from "../../../document";
-import { MEMBERS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { type TeamRecipient, isTeamRecipient, teamRecipientOf, teamRecipients } from "../../../document/members";
-import { useForm, useValue } from "./context";
+import { useValue } from "./context";
 import { ChipsField, Field } from "./fields";
 import { Select } from "./input";
 
@@ -12,11 +11,8 @@ const titles: Record<TeamRecipient, string> = {
   accounts: "The person’s accounts",
 };
 
-/** The options that the cluster supports. */
-export function useTeamOptions(...recipients: TeamRecipient[]) {
-  const isSupported = useForm().known.featureLevel >= MEMBERS_FEATURE_LEVEL;
-  return isSupported ? recipients.map((recipient) => [recipient, titles[recipient]] as const) : [];
-}
+export const teamOptions = (...recipients: TeamRecipient[]) =>
+  recipients.map((recipient) => [recipient, titles[recipient]] as const);
 
 /** `path` is that of the action's map. */
 export const RolesField = ({ path }: { path: Path }) => (
@@ -41,10 +37,7 @@ const signalHints: Record<TeamRecipient, string> = {
 export function SignalRecipientFields({ path }: { path: Path }) {
   const [body] = useValue(path);
   const [to, setTo] = useValue([...path, "to"]);
-  const options = useTeamOptions("roles", "members", "accounts");
   const recipient = teamRecipientOf(body);
-  if (options.length === 0) return null;
-
   const isOtherCustomer = recipient === undefined && to !== undefined;
   return (
     <>
@@ -60,7 +53,7 @@ export function SignalRecipientFields({ path }: { path: Path }) {
             value={recipient ?? (isOtherCustomer ? "other" : "")}
             options={[
               ["", "The same customer"],
-              ...options,
+              ...teamOptions("roles", "members", "accounts"),
               ...(isOtherCustomer ? [["other", "Another customer"] as const] : []),
             ]}
             choose={(next) => setTo(isTeamRecipient(next) ? teamRecipients[next] : undefined)}

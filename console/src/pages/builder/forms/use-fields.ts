@@ -2,7 +2,6 @@
 import { type Path, type Value, stepSignalTypes, valueAt } from "../../../document";
 import { useMemo } from "react";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
-import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { isToMembers } from "../../../document/members";
 import { useRoute } from "../../../routing";
 import { type SignalFieldGroup, listOfferedFields, signalFieldGroups } from "../signal-data/offers";
@@ -61,12 +60,12 @@ function useExecutionFields(path: Path): string[] {
 /** The fields of the trigger, and of the signals that earlier steps waited for. */
 export function useSignalFields(path: Path): SignalFieldGroup[] {
   const { journey, value, known, signalData } = useForm();
-  const { received, featureLevel } = known;
+  const { received } = known;
   const { meanings } = signalData;
   const titles = useSignalTitles(useRoute().workspace);
   const offered = useMemo(
-    () => (featureLevel < VARIABLE_SIGNALS_FEATURE_LEVEL ? [] : listOfferedFields(journey, value, received, meanings)),
-    [journey, value, received, meanings, featureLevel],
+    () => listOfferedFields(journey, value, received, meanings),
+    [journey, value, received, meanings],
   );
   return signalFieldGroups(journey, offered, path, titles.of);
 }

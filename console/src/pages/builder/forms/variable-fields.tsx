@@ -1,6 +1,5 @@
 // The fields that say where a variable's value comes from, in its own form and beside a trigger.
 import type { Path } from "../../../document";
-import { VARIABLE_SIGNALS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { Button } from "../../../components";
 import { formatList } from "../../../format/numbers";
 import {
@@ -21,10 +20,9 @@ import { enclosingSignalTypes } from "./use-fields";
 
 export function VariableSourceFields({ variable }: { variable: Variable }) {
   const { journey, known, act } = useForm();
-  const { name, on } = variable;
-  const canNameSignals = known.featureLevel >= VARIABLE_SIGNALS_FEATURE_LEVEL;
+  const { name } = variable;
   const setSource = (from: string) =>
-    act(setVariableSource(variable, from, canNameSignals ? suggestSignals(from, journey, known.properties) : []));
+    act(setVariableSource(variable, from, suggestSignals(from, journey, known.properties)));
   return (
     <>
       <ExpressionField
@@ -33,14 +31,12 @@ export function VariableSourceFields({ variable }: { variable: Variable }) {
         hint={`Use it elsewhere as vars.${name}.`}
         commit={setSource}
       />
-      {(canNameSignals || on.length > 0) && (
-        <SignalTypesField
-          path={["variables", name, "on"]}
-          label="Updated by"
-          placeholder="Any signal"
-          hint="If you name none, any signal can overwrite the value, even a click in an email."
-        />
-      )}
+      <SignalTypesField
+        path={["variables", name, "on"]}
+        label="Updated by"
+        placeholder="Any signal"
+        hint="If you name none, any signal can overwrite the value, even a click in an email."
+      />
     </>
   );
 }

@@ -1,5 +1,4 @@
 // The starter journeys. They are read from examples/, which the demo and the examples' own tests use too.
-import { clusterFeatureLevel } from "../../../api/access/session";
 import { type Value, applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
 import { duplicateJourney } from "../../../document/duplicate";
 import { firstUnusedId, slugify } from "../../../document/ids";
@@ -41,7 +40,7 @@ export const starters = starterFolders.map(loadStarter);
 export function starterText(starter: Starter, blank: string, takenIds: readonly string[]): string {
   const typed = textOf(valueAt(parsePlainValue(blank), ["title"]));
   const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-  const source = prepareNewJourney(starter.text, clusterFeatureLevel());
+  const source = prepareNewJourney(starter.text);
   const copy = duplicateJourney(source, firstUnusedId(slugify(title, "journey"), takenIds), title);
   const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(blank), ["zone"]);
   return zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));

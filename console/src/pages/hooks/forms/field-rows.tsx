@@ -3,7 +3,7 @@ import { Button, IconButton, TextField } from "../../../components";
 import { bindInput } from "../../../components/submit";
 import { firstUnusedId, isDerivedId, slugify } from "../../../document/ids";
 import style from "./forms.module.css";
-import { type FormField, supportsCompleteForms } from "./settings";
+import { type FormField } from "./settings";
 
 interface FieldRowsProps {
   rows: readonly FormField[];
@@ -25,9 +25,7 @@ export function FieldRows({ rows, set, fixedNames }: FieldRowsProps) {
         // Rows have no identity other than their position.
         // oxlint-disable-next-line react/no-array-index-key
         <div key={index} className={style.field} role="group" aria-label={`Field ${index + 1}`}>
-          {supportsCompleteForms() && (
-            <TextField label="Label" {...bindInput(row.label, (label) => set(rows.with(index, relabel(row, label))))} />
-          )}
+          <TextField label="Label" {...bindInput(row.label, (label) => set(rows.with(index, relabel(row, label))))} />
           <TextField
             label="Stored as"
             required={row.label !== ""}

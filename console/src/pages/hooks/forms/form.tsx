@@ -3,7 +3,6 @@ import { useState } from "react";
 import { ExternalLink, Link, navigate } from "../../../routing";
 import { callWrite, refreshAll, useRead } from "../../../api";
 import { type GetHookResponse, type Hook, Hooks } from "../../../api/integrations/hooks";
-import { supportsPrivacyLink } from "../../../api/workspaces/brand";
 import { useWorkspace } from "../../../api/workspaces/workspaces";
 import {
   Button,
@@ -135,7 +134,7 @@ function DeleteFormDialog({ workspace, hook, close }: FormProps & { close: () =>
 
 function PrivacyLinkNotice({ workspace }: { workspace: string }) {
   const settings = useWorkspace(workspace).data?.workspace;
-  if (!settings || settings.brand?.privacyUrl || !supportsPrivacyLink()) return null;
+  if (!settings || settings.brand?.privacyUrl) return null;
   return (
     <Notice tone="warn">
       This form does not link to a privacy policy. Add yours to{" "}

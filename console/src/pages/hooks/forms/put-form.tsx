@@ -11,15 +11,7 @@ import { FieldRows } from "./field-rows";
 import style from "./forms.module.css";
 import { defaultWording } from "./languages";
 import { bindLimit, ConfirmationFields, LanguageField, PageTextFields, SignUpFields } from "./setting-fields";
-import {
-  fieldsOf,
-  formTitle,
-  newFormSettings,
-  subscribes,
-  supportsCompleteForms,
-  supportsFormChoices,
-  withFields,
-} from "./settings";
+import { fieldsOf, formTitle, newFormSettings, subscribes, withFields } from "./settings";
 import { TopicFields } from "./topic-fields";
 
 interface PutFormDialogProps {
@@ -43,8 +35,7 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
   const [attemptedName, setAttemptedName] = useState<string>();
   const update = (changes: Partial<PublicForm>) => setForm({ ...form, ...changes });
 
-  const isComplete = supportsCompleteForms();
-  const wording = ownWording ?? (isComplete ? defaultWording(form.language || locale) : "");
+  const wording = ownWording ?? defaultWording(form.language || locale);
   const otherNames = taken.filter((other) => other !== attemptedName);
   const name = hook?.name ?? firstUnusedId(slugify(form.title, "signup"), otherNames);
   const defaultType = `${name}.submitted`;
@@ -54,7 +45,7 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
 
   const save = async () => {
     setAttemptedName(name);
-    const settings = { ...withFields(form, rows), wording, ...(!isComplete && { title: "", labels: {} }) };
+    const settings = { ...withFields(form, rows), wording };
     const saved = { name, type: type.trim() || defaultType, form: settings, rate: hook?.rate ?? 0 };
     await callWrite(Hooks.method.put, { workspace, hook: saved, actor: who.actor() });
     void refreshAll();
@@ -72,48 +63,37 @@ export function PutFormDialog({ workspace, hook, taken = [], close }: PutFormDia
       done="Form saved"
     >
       {who.fields}
-      {isComplete && !mayPublish && (
+      {!mayPublish && (
         <Notice tone="warn">
           To set up a confirmation email or the removal of unconfirmed people, you need the permission to publish
           journeys.
         </Notice>
       )}
-      {!isComplete && (
-        <Notice tone="warn">
-          Hosted pages and confirmation emails are available once the cluster’s upgrade is finished.
-        </Notice>
-      )}
-      {(isComplete || !hook) && (
-        <TextField
-          data-first
-          label="Title"
-          placeholder="Our newsletter"
-          hint={isComplete && "Visitors see it on the page and in the confirmation email."}
-          maxLength={200}
-          {...bindInput(form.title, (title) => update({ title }))}
-        />
-      )}
+      <TextField
+        data-first
+        label="Title"
+        placeholder="Our newsletter"
+        hint="Visitors see it on the page and in the confirmation email."
+        maxLength={200}
+        {...bindInput(form.title, (title) => update({ title }))}
+      />
       <FieldRows rows={rows} set={setRows} fixedNames={form.fields} />
-      {isComplete && (
-        <TextArea
-          label="What people agree to"
-          hint="Shown in the form, and kept as evidence of their consent."
-          rows={2}
-          spellCheck
-          maxLength={1_000}
-          {...bindInput(wording, setOwnWording)}
-        />
-      )}
-      {supportsFormChoices() && <LanguageField form={form} update={update} />}
+      <TextArea
+        label="What people agree to"
+        hint="Shown in the form, and kept as evidence of their consent."
+        rows={2}
+        spellCheck
+        maxLength={1_000}
+        {...bindInput(wording, setOwnWording)}
+      />
+      <LanguageField form={form} update={update} />
       {subscribes(form) && <TopicFields workspace={workspace} form={form} update={update} />}
-      {isComplete && (
-        <MoreOptions label="Confirmation and protection" needed={false}>
-          <SignUpFields form={form} update={update} />
-        </MoreOptions>
-      )}
+      <MoreOptions label="Confirmation and protection" needed={false}>
+        <SignUpFields form={form} update={update} />
+      </MoreOptions>
       <MoreOptions needed={lacksRedirect}>
         <div className={style.stack}>
-          {isComplete && <PageTextFields form={form} update={update} />}
+          <PageTextFields form={form} update={update} />
           {form.confirmation && (
             <ConfirmationFields
               workspace={workspace}

@@ -9,7 +9,7 @@ import { bindInput } from "../../../components/submit";
 import { humaniseId } from "../../../format/states";
 import style from "./forms.module.css";
 import { FORM_LANGUAGES, languageName } from "./languages";
-import { type SettingsProps, subscribes, supportsFormChoices } from "./settings";
+import { type SettingsProps, subscribes } from "./settings";
 
 /** The props of an input for a limit, which is blank for zero. */
 export const bindLimit = (value: number, set: (value: number) => void) => ({
@@ -68,14 +68,12 @@ export function SignUpFields({ form, update }: SettingsProps) {
         checked={form.confirmation !== undefined}
         onChange={({ target }) => setOptIn({ confirmation: target.checked ? email : undefined })}
       />
-      {supportsFormChoices() && (
-        <Checkbox
-          label="Subscribe at once (single opt-in)"
-          hint="Anyone can then sign up someone else, and choose the name that your emails greet them with."
-          checked={form.singleOptIn}
-          onChange={({ target }) => setOptIn({ singleOptIn: target.checked })}
-        />
-      )}
+      <Checkbox
+        label="Subscribe at once (single opt-in)"
+        hint="Anyone can then sign up someone else, and choose the name that your emails greet them with."
+        checked={form.singleOptIn}
+        onChange={({ target }) => setOptIn({ singleOptIn: target.checked })}
+      />
       <Checkbox
         label="Host a sign-up page"
         hint="You get a link to share, so you need no website."

@@ -1,33 +1,22 @@
 // A form's settings as the dialog edits them.
 import { create } from "@bufbuild/protobuf";
-import { clusterFeatureLevel } from "../../../api/access/session";
 import { type Hook, type PublicForm, PublicFormSchema } from "../../../api/integrations/hooks";
 import { humaniseId } from "../../../format/states";
-
-const COMPLETE_FORMS_FEATURE_LEVEL = 11;
-const FORM_CHOICES_FEATURE_LEVEL = 12;
-
-/** Whether forms can have a hosted page, a confirmation and protection against abuse. */
-export const supportsCompleteForms = () => clusterFeatureLevel() >= COMPLETE_FORMS_FEATURE_LEVEL;
-
-/** Whether forms can have single opt-in, topic checkboxes and a language. */
-export const supportsFormChoices = () => clusterFeatureLevel() >= FORM_CHOICES_FEATURE_LEVEL;
 
 /** Whether a form subscribes people, on confirmation or at once. */
 export const subscribes = (form: PublicForm | undefined) => !!form?.singleOptIn || form?.confirmation !== undefined;
 
 export const formTitle = ({ name, form }: Hook) => form?.title || humaniseId(name);
 
-const hostedSignUpDefaults = {
-  hosted: true,
-  confirmation: {},
-  trap: true,
-  perDay: 1_000,
-  removeAfterDays: 30,
-};
-
 export const newFormSettings = () =>
-  create(PublicFormSchema, { fields: ["first_name"], ...(supportsCompleteForms() && hostedSignUpDefaults) });
+  create(PublicFormSchema, {
+    fields: ["first_name"],
+    hosted: true,
+    confirmation: {},
+    trap: true,
+    perDay: 1_000,
+    removeAfterDays: 30,
+  });
 
 export interface SettingsProps {
   form: PublicForm;

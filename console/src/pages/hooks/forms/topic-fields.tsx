@@ -2,7 +2,7 @@
 import { useTopics } from "../../../api/messaging/topics";
 import { Notice } from "../../../components";
 import { CheckboxGroup } from "../../../components/checkbox-group";
-import { type SettingsProps, supportsFormChoices } from "./settings";
+import { type SettingsProps } from "./settings";
 
 export function TopicFields({ workspace, form, update }: SettingsProps & { workspace: string }) {
   const known = useTopics(workspace);
@@ -20,16 +20,14 @@ export function TopicFields({ workspace, form, update }: SettingsProps & { works
         chosen={included}
         set={(chosen) => set(chosen, form.optionalTopics)}
       />
-      {supportsFormChoices() && (
-        <CheckboxGroup
-          label="Let visitors choose"
-          options={known
-            .filter(([id]) => included.includes(id))
-            .map(([id, title]) => [id, `Show a checkbox for “${title}”`])}
-          chosen={form.optionalTopics}
-          set={(chosen) => set(included, chosen)}
-        />
-      )}
+      <CheckboxGroup
+        label="Let visitors choose"
+        options={known
+          .filter(([id]) => included.includes(id))
+          .map(([id, title]) => [id, `Show a checkbox for “${title}”`])}
+        chosen={form.optionalTopics}
+        set={(chosen) => set(included, chosen)}
+      />
       {known.length > 0 && included.length === 0 && (
         <Notice tone="warn">Unless you tick a topic, people get only the topics that everyone gets by default.</Notice>
       )}

@@ -2,11 +2,9 @@
 import { stringify } from "yaml";
 import { Link, navigate } from "../../../routing";
 import { call, callWrite, Journeys, refreshAll, toApiError, useApiQuery } from "../../../api";
-import { clusterFeatureLevel } from "../../../api/access/session";
 import type { FormDetails, Hook } from "../../../api/integrations/hooks";
 import { createUnderFreeId } from "../../../api/journeys/journey-ids";
 import { Templates } from "../../../api/messaging/templates";
-import { supportsBrand } from "../../../api/workspaces/brand";
 import { SignalCatalogue } from "../../../api/signals/catalogue";
 import { zoneForNewJourney } from "../../../api/workspaces/workspaces";
 import { Button, ErrorBox, Panel, ReadResult, useWrite } from "../../../components";
@@ -17,7 +15,7 @@ import { currentUserName } from "../../../format/me";
 import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
 import { finishedWelcomeDesign } from "../../../email/designs/designs";
 import { printTemplate } from "../../../email/draft";
-import { designedTemplate, loadStarterContext, markdownTemplate } from "../../../email/starter";
+import { designedTemplate, loadStarterContext } from "../../../email/starter";
 import { nameFromSubject } from "../../../email/template-name";
 import { clientSideError, OperationError } from "../../../format/api-error";
 import { journeyTitle } from "../../../format/states";
@@ -37,11 +35,7 @@ interface WelcomeProps {
 async function createWelcomeTemplate({ workspace, hook }: WelcomeProps, title: string): Promise<string> {
   // A new subscriber has only the form's fields to be greeted by.
   const context = { ...(await loadStarterContext(workspace)), attributes: hook.form?.fields ?? [] };
-  const text = printTemplate(
-    supportsBrand()
-      ? designedTemplate(context, finishedWelcomeDesign)
-      : markdownTemplate(context, "Welcome", "Thanks for signing up."),
-  );
+  const text = printTemplate(designedTemplate(context, finishedWelcomeDesign));
 
   const { templates } = await call(Templates.method.list, { workspace });
   const name = nameFromSubject(
@@ -70,7 +64,7 @@ async function createWelcomeDraft(form: WelcomeProps): Promise<string> {
     stages: [{ stage: "welcomed", enter: [{ email }], end: NEUTRAL_OUTCOME }],
   };
   return createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
-    const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }), clusterFeatureLevel());
+    const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }));
     const { saved } = await callWrite(Journeys.method.putDraft, { workspace, journey, text, actor: currentUserName() });
     return saved ? journey : undefined;
   });

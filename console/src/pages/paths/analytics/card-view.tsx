@@ -401,18 +401,10 @@ export const ZoneNote = ({ result }: { result: RunDashboardResponse }) => (
 );
 
 /** Says what a result leaves out. */
-export const OmissionNotes = ({ result: { missingShards, dropped } }: { result: RunDashboardResponse }) => (
-  <>
-    {missingShards.length > 0 && (
-      <Notice tone="warn">
-        These numbers are incomplete: {pluralise(missingShards.length, "shard is", "shards are")} unavailable. See{" "}
-        <Link to={{ page: "cluster" }}>Cluster</Link>.
-      </Notice>
-    )}
-    {dropped > 0n && (
-      <Notice tone="warn">
-        Excludes {pluralise(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.
-      </Notice>
-    )}
-  </>
-);
+export const OmissionNotes = ({ result: { missingShards } }: { result: RunDashboardResponse }) =>
+  missingShards.length > 0 && (
+    <Notice tone="warn">
+      These numbers are incomplete: {pluralise(missingShards.length, "shard is", "shards are")} unavailable. See{" "}
+      <Link to={{ page: "cluster" }}>Cluster</Link>.
+    </Notice>
+  );

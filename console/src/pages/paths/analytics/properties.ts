@@ -10,12 +10,10 @@ import {
 import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
-import { clusterFeatureLevel } from "../../../api/access/session";
 import { isItemProperty } from "../../../api/analytics/items";
 import { completeChoices } from "../../../api/analytics/signal-roles";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
 import { useDeveloperMode } from "../../../components";
-import { ITEM_REPORTS_FEATURE_LEVEL } from "../../../document/feature-levels";
 import { firstUnusedId, slugify } from "../../../document/ids";
 import { journeyTitle } from "../../../format/states";
 import { earlierProperty, FIRST_TIME_PROPERTY, hasEmails, isProperty } from "./cards";
@@ -88,14 +86,12 @@ function useJourneyVariables(workspace: string, journey: string | undefined): st
   return Object.keys(variables ?? {});
 }
 
-export const supportsEarlierEvents = () => clusterFeatureLevel() >= ITEM_REPORTS_FEATURE_LEVEL;
-
 /** Whether a customer had each type of signal before. Only the type that looks like a purchase is listed at first. */
 function useEarlierEventProperties(workspace: string, types: readonly SignalType[]): PropertyOption[] {
   const titles = useSignalTitles(workspace);
   const { purchase } = completeChoices(["purchase"], types, {});
   return types
-    .filter(({ lastSeen }) => lastSeen !== undefined && supportsEarlierEvents())
+    .filter(({ lastSeen }) => lastSeen !== undefined)
     .map(({ type }) => ({
       value: earlierProperty(type),
       label: `Had “${titles.of(type)}” before`,

@@ -6,7 +6,6 @@ import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT, PURCHASE_CURRENCY, purchaseRuleOf }
 import { usePurchase } from "../../../api/signals/meanings";
 import { earlierProperty, hasMetric, namesItems, namesPurchase } from "./cards";
 import type { SourceVocabulary } from "./fields";
-import { supportsEarlierEvents } from "./properties";
 
 const purchaseProperties = [
   { value: PURCHASE_AMOUNT, label: "Purchase amount", group: "Purchases" },
@@ -40,11 +39,7 @@ export function useCardPurchase(workspace: string, card: Card, vocabulary: Sourc
       ...names,
       title: (name) => (name === PURCHASE_ACTIVITY ? "Purchase (each order once)" : names.title(name)),
     },
-    properties: [
-      ...purchaseProperties,
-      ...(supportsEarlierEvents() ? [boughtBefore] : []),
-      ...properties.filter(({ value }) => !isReplaced(value)),
-    ],
+    properties: [...purchaseProperties, boughtBefore, ...properties.filter(({ value }) => !isReplaced(value))],
   };
 
   const isAmount = (variable?: string) =>

@@ -1,7 +1,6 @@
 // Connects an application that uses Segment's libraries, by creating a write key for its servers.
 import { useState } from "react";
 import { callWrite, refreshAll } from "../../../api";
-import { supportsAccounts } from "../../../api/customers/accounts";
 import { Hooks } from "../../../api/integrations/hooks";
 import { ConfirmDialog, TextField, useActorFields } from "../../../components";
 import { GroupAccountsField } from "../../../components/group-accounts";
@@ -50,7 +49,7 @@ export function ConnectSegmentDialog({ workspace, taken: currentlyTaken, close, 
       </p>
       {who.fields}
       {identity.fields}
-      {supportsAccounts() && <GroupAccountsField checked={accounts} set={setAccounts} />}
+      <GroupAccountsField checked={accounts} set={setAccounts} />
       <details>
         <summary>Advanced</summary>
         <TextField
