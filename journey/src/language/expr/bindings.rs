@@ -65,11 +65,6 @@ impl Expression {
         })
     }
 
-    /// Whether the expression calls a [`Decoder`].
-    pub fn calls_decoder(&self) -> bool {
-        self.mentions.decodes
-    }
-
     /// Evaluates the expression with `bindings` in place of a journey's signal, customer and facts.
     /// Any other name is unknown, including `now`.
     ///

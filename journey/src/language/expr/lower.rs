@@ -26,7 +26,6 @@ pub(super) struct Mentions {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) builtins: BTreeSet<FactPath>,
     pub(super) roots_alone: BTreeSet<String>,
-    pub(super) decodes: bool,
     pub(super) has_tag: bool,
     pub(super) topics: BTreeSet<String>,
     pub(super) happened: BTreeSet<String>,
@@ -312,7 +311,6 @@ impl Lowering {
         }
 
         let decoder = self.decoders.iter().find(|decoder| decoder.name == name);
-        self.found.decodes |= decoder.is_some();
         let Some((function, least, most)) = decoder
             .map(|decoder| (Function::Decode(decoder), 1, 1))
             .or_else(|| functions::find(name))
