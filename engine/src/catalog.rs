@@ -11,6 +11,7 @@ pub mod broadcasts;
 pub mod change;
 pub mod cluster;
 pub mod consent;
+pub mod contact_policy;
 pub mod entry_caps;
 pub mod erasures;
 pub mod event_streams;

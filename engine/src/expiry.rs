@@ -37,9 +37,14 @@ pub fn effective_retention(context: &ShardContext, workspace: &str, days: u32) -
 }
 
 /// A workspace's retention period for history, and the time before which history has expired.
-/// `None` if it has no period, or the node's time is unconfirmed.
+/// `None` if it has no period, the node's time is unconfirmed, or the periods of its caps are
+/// unknown.
 pub(crate) fn cutoff(context: &ShardContext, workspace: &str) -> Option<(Span, Time)> {
     let days = context.view().workspace(workspace)?.history_days?;
+    if context.remote.is_policy_unreadable(workspace) {
+        return None;
+    }
+
     let period = effective_retention(context, workspace, days);
     Some((period, context.env.clock.confirmed_now()?.plus(Span(-period.0))))
 }

@@ -247,15 +247,19 @@ impl ClusterServices for ActionContext {
     }
 
     fn cap_period(&self, workspace: &str, channel: &str) -> Option<Span> {
-        self.contacts.policy(self, workspace)?.longest_cap_on(channel)
+        self.contact_policy(workspace)?.longest_cap_on(channel)
     }
 
     fn is_channel(&self, workspace: &str, name: &str) -> bool {
-        self.contacts.is_channel(self, workspace, name)
+        self.is_contact_channel(workspace, name)
     }
 
     fn longest_cap(&self, workspace: &str) -> Option<Span> {
-        self.contacts.policy(self, workspace)?.longest_cap()
+        self.contact_policy(workspace)?.longest_cap()
+    }
+
+    fn is_policy_unreadable(&self, workspace: &str) -> bool {
+        self.endpoints.catalog_state().contact_policy(workspace).is_err()
     }
 
     fn is_erased_address(&self, workspace: &str, address: &str) -> bool {
@@ -320,6 +324,10 @@ impl ActionRunner for ActionContext {
         let screened =
             gate::screen_pending_action(self, view, workspace, who, owed, Some(resumed), &|_| true);
         match screened.send_status {
+            // Start one attempt. The gate defers it, which shows the reason in the timeline.
+            SendStatus::Paused(gate::UNREADABLE_POLICY_REASON) if owed.next.is_none() => {
+                SendStatus::Wanted
+            }
             SendStatus::Wanted if self.is_at_broadcast_limit(workspace, &who.1.journey) => {
                 SendStatus::Paused(email::broadcast::DAILY_LIMIT_REASON)
             }

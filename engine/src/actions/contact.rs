@@ -5,9 +5,7 @@
 //! messages cannot both take the last place under a cap.
 
 use super::attempt::{ActionContext, Attempt};
-use crate::catalog::TextKind;
 use crate::catalog::broadcasts::{schedule, send_deadline};
-pub use crate::catalog::consent::CONTACT_POLICY_NAME;
 use crate::request::CustomerKey;
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
@@ -41,13 +39,10 @@ struct Reservations {
     pruned: Time,
 }
 
-/// The messages that this node is sending, which already count towards frequency caps, and a cache
-/// of contact policies.
+/// The messages that this node is sending, which already count towards frequency caps.
 #[derive(Default)]
 pub struct ContactLimiter {
     reservations: Mutex<Reservations>,
-    /// Each workspace's parsed policy, with its text.
-    policies: Mutex<HashMap<String, (String, Arc<ContactPolicy>)>>,
 }
 
 fn message_id(attempt: &Attempt) -> u64 {
@@ -55,35 +50,27 @@ fn message_id(attempt: &Attempt) -> u64 {
     send_log::message_id(&key.journey, key.instance.as_deref(), key.run, attempt.number)
 }
 
+impl ActionContext {
+    /// A workspace's contact policy, if it has a readable one. The gate holds messages while the
+    /// policy is unreadable, so `None` does not mean that they may be sent.
+    pub fn contact_policy(&self, workspace: &str) -> Option<Arc<ContactPolicy>> {
+        self.endpoints.catalog_state().contact_policy(workspace).ok()?
+    }
+
+    /// See [`crate::catalog::CatalogState::is_contact_channel`].
+    pub fn is_contact_channel(&self, workspace: &str, name: &str) -> bool {
+        self.endpoints.catalog_state().is_contact_channel(workspace, name)
+    }
+}
+
 impl ContactLimiter {
-    /// A workspace's contact policy, if it has one.
-    pub fn policy(&self, context: &ActionContext, workspace: &str) -> Option<Arc<ContactPolicy>> {
-        let texts = context.endpoints.texts(TextKind::ContactPolicy);
-        let text = texts.get(workspace, CONTACT_POLICY_NAME)?;
-        let mut known = self.policies.lock();
-        if let Some((parsed, policy)) = known.get(workspace)
-            && *parsed == text.text
-        {
-            return Some(policy.clone());
-        }
-        // The text was validated when it was saved.
-        let policy = Arc::new(ContactPolicy::read(&text.text).ok()?);
-        known.insert(workspace.to_owned(), (text.text.clone(), policy.clone()));
-        Some(policy)
-    }
-
-    /// Whether the workspace's policy names an endpoint or call as a way to contact customers.
-    pub fn is_channel(&self, context: &ActionContext, workspace: &str, name: &str) -> bool {
-        self.policy(context, workspace).is_some_and(|policy| policy.names_channel(name))
-    }
-
     /// The customer's earlier messages that can count towards a cap on this attempt's message.
     pub(super) async fn earlier_messages(
         &self,
         context: &ActionContext,
         attempt: &Attempt,
     ) -> Result<SentMessages, String> {
-        let policy = self.policy(context, &attempt.customer.workspace);
+        let policy = context.contact_policy(&attempt.customer.workspace);
         let Some(policy) = policy else { return Ok(SentMessages::new()) };
         let Some(name) = channel(&attempt.action) else { return Ok(SentMessages::new()) };
         let Some(shard) = attempt.shard.clone() else { return Ok(SentMessages::new()) };
@@ -142,7 +129,7 @@ impl ContactLimiter {
         let Some(shard) = &attempt.shard else { return Ok(()) };
 
         let position = position_among_pending(shard, attempt).unwrap_or_default();
-        let policy = match self.policy(context, &attempt.customer.workspace) {
+        let policy = match context.contact_policy(&attempt.customer.workspace) {
             Some(policy) => policy,
             // Postponed messages keep their order even if the policy has been removed.
             None if position.ahead.is_some() => Arc::default(),

@@ -292,9 +292,12 @@ pub fn tracks_reader(
     relay: &Relay,
     choice: Option<bool>,
 ) -> bool {
-    let policy = context.contacts.policy(context, workspace).unwrap_or_default();
+    // An unreadable policy may forbid tracking.
+    let Ok(policy) = context.endpoints.catalog_state().contact_policy(workspace) else {
+        return false;
+    };
     relay.public_url().is_some()
-        && policy.tracking_mode().tracks(choice, relay.is_tracking_enabled())
+        && policy.unwrap_or_default().tracking_mode().tracks(choice, relay.is_tracking_enabled())
 }
 
 /// The name of the broadcast that sends an email, if it adds UTM tags.

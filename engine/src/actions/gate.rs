@@ -15,13 +15,12 @@ pub use forecast::{Forecast, Prediction, Refusal};
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use crate::batch::recipients::Recipients;
 use crate::batch::withdrawal::withdrawal_reason;
-use crate::catalog::View;
 use crate::catalog::broadcasts::hold_reason;
 use crate::catalog::consent::{ConsentObjection, ConsentQuery};
 use crate::catalog::topics::Subscriber;
+use crate::catalog::{CatalogState, View};
 use crate::clock;
 use crate::messages::recipients;
-use crate::shard::leader::context::ShardContext;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
@@ -43,6 +42,10 @@ use sojourn_proto::v1::{AddSuppressionsRequest, ConsentListing, Suppression, Sup
 
 /// How long a message waits when the check cannot be completed.
 const RECHECK_DELAY: Span = Span::from_seconds(1);
+
+/// Why a message waits while its workspace's contact policy cannot be parsed.
+pub const UNREADABLE_POLICY_REASON: &str =
+    "paused: the contact policy cannot be read; save a corrected policy to resume";
 
 /// Answers questions for which this node's own replicas may be out of date.
 pub trait AuthoritativeState: Send + Sync {
@@ -126,12 +129,13 @@ pub fn screen_pending_action(
         return ScreeningResult::new(RecipientKind::System, SendStatus::Wanted);
     };
 
+    let state = context.endpoints.catalog_state();
     let screen = SendScreen {
         catalog,
         customer,
         execution,
         is_channel: &|action| {
-            context.contacts.is_channel(context, workspace, &action.to)
+            state.is_contact_channel(workspace, &action.to)
                 || recipients::declared_recipient(view, workspace, action).is_some()
         },
         is_swept: &|| is_swept(catalog.audiences.fingerprint()),
@@ -151,12 +155,41 @@ pub fn screen_pending_action(
         return ScreeningResult::new(RecipientKind::Required, expired);
     }
 
-    let mut result = screen.check_action(owed);
+    let mut result = check_under_policy(&screen, &state, workspace, owed);
     if result.send_status == SendStatus::Wanted
         && let Some(why) =
             broadcast.and_then(|b| hold_reason(b, (customer, &owed.action), screen.now))
     {
         result.send_status = SendStatus::Paused(why);
+    }
+    result
+}
+
+/// Screens a pending action, and pauses it if a contact policy that cannot be read may govern it.
+pub fn check_under_policy(
+    screen: &SendScreen<'_>,
+    state: &CatalogState,
+    workspace: &str,
+    owed: &PendingAction,
+) -> ScreeningResult {
+    if state.contact_policy(workspace).is_ok() {
+        return screen.check_action(owed);
+    }
+
+    // Pause a possible channel without screening it. It may be no message at all, and then an
+    // opt-out must not withdraw it.
+    let paused = SendStatus::Paused(UNREADABLE_POLICY_REASON);
+    let destination = owed.action.kind.destination();
+    if matches!(destination, Destination::Endpoint | Destination::Worker)
+        && (screen.is_channel)(&owed.action)
+    {
+        return ScreeningResult::new(RecipientKind::Customer, paused);
+    }
+
+    let mut result = screen.check_action(owed);
+    let is_wanted = matches!(result.send_status, SendStatus::Wanted | SendStatus::Queued);
+    if is_wanted && result.audience.has_contact_limits() {
+        result.send_status = paused;
     }
     result
 }
@@ -217,7 +250,7 @@ fn consent_inquiry<'a>(
         let workspace = &*attempt.customer.workspace;
         attempt.with_journey(|journey, defined, _| {
             let message = (MessageOrigin::of_journey(journey), customer);
-            let rules = consent_rules(context, shard, workspace, message);
+            let rules = consent_rules(context, workspace, message);
             consent_inquiry_for_action(
                 context,
                 (&view, workspace),
@@ -236,12 +269,11 @@ fn consent_inquiry<'a>(
 /// The consent that a customer needs for the messages of an origin.
 fn consent_rules(
     context: &ActionContext,
-    shard: &ShardContext,
     workspace: &str,
     message: (MessageOrigin, &Customer),
 ) -> ConsentRules {
-    let policy = context.contacts.policy(context, workspace).unwrap_or_default();
-    context.endpoints.catalog_state().consent_rules(workspace, &policy, message, shard.level())
+    let policy = context.contact_policy(workspace).unwrap_or_default();
+    context.endpoints.catalog_state().consent_rules(workspace, &policy, message)
 }
 
 /// Like [`consent_inquiry`], for a message that need not be pending. The caller adds the rules.

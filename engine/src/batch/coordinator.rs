@@ -7,6 +7,7 @@ use crate::bugs::{self, Bug};
 use crate::catalog::CatalogState;
 use crate::catalog::batches::{end_batch, enrolment};
 use crate::limits;
+use crate::shard::replica::batch_list::summarise;
 use futures::future::{BoxFuture, join_all};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{
@@ -273,7 +274,7 @@ pub async fn finish_completed_batches(cluster: &dyn Cluster) -> bool {
     }
 
     for (batch, reasons) in finished {
-        let (counts, reasons) = super::summarise(&reasons);
+        let (counts, reasons) = summarise(&reasons);
         let now = cluster.now();
         let conclude = |batch: &mut CatalogBatch, _: &CatalogState| {
             let state = match batch.state() {

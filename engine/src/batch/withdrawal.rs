@@ -56,7 +56,7 @@ mod tests {
     use sojourn_journey::customers::broadcast::journey_name;
     use sojourn_journey::data::signal::Identifier;
     use sojourn_journey::executions::event::{Event, EventKind};
-    use sojourn_proto::stored::CatalogBatches;
+    use sojourn_proto::stored::{BroadcastChange, CatalogBatches};
     use sojourn_proto::v1::BatchState;
 
     fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<SkipReason> {
@@ -98,7 +98,7 @@ mod tests {
         assert!(is_stalled(&sending, Time(95 * HOUR)));
         assert_eq!(withdrawn_at(&sending, 500), None);
 
-        state.broadcasts.put(sending);
+        state.change_broadcast(BroadcastChange { broadcast: Some(sending), batch: None });
         apply_step(&mut state, BroadcastStep::Stall, 95);
         let paused = news_broadcast(&state);
         assert_eq!(paused.state(), BroadcastState::Paused);
@@ -116,7 +116,7 @@ mod tests {
         assert_eq!(withdrawn_at(&limited, 5), None);
         assert!(withdrawn_at(&limited, 6).is_some());
 
-        state.broadcasts.put(limited);
+        state.change_broadcast(BroadcastChange { broadcast: Some(limited), batch: None });
         apply_step(&mut state, BroadcastStep::Expire { has_sent: true }, 6);
         let ended = news_broadcast(&state);
         assert_eq!((ended.state(), ended.needs_attention), (BroadcastState::Sent, false));

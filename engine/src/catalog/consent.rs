@@ -19,15 +19,12 @@ use super::address::hashed_address;
 use super::address::{Recipients, normalize};
 use crate::clock;
 use sojourn_journey::customers::contact::reader::is_own_address;
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
+use sojourn_journey::customers::contact::{EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::phone::Phone;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::collections::BTreeSet;
-
-/// The name under which a workspace's contact policy is stored.
-pub const CONTACT_POLICY_NAME: &str = "contact";
 
 /// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed
 /// form. Explicit consent overrides an older opt-out of the address that it was given for, but
@@ -161,8 +158,8 @@ impl CatalogState {
     }
 
     fn country(&self, workspace: &str) -> Option<&'static Country> {
-        let policy = self.contact_policies.get(workspace, CONTACT_POLICY_NAME)?;
-        Country::by_iso_code(&ContactPolicy::read(&policy.text).ok()?.country?)
+        let policy = self.contact_policy(workspace).ok()??;
+        Country::by_iso_code(policy.country.as_ref()?)
     }
 }
 

@@ -16,6 +16,7 @@ use super::broadcast_limits::BroadcastLimits;
 use super::broadcasts::Broadcasts;
 use super::cluster::ClusterState;
 use super::consent::list_changes::ListJournal;
+use super::contact_policy::ContactPolicyCache;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
 use super::event_streams::EventStreams;
@@ -82,6 +83,8 @@ pub struct CatalogState {
     pub broadcast_limits: BroadcastLimits,
     /// Caps and quiet hours.
     pub contact_policies: SavedTexts,
+    /// The parsed policies, for [`CatalogState::contact_policy`].
+    pub contact_policy_cache: ContactPolicyCache,
     /// Integrations that were set up from presets.
     pub integrations: SavedTexts,
     /// Each workspace's own meanings of signal types.

@@ -1,15 +1,12 @@
 //! Answers an audience's `subscribed(TOPIC)` from this node's catalog. Views are not rebuilt when
 //! the suppression list or a contact policy changes, so this reads the newest state.
 
-use super::consent::CONTACT_POLICY_NAME;
 use super::suppressions::ConsentVersion;
 use super::topics::{REASON_JOINED, REASON_LEFT, Subscriber};
 use super::{Catalog, CatalogState, View};
-use parking_lot::Mutex;
 use sojourn_journey::customers::audience::{
     SubscriptionSource, TopicSubscription, TopicSubscriptions,
 };
-use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::v1::{ConsentState, Suppression, SuppressionReason};
@@ -40,7 +37,6 @@ impl LiveCatalogHandle {
         Arc::new(CatalogSubscriptionSource {
             catalog: self.clone(),
             workspace: workspace.to_owned(),
-            policy: Mutex::default(),
         })
     }
 }
@@ -78,19 +74,6 @@ impl SubscriptionInputs {
 struct CatalogSubscriptionSource {
     catalog: LiveCatalogHandle,
     workspace: String,
-    /// The parsed contact policy, with its revision.
-    policy: Mutex<(u64, Arc<ContactPolicy>)>,
-}
-
-impl CatalogSubscriptionSource {
-    fn policy(&self, state: &CatalogState) -> Option<Arc<ContactPolicy>> {
-        let saved = state.contact_policies.get(&self.workspace, CONTACT_POLICY_NAME)?;
-        let mut parsed = self.policy.lock();
-        if parsed.0 != saved.revision {
-            *parsed = (saved.revision, Arc::new(ContactPolicy::read(&saved.text).ok()?));
-        }
-        Some(parsed.1.clone())
-    }
 }
 
 impl SubscriptionSource for CatalogSubscriptionSource {
@@ -99,7 +82,9 @@ impl SubscriptionSource for CatalogSubscriptionSource {
             self.catalog.count_missed_lookup();
             return None;
         };
-        let policy = self.policy(&state).unwrap_or_default();
+        // The topics of an unreadable policy are unknown, so the stored subscriptions stand. Saving
+        // a policy changes its revision, which has every record checked again.
+        let policy = state.contact_policy(&self.workspace).ok()?.unwrap_or_default();
         let overall = state.describe_consent(&self.workspace, customer).state();
         let is_contactable = matches!(overall, ConsentState::NotAsked | ConsentState::Subscribed);
 

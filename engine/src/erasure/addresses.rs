@@ -3,12 +3,12 @@
 
 use super::fields::{self, AddressHolder, Field};
 use crate::catalog::address::Recipients;
-use crate::catalog::consent::CONTACT_POLICY_NAME;
+
 use crate::catalog::{CatalogState, View};
 use crate::messages::recipients;
 use crate::shard::decision::Decision;
+use sojourn_journey::customers::contact::message;
 use sojourn_journey::customers::contact::reader::EmailReader;
-use sojourn_journey::customers::contact::{ContactPolicy, message};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::member_email::sender_of_journey;
 use sojourn_journey::customers::plan::Catalog;
@@ -32,7 +32,6 @@ pub struct Definitions<'a> {
 pub(super) struct AddressBook<'a> {
     definitions: Definitions<'a>,
     customer: &'a Customer,
-    policy: Option<ContactPolicy>,
     /// Every address that each identifier and attribute has had.
     held: BTreeMap<String, BTreeSet<String>>,
     recipients: BTreeSet<String>,
@@ -49,13 +48,10 @@ pub(super) struct AddressBook<'a> {
 
 impl<'a> AddressBook<'a> {
     pub fn new(definitions: Definitions<'a>, customer: &'a Customer) -> AddressBook<'a> {
-        let policy =
-            definitions.state.contact_policies.get(definitions.workspace, CONTACT_POLICY_NAME);
         let runs = customer.runs.iter();
         let mut book = AddressBook {
             definitions,
             customer,
-            policy: policy.and_then(|policy| ContactPolicy::read(&policy.text).ok()),
             held: BTreeMap::new(),
             fixed: BTreeMap::new(),
             recipients: BTreeSet::new(),
@@ -192,9 +188,8 @@ impl<'a> AddressBook<'a> {
 
     /// The addresses that a webhook or call goes to, if it is a message.
     fn recipients_of(&self, action: &Action) -> Vec<String> {
-        let Definitions { workspace, view, .. } = self.definitions;
-        let is_channel =
-            self.policy.as_ref().is_some_and(|policy| policy.names_channel(&action.to));
+        let Definitions { workspace, state, view } = self.definitions;
+        let is_channel = state.is_contact_channel(workspace, &action.to);
         match recipients::declared_recipient(view, workspace, action) {
             Some(to) => Recipients::read(&to).addresses,
             None if is_channel => recipients::addresses_in_body(action).into_iter().collect(),

@@ -294,7 +294,7 @@ fn read_results_page(
 }
 
 /// Proposes a change to a shard's list, and waits until it has been applied or ignored.
-async fn commit(shard: &Shard, batch: u64, step: Step) -> Result<(), String> {
+async fn commit(shard: &Shard, batch: u64, step: batch_step::Step) -> Result<(), String> {
     let step = Some(step);
     let entry = stored::CatalogAt {
         batch: Some(stored::BatchStep { batch, step }),

@@ -3,6 +3,7 @@
 //! `SOJOURN_SEEDS=1..2001` runs other seeds. A failing script is shrunk and printed.
 
 mod broadcasts;
+mod contact_policy;
 mod engine;
 mod late_splits;
 mod order;

@@ -14,7 +14,7 @@ use crate::catalog::consent::{
 };
 use crate::catalog::topics::Subscriber;
 use crate::messages::recipients::{self, email_address};
-use crate::shard::leader::context::ShardContext;
+use crate::shard::leader::context::{ClusterServices, ShardContext};
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_email::template::{Library, Recipient};
@@ -63,6 +63,8 @@ impl Refusal {
     pub const UNRENDERABLE: &'static str = "unrenderable";
     /// The code for a later email whose address is not known yet. It may still be sent.
     pub const RECIPIENT_UNKNOWN: &'static str = "recipient_unknown";
+    /// The code for a message that would wait, because the contact policy cannot be parsed.
+    pub const UNREADABLE_POLICY: &'static str = "unreadable_policy";
 
     pub fn new(code: &'static str, reason: impl Into<String>) -> Refusal {
         let reason = reason.into();
@@ -228,7 +230,10 @@ impl Forecast<'_> {
         let declared =
             |action| recipients::declared_recipient(&self.shard.view(), self.workspace, action);
         defined.kind.can_be_message()
-            && (defined.to.iter().any(|to| self.policy().names_channel(&to.source))
+            && (defined
+                .to
+                .iter()
+                .any(|to| self.context.is_contact_channel(self.workspace, &to.source))
                 || action.and_then(declared).is_some())
     }
 
@@ -384,7 +389,7 @@ impl Forecast<'_> {
         needs_address: bool,
     ) -> Result<(), Refusal> {
         let message = (origin, self.customer);
-        inquiry.rules = consent_rules(self.context, self.shard, self.workspace, message);
+        inquiry.rules = consent_rules(self.context, self.workspace, message);
         let listing = self.listing(&inquiry.subscriber(), inquiry.needs_topics());
         let objection = inquiry.objection(&listing);
 
@@ -409,6 +414,12 @@ impl Forecast<'_> {
             Err(Exclusion::NoAddress.into())
         } else if is_email && self.context.relay_for(self.workspace).is_none() {
             Err(Refusal::new("no_relay", "no email relay is configured"))
+        } else if (!is_email || inquiry.audience.has_contact_limits())
+            && self.context.is_policy_unreadable(self.workspace)
+        {
+            let reason =
+                "the contact policy cannot be read, so messages wait until it is corrected";
+            Err(Refusal::new(Refusal::UNREADABLE_POLICY, reason))
         } else {
             Ok(())
         }
@@ -430,8 +441,7 @@ impl Forecast<'_> {
     }
 
     fn policy(&self) -> Arc<ContactPolicy> {
-        let policy = self.context.contacts.policy(self.context, self.workspace);
-        policy.unwrap_or_default()
+        self.context.contact_policy(self.workspace).unwrap_or_default()
     }
 }
 

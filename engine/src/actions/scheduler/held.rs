@@ -4,6 +4,7 @@
 use super::Scheduler;
 use super::examine::PAUSED_RECHECK_INTERVAL;
 use crate::actions::email::broadcast::DAILY_LIMIT_REASON;
+use crate::actions::gate::UNREADABLE_POLICY_REASON;
 use crate::request::CustomerKey;
 use sojourn_journey::data::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,12 +51,12 @@ impl HeldEmails {
         self.0.values().map(|held| held.recheck_at).min()
     }
 
-    /// Removes and returns the customers whose pause may have ended. The daily limit ends with time,
-    /// and every other pause with a change to the catalog or the customer.
+    /// Removes and returns the customers whose pause may have ended. Most pauses end with a change
+    /// to the customer or to the catalog's position, and `has_ended` recognises the others.
     fn release(
         &mut self,
         position: u64,
-        is_at_limit: impl Fn(&str, &str) -> bool,
+        has_ended: impl Fn(&HoldCause) -> bool,
         now: Time,
     ) -> Vec<u64> {
         let mut released = Vec::new();
@@ -65,9 +66,7 @@ impl HeldEmails {
             }
             held.recheck_at = now.plus(PAUSED_RECHECK_INTERVAL);
 
-            let has_room = cause.reason == DAILY_LIMIT_REASON
-                && !is_at_limit(&cause.workspace, &cause.journey);
-            let may_have_ended = has_room || held.position != position;
+            let may_have_ended = held.position != position || has_ended(cause);
             if may_have_ended {
                 released.extend(&held.hashes);
             }
@@ -85,8 +84,13 @@ impl Scheduler {
             return;
         }
         let runner = &self.runner;
-        let is_at_limit = |workspace: &str, journey: &str| runner.is_at_limit(workspace, journey);
-        for hash in self.held.release(self.context.view().position, is_at_limit, now) {
+        let services = &self.context.remote;
+        let has_ended = |cause: &HoldCause| match cause.reason {
+            DAILY_LIMIT_REASON => !runner.is_at_limit(&cause.workspace, &cause.journey),
+            UNREADABLE_POLICY_REASON => !services.is_policy_unreadable(&cause.workspace),
+            _ => false,
+        };
+        for hash in self.held.release(self.context.view().position, has_ended, now) {
             self.due.set_due(hash, Some(now));
         }
     }
@@ -110,11 +114,12 @@ mod tests {
         }
 
         for at in 1..=1_440 {
-            assert!(held.release(7, |_, _| true, minute(at)).is_empty());
+            assert!(held.release(7, |_| false, minute(at)).is_empty());
         }
         assert_eq!(held.next_recheck(), Some(minute(1_441)));
-        assert_eq!(held.release(7, |_, _| false, minute(1_441)), [1]);
-        assert_eq!(held.release(8, |_, _| true, minute(1_442)), [2]);
+        let has_room = |cause: &HoldCause| cause.reason == DAILY_LIMIT_REASON;
+        assert_eq!(held.release(7, has_room, minute(1_441)), [1]);
+        assert_eq!(held.release(8, |_| false, minute(1_442)), [2]);
         assert_eq!(held.next_recheck(), None);
     }
 }

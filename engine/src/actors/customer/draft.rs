@@ -1,6 +1,6 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
-use super::state::{LoadStatus, PendingState};
+use super::state::LoadStatus;
 use super::{AwakeCustomer, FatalTurnError};
 use crate::catalog::WorkspaceView;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};

@@ -78,6 +78,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         suppression_feed: _,
         entry_caps: _,
         repeats: _,
+        contact_policy_cache: _,
         restored_consent: _,
     } = state;
 

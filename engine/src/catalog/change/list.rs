@@ -5,7 +5,9 @@
 //! so the results and audit rows are the same as if the changes had been committed one at a time.
 
 use super::{Catalog, ChangeError, not_owner_error};
+use crate::audit::current_operation;
 use crate::catalog::CatalogState;
+use crate::catalog::audit::rows_for_change;
 use crate::catalog::batcher::{Backlog, Batcher};
 use parking_lot::Mutex;
 use sojourn_proto::stored::{SuppressionChange, catalog_change::Change};
@@ -74,7 +76,11 @@ impl Catalog {
 
             draft.latest = prepare(&draft.state).map_err(ChangeError::Refused)?;
             if let Some(change) = draft.latest.clone() {
-                let rows = self.audit_rows(&draft.state, &Change::Suppressions(change.clone()));
+                let rows = rows_for_change(
+                    current_operation().as_deref(),
+                    &draft.state,
+                    &Change::Suppressions(change.clone()),
+                );
                 draft.rows.extend(rows);
                 let SuppressionChange { workspace, add, remove } = change;
                 let combined = draft.combined.get_or_insert_default();

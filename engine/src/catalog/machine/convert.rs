@@ -128,6 +128,7 @@ impl CatalogState {
             templates: SavedTexts::from_stored(from.templates),
             meanings: SavedTexts::from_stored(from.meanings),
             contact_policies: SavedTexts::from_stored(from.contact_policies),
+            contact_policy_cache: Default::default(),
             privacy_settings: SavedTexts::from_stored(from.privacy_settings),
             integrations: SavedTexts::from_stored(from.integrations),
             audiences: SavedTexts::from_stored(from.audiences),

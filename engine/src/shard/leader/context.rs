@@ -55,6 +55,11 @@ pub trait ClusterServices: Send + Sync {
         None
     }
 
+    /// Whether the workspace has a contact policy that cannot be parsed.
+    fn is_policy_unreadable(&self, _workspace: &str) -> bool {
+        false
+    }
+
     /// Whether an erased customer had this email address or phone number.
     fn is_erased_address(&self, _workspace: &str, _address: &str) -> bool {
         false
