@@ -1,5 +1,9 @@
 //! The text part of a message, generated from its HTML: the same words, lines and links, without
 //! markup.
+//!
+//! `html2text` would change every text part, because it lays text out for a terminal: it draws
+//! tables, which emails use for their layout, and puts links in footnotes. It also builds the whole
+//! tree and text before the rendering budget could stop it.
 
 use super::button;
 use crate::entities::decode;

@@ -1,4 +1,9 @@
 //! Decodes URL-encoded and multipart forms to JSON.
+//!
+//! Multipart forms are split here rather than by `multer`, which copies the whole body. An incoming
+//! email can have 50 MiB, and a node's memory limit for them counts each body once. `multer` 3 also
+//! takes a file for a text field if its name is not UTF-8, and takes the next part for the content
+//! of a part that has only headers.
 
 use super::UnreadableRequest;
 use encoding_rs::{Encoding, UTF_8};
@@ -223,5 +228,21 @@ fn append_field_value(map: &mut Map<String, Value>, key: &str, value: Value, is_
         Some(first) => *first = Value::Array(vec![first.take(), value]),
         None if is_list => drop(map.insert(key.to_owned(), Value::Array(vec![value]))),
         None => drop(map.insert(key.to_owned(), value)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_may_have_no_content_and_a_file_name_need_not_be_utf_8() {
+        let body = b"--b\r\nContent-Disposition: form-data; name=note\r\n\
+            \r\n--b\r\nContent-Disposition: form-data; name=cv; filename=\"caf\xe9\"\r\n\r\n\xff\xfe\
+            \r\n--b--\r\n";
+        let fields = parse_multipart(body, "multipart/form-data; boundary=b").unwrap();
+
+        let file = json!({ "filename": "caf\u{FFFD}", "content_type": "", "size": 2 });
+        assert_eq!(to_nested_object(fields), json!({ "note": "", "cv": file }));
     }
 }
