@@ -70,7 +70,6 @@ pub struct Template {
     body: template::Template,
     format: Format,
     mjml: Option<MjmlTemplate>,
-    has_more_headers: bool,
     /// A warning if a line such as `From:` follows the subject, where it is treated as part of the
     /// body.
     misplaced: Option<String>,
@@ -122,7 +121,6 @@ impl Template {
             body,
             format,
             mjml,
-            has_more_headers: !sections.has_only_subject(),
             misplaced: sections.misplaced_header_warning(),
             designs: DesignCache::default(),
         })

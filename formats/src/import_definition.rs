@@ -67,6 +67,6 @@ mod tests {
         let read = Definition::read(&second.expect("valid").expect("a new text")).expect("valid");
         assert_eq!(read.touchpoints, ["cart", "paid", "visit"]);
         assert_eq!(read.goal.as_deref(), Some("paid"));
-        assert_eq!(read.order, Some(vec!["cart".to_owned()]));
+        assert_eq!(read.order, ["cart"]);
     }
 }

@@ -23,20 +23,6 @@ const MAX_VALUE_BYTES: usize = 512;
 const MAX_SETTINGS: usize = 32;
 /// The placeholder for the integration's base URL.
 const URL_PLACEHOLDER: &str = "url";
-/// The comment after which a built-in file has only rules that need feature level 9.
-const LEVEL_9_SECTION_MARKER: &str = "# The rest needs feature level 9.";
-/// Like [`LEVEL_9_SECTION_MARKER`], for feature level 10.
-const LEVEL_10_SECTION_MARKER: &str = "# The rest needs feature level 10.";
-/// The comment that starts a block of rules that need feature level 11. A blank line ends it.
-const LEVEL_11_BLOCK_MARKER: &str = "# This block needs feature level 11.";
-/// Like [`LEVEL_9_SECTION_MARKER`], for feature level 12.
-const LEVEL_12_SECTION_MARKER: &str = "# The rest needs feature level 12.";
-/// The comment at the end of a single line that needs feature level 9.
-const LEVEL_9_LINE_MARKER: &str = "# This line needs feature level 9.";
-/// Like [`LEVEL_9_LINE_MARKER`], for feature level 10.
-const LEVEL_10_LINE_MARKER: &str = "# This line needs feature level 10.";
-/// The start of a comment whose text applies only below feature level 9.
-const BELOW_LEVEL_9_MARKER: &str = "# Below feature level 9: ";
 /// The rule for Twilio's `phone` up to 0.3.0, which keeps prefixes such as `whatsapp:`.
 const PREFIXED_PHONE_RULE: &str =
     r#"phone: 'has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To'"#;
@@ -52,8 +38,12 @@ pub const PROFILES_SETTING: &str = "profiles";
 pub const ACCOUNT_ID_KEY_SETTING: &str = "account_id_key";
 /// The default of [`PROFILES_SETTING`] in new integrations.
 const PROFILES_ON_BY_DEFAULT: &str = r#"name: profiles, default: "true""#;
-/// Its default in those that were created below feature level 12.
+/// Its default in integrations that were created before level 12.
 const PROFILES_OFF_BY_DEFAULT: &str = r#"name: profiles, default: "false""#;
+/// The key with which the last section of a built-in hook starts, if it fills in profiles.
+const PROFILE_SECTION_START: &str = "\nprofile:\n";
+/// The start of a comment that ends some rules in the presets that were stored up to 0.6.0.
+const STORED_LEVEL_COMMENT: &str = " # This line needs feature level ";
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
 /// Each preset's name and files, in the order of [`FILE_NAMES`].
@@ -131,7 +121,7 @@ pub struct SignalType {
     /// The names of its identifiers.
     #[serde(default)]
     pub customer: Vec<String>,
-    /// What it means, such as `order.placed`. Earlier releases cannot read this key.
+    /// What it means, such as `order.placed`.
     #[serde(default)]
     pub means: Means,
 }
@@ -174,65 +164,32 @@ impl Files {
             self.hook = self.hook.replace(PROTECTION_BY_DEFAULT, "- false");
         }
         if !installed.fills_profiles_by_default() {
-            self.turn_profiles_off_by_default();
+            self.preset = self.preset.replace(PROFILES_ON_BY_DEFAULT, PROFILES_OFF_BY_DEFAULT);
         }
     }
 
     /// Whether [`PROFILES_SETTING`] is on by default. It never is in an integration that was created
-    /// below feature level 12, however often that is saved again.
+    /// before level 12, however often that is saved again.
     pub fn fills_profiles_by_default(&self) -> bool {
         self.preset.contains(PROFILES_ON_BY_DEFAULT)
     }
 
-    fn turn_profiles_off_by_default(&mut self) {
-        self.preset = self.preset.replace(PROFILES_ON_BY_DEFAULT, PROFILES_OFF_BY_DEFAULT);
+    /// Whether the hook has rules for profiles. Integrations that were saved before level 12 have
+    /// none.
+    pub fn has_profile_rules(&self) -> bool {
+        self.hook.contains(PROFILE_SECTION_START)
     }
 
-    /// Whether a built-in preset has rules that need feature level 12.
-    pub fn needs_level_12(&self) -> bool {
-        self.hook.contains(LEVEL_12_SECTION_MARKER)
-    }
-
-    /// Removes the rules of a built-in preset that a node at feature level 11 cannot read.
-    pub fn restrict_to_level_11(&mut self) {
-        self.turn_profiles_off_by_default();
-        if let Some(start) = self.hook.find(LEVEL_12_SECTION_MARKER) {
-            self.hook.truncate(start);
+    /// Removes `profile` and the keys after it from a built-in hook, for comparing it with one that
+    /// was saved before level 12.
+    pub fn remove_profile_rules(&mut self) {
+        if let Some((before, _)) = self.hook.split_once(PROFILE_SECTION_START) {
+            self.hook = format!("{before}\n");
         }
     }
 
-    /// Removes the rules of a built-in preset that a node at feature level 10 cannot read.
-    pub fn restrict_to_level_10(&mut self) {
-        self.restrict_to_level_11();
-        while let Some((before, block)) = self.hook.split_once(LEVEL_11_BLOCK_MARKER) {
-            let after = block.split_once("\n\n").map_or("", |(_, after)| after);
-            self.hook = format!("{before}{after}");
-        }
-    }
-
-    /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
-    pub fn restrict_to_level_9(&mut self) {
-        self.restrict_to_level_10();
-        let lines = self
-            .hook
-            .split_inclusive('\n')
-            .take_while(|line| !line.starts_with(LEVEL_10_SECTION_MARKER));
-        self.hook = lines.filter(|line| !line.contains(LEVEL_10_LINE_MARKER)).collect();
-    }
-
-    /// Removes the rules of a built-in preset that a node at feature level 8 cannot read.
-    pub fn restrict_to_level_8(&mut self) {
-        self.restrict_to_level_9();
-        for text in [&mut self.hook, &mut self.endpoint] {
-            text.truncate(text.find(LEVEL_9_SECTION_MARKER).unwrap_or(text.len()));
-            let lines = text.split_inclusive('\n');
-            let kept: String = lines.filter(|line| !line.contains(LEVEL_9_LINE_MARKER)).collect();
-            *text = kept.replace(BELOW_LEVEL_9_MARKER, "");
-        }
-    }
-
-    /// Removes `means` from a built-in preset before it is stored. Earlier releases cannot read the
-    /// key, and meanings are always taken from the running release.
+    /// Removes `means` from a built-in preset before it is stored, because its meanings are always
+    /// taken from the running release.
     pub fn remove_meanings(&mut self) {
         const KEY: &str = "  means:";
         let mut is_inside = false;
@@ -259,6 +216,22 @@ impl Files {
         }
         Ok(texts.into())
     }
+}
+
+/// Whether two versions of a built-in preset's file differ only in comments and empty lines.
+pub fn has_same_rules(one: &str, other: &str) -> bool {
+    rule_lines(one).eq(rule_lines(other))
+}
+
+/// Includes the lines that [`Values::fill_placeholders`] can uncomment.
+fn rule_lines(text: &str) -> impl Iterator<Item = &str> {
+    let is_rule = |line: &&str| match line.trim_start().strip_prefix('#') {
+        Some(comment) => comment.starts_with(" If ") && comment.contains(" is set: "),
+        None => !line.trim().is_empty(),
+    };
+    text.lines()
+        .filter(is_rule)
+        .map(|line| line.split_once(STORED_LEVEL_COMMENT).map_or(line, |(rule, _)| rule))
 }
 
 pub(crate) fn parse<T: DeserializeOwned>(file: &str, text: &str) -> Result<T, String> {
@@ -465,30 +438,27 @@ mod tests {
         Preset::parse(files).unwrap()
     }
 
-    /// The presets that a cluster below feature level 12 can install.
-    fn earlier_presets() -> impl Iterator<Item = (&'static str, Files)> {
-        Files::built_in().filter(|(name, _)| !name.ends_with("_replies"))
+    #[test]
+    fn only_a_change_to_a_rule_makes_a_presets_file_differ() {
+        let stored = "busy: status == 477 # This line needs feature level 9.\n\n# A comment\n\
+                      # If team is set: id: body.team\n";
+
+        assert!(has_same_rules(stored, "busy: status == 477\n# If team is set: id: body.team\n"));
+        assert!(!has_same_rules(stored, "busy: status == 478\n# If team is set: id: body.team\n"));
+        assert!(!has_same_rules(stored, "busy: status == 477\n# If team is set: id: body.id\n"));
     }
 
     #[test]
-    fn every_built_in_preset_can_be_restricted_to_feature_level_8() {
-        for (name, mut files) in earlier_presets() {
-            files.restrict_to_level_8();
-            let preset = Preset::parse(files).unwrap();
-            let fill =
-                |text: &str| preset.example_values().unwrap().fill_placeholders(text).unwrap();
-            if !preset.files.endpoint.is_empty() {
-                let text = fill(&preset.files.endpoint);
-                let endpoint =
-                    sojourn_journey::language::endpoint::Definition::parse(&text).unwrap();
-                assert!(!endpoint.detects_opt_outs(), "{name}");
-                assert!(!endpoint.has_options(), "{name}");
-            }
-            // These two cannot verify their requests at level 8.
-            if !preset.files.hook.is_empty() && !["amazon_ses", "postmark"].contains(&name) {
-                let hook = crate::hook::Definition::parse(&fill(&preset.files.hook));
-                assert_eq!(hook.unwrap().features, [], "{name}");
-            }
+    fn removing_a_presets_profile_rules_keeps_its_other_rules() {
+        for (name, mut files) in Files::built_in() {
+            assert_eq!(files.has_profile_rules(), files.fills_profiles_by_default(), "{name}");
+
+            let is_key = |line: &&str| line.starts_with(|c: char| c.is_ascii_lowercase());
+            let keys = |hook: &str| Vec::from_iter(hook.lines().filter(is_key).map(str::to_owned));
+            let mut expected = keys(&files.hook);
+            expected.retain(|key| !key.starts_with("profile:") && !key.starts_with("unescape:"));
+            files.remove_profile_rules();
+            assert_eq!(keys(&files.hook), expected, "{name}");
         }
     }
 
@@ -497,8 +467,8 @@ mod tests {
         use crate::hook::{Definition, Request, preview};
 
         let new = built_in("hubspot").files;
-        let mut old = new.clone();
-        old.restrict_to_level_10();
+        let old =
+            Files { hook: "person:\n  identifier: hubspot_id\n".to_owned(), ..Files::default() };
         let request = Request { body: br#"[{"vid": 1}]"#.to_vec(), ..Request::default() };
 
         for (installed, setting, expected) in
@@ -600,32 +570,6 @@ mod tests {
             ..Files::default()
         });
         assert!(files.hook.contains(PREFIXED_PHONE_RULE) && !files.hook.contains(BARE_PHONE_RULE));
-    }
-
-    #[test]
-    fn every_built_in_preset_can_be_restricted_to_feature_level_9() {
-        for (name, mut files) in earlier_presets().filter(|(_, files)| !files.hook.is_empty()) {
-            files.restrict_to_level_9();
-            let preset = Preset::parse(files).unwrap();
-            let text = preset.example_values().unwrap().fill_placeholders(&preset.files.hook);
-            let hook = crate::hook::Definition::parse(&text.unwrap()).unwrap();
-            assert!(hook.features.iter().all(|f| f.is_available_at(9)), "{name}");
-        }
-    }
-
-    #[test]
-    fn restricting_a_preset_to_feature_level_10_removes_only_newer_features() {
-        let features = |files: Files| {
-            let preset = Preset::parse(files).unwrap();
-            let text = preset.example_values().unwrap().fill_placeholders(&preset.files.hook);
-            crate::hook::Definition::parse(&text.unwrap()).unwrap().features
-        };
-        for (name, mut files) in earlier_presets().filter(|(_, files)| !files.hook.is_empty()) {
-            let mut expected = features(files.clone());
-            expected.retain(|feature| feature.is_available_at(10));
-            files.restrict_to_level_10();
-            assert_eq!(features(files), expected, "{name}");
-        }
     }
 
     #[test]

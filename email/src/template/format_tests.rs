@@ -1,17 +1,16 @@
-//! Texts from before feature level 9 keep their meaning. The end-to-end tests cover the current
+//! Texts that were saved before level 9 keep their meaning. The end-to-end tests cover the current
 //! formats.
 
 use super::tests::fill_as;
 use super::*;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_proto::saved_text::SavedText;
 
 #[test]
 fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
-    for (body, earlier, current, feature) in [
-        ("A{% if false %}B{% endif %}", "A{% if false %}B{% endif %}\n", "A\n", Feature::Liquid),
-        ("<html>\n\n*A*\n\n</html>", "A\n", "*A*\n", Feature::HtmlTemplates),
+    for (body, earlier, current) in [
+        ("A{% if false %}B{% endif %}", "A{% if false %}B{% endif %}\n", "A\n"),
+        ("<html>\n\n*A*\n\n</html>", "A\n", "*A*\n"),
     ] {
         let text = format!("Subject: Hi\n\n{body}");
         for (liquid, expected) in [(false, earlier), (true, current)] {
@@ -20,8 +19,6 @@ fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
             assert_eq!(content.text.as_deref(), Some(expected));
             assert_eq!(outdated_syntax_warning(&saved).is_some(), !liquid);
         }
-        let source = Source::read(&text, Syntax::Liquid).expect(body);
-        assert_eq!(source.required_feature(), Some(feature));
     }
 }
 
@@ -45,13 +42,6 @@ fn each_template_revision_is_parsed_only_once() {
     let first = save("Subject: One");
     assert!(Arc::ptr_eq(&parsed(&first), &parsed(&first)));
     assert_eq!(parsed(&save("Subject: Two")).subject.source, "Two");
-}
-
-#[test]
-fn a_pure_html_document_can_be_saved_at_any_feature_level() {
-    let text = "Subject: Hi\n\n<!DOCTYPE html>\n<html>\n    <body>*A*</body>\n</html>";
-    let source = Source::read(text, Syntax::Liquid).expect(text);
-    assert_eq!(source.required_feature(), None);
 }
 
 #[test]

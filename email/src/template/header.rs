@@ -77,10 +77,6 @@ impl<'a> Sections<'a> {
         value.filter(|value| !value.is_empty())
     }
 
-    pub fn has_only_subject(&self) -> bool {
-        self.values.keys().all(|key| *key == HeaderName::Subject)
-    }
-
     pub fn body(&self) -> String {
         let body = self.body.replace("\r\n", "\n");
         body.trim_start_matches('\n').to_owned()

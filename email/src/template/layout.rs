@@ -34,7 +34,7 @@ pub struct Layout {
 
 #[derive(Debug)]
 enum LayoutBody {
-    /// The header and footer of a layout from before feature level 9.
+    /// The header and footer of a layout that was saved before level 9.
     Halves([Template; 2]),
     /// One Liquid template for the whole layout, so that a tag such as `{% if %}` can enclose
     /// `{{ content }}`.

@@ -161,14 +161,6 @@ impl Library {
         self.pictures.get(&self.workspace, name).or_else(illustration)
     }
 
-    /// Whether a text names an illustration that no uploaded picture replaces.
-    pub fn needs_illustration(&self, text: &str) -> bool {
-        self.illustrations().iter().map(|picture| &picture.name).any(|name| {
-            text.contains(&format!("{}{name}", pictures::SCHEME))
-                && self.pictures.get(&self.workspace, name).is_none()
-        })
-    }
-
     /// The built-in pictures, in the brand's colour.
     pub fn illustrations(&self) -> &[Arc<SavedText>] {
         &self.built_in.illustrations

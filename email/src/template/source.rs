@@ -1,15 +1,13 @@
-//! The text of a template or layout: which of the two it is, what it needs from the cluster, and
-//! its likely mistakes.
+//! The text of a template or layout: which of the two it is, and its likely mistakes.
 
 use super::error::SyntaxError;
 use super::header::{HeaderName, Sections};
 use super::markdown::{Format, is_only_html};
 use super::mjml::{MjmlLayout, MjmlTemplate, is_mjml, uncompiled_mjml_warning};
 use super::sender::Addresses;
-use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
+use super::{Layout, Template, distinct, document, link_warning, link_warnings};
 use sojourn_journey::customers::member_email::ACCOUNT_FACT;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::seen::SeenNames;
 use sojourn_journey::language::template::{self, Syntax, has_tags};
@@ -24,7 +22,7 @@ const MAX_OUTPUTS_PER_TEMPLATE: usize = 50_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Dialect {
     pub syntax: Syntax,
-    /// Before feature level 11, an `<mjml>` document was read as Markdown.
+    /// An `<mjml>` document that was saved before level 11 is read as Markdown.
     pub allows_mjml: bool,
 }
 
@@ -84,61 +82,6 @@ impl Source {
             Source::Template(template) => template.mjml.is_some(),
             Source::Layout(layout) => layout.mjml.is_some(),
         }
-    }
-
-    /// The newest cluster feature that this template or layout uses, which every node must support
-    /// to render it.
-    pub fn required_feature(&self) -> Option<Feature> {
-        let has_inline_styles = match self {
-            Source::Template(t) => t.mjml.iter().any(MjmlTemplate::has_inline_styles),
-            Source::Layout(layout) => layout.mjml.iter().any(MjmlLayout::has_inline_styles),
-        };
-        if has_inline_styles {
-            return Some(Feature::InlineStyles);
-        }
-        if self.is_mjml() {
-            return Some(Feature::Mjml);
-        }
-        let mut expressions = self.parts().into_iter().flat_map(|part| part.expressions());
-        if expressions.any(sojourn_journey::language::expr::Expression::calls_has_tag) {
-            return Some(Feature::Tags);
-        }
-        if let Source::Template(template) = self
-            && template.layout.as_deref() == Some(super::brand::BRAND_LAYOUT)
-        {
-            return Some(Feature::Brand);
-        }
-
-        let t = match self {
-            Source::Template(t) => t,
-            Source::Layout(layout) => {
-                let mut parts = layout.parts().iter().chain(layout.addresses.lines());
-                return Some(if parts.any(template::Template::needs_liquid) {
-                    Feature::Liquid
-                } else {
-                    Feature::EmailLayouts
-                });
-            }
-        };
-
-        let any = |has: fn(&template::Template) -> bool| {
-            [&t.subject, &t.body]
-                .into_iter()
-                .chain(&t.preheader)
-                .chain(t.addresses.lines())
-                .any(has)
-        };
-        let has_button = t.body.source.contains(button::LINK_SUFFIX);
-
-        let needs = [
-            (any(template::Template::needs_liquid), Feature::Liquid),
-            (t.format == Format::Document && !is_only_html(&t.body.source), Feature::HtmlTemplates),
-            (t.language.is_some(), Feature::TemplateLanguages),
-            (t.has_more_headers || has_button, Feature::EmailLayouts),
-            (any(template::Template::has_fallback), Feature::TemplateFallback),
-            (any(template::Template::has_json), Feature::TypedValues),
-        ];
-        needs.into_iter().find_map(|(is_needed, feature)| is_needed.then_some(feature))
     }
 
     /// Every part that can contain expressions, including header lines.

@@ -65,7 +65,6 @@ suppress:
             || !(topic in message.subscription.oldTopicPreferences.topicSubscriptionStatus))
           ? "unsubscribed" : null
     note: [recipient.diagnosticCode, message.bounce.bounceSubType]
-# This block needs feature level 11.
 delivery:
   failure:
     - 'kind in ["Reject", "Rendering Failure"] || message.bounce.bounceSubType == "UnsubscribedRecipient" ? "dropped" : null'
@@ -79,6 +78,5 @@ delivery:
   note: [recipient.diagnosticCode, message.bounce.bounceSubType, message.reject.reason, message.failure.errorMessage]
   provider_id: message.mail.messageId
   sent_at: message.mail.timestamp
-
 # If common_signals is set: common_signals: ${common_signals}
 # If suppress_after is set: suppress_after: ${suppress_after}

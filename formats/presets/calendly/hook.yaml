@@ -9,12 +9,9 @@ id: [body.payload.uri, body.created_at]
 customer:
   email: body.payload.email
 time: body.created_at
-# This block needs feature level 11.
 # Rescheduling cancels the old meeting and books the new one at once. Any other cancellation follows its booking.
 rank: ['body.event == "invitee.created" ? 1 : null', 'body.payload.rescheduled == true ? 0 : null', 2]
-
 data: body.payload
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

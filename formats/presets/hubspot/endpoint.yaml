@@ -2,8 +2,8 @@ auth:
   header: { name: Authorization, scheme: Bearer }
 # 423 means that the record is locked for two seconds, and 477 that the account is being moved to another data centre.
 retry: status in [408, 423, 477] || status >= 500
-retry_after: 'status == 423 ? 2 : 0' # This line needs feature level 9.
-busy: status == 477 # This line needs feature level 9.
+retry_after: 'status == 423 ? 2 : 0'
+busy: status == 477
 error: body.message
 operations:
   update:

@@ -58,7 +58,6 @@ attributes:
         ? item.propertyValue : null
     - 'has(item.vid) || item.objectTypeId == "0-1" ? item.properties.email.value : null'
     - item.email
-# The rest needs feature level 9.
 suppress:
   - channel: email
     reason:
@@ -110,18 +109,14 @@ about:
     copy_as: '"hubspot.contact.ticket." + item.subscriptionType.split(".")[1]'
   - { record: deal, id: [item.deal_id, 'item.objectTypeId == "0-3" && !has(item.subscriptionType) ? item.objectId : null'] }
   - { record: ticket, id: [item.ticket_id, 'item.objectTypeId == "0-5" && !has(item.subscriptionType) ? item.objectId : null'] }
-# The rest needs feature level 10.
 # A merge gives the primary contact a new ID.
 person:
   identifier: hubspot_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   same: [item.primaryObjectId, item.newObjectId]
   duplicates: item.mergedObjectIds
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -35,7 +35,6 @@ suppress:
               && string(item["delivery-status"]["enhanced-code"]).matches("^(4[.]|5[.]2[.][23]$|5[.][367][.])"))))
         ? "hard_bounce" : null
   note: ['item["delivery-status"].message', 'item["delivery-status"].description']
-# This block needs feature level 11.
 delivery:
   # Mailgun retries after a temporary failure.
   failure:
@@ -48,6 +47,5 @@ delivery:
         ? "blocked" : null
     - 'item.event == "failed" && item.severity == "permanent" ? "soft_bounce" : null'
   note: ['item["delivery-status"].message', 'item["delivery-status"].description', item.reject.reason, item.reason]
-
 # If common_signals is set: common_signals: ${common_signals}
 # If suppress_after is set: suppress_after: ${suppress_after}

@@ -16,10 +16,8 @@ id: body.ID
 customer:
   email: [body.Recipient, body.Email]
 time: [body.BouncedAt, body.ChangedAt, body.DeliveredAt, body.ReceivedAt]
-# This block needs feature level 11.
 # Bounces, complaints and opt-outs come last.
 rank: ['{"Delivery": 0, "Open": 1, "Click": 2}[body.RecordType]', 3]
-
 # This is the whole bounce message.
 omit: [Content]
 suppress:
@@ -36,7 +34,6 @@ suppress:
           : body.SuppressionReason == "SpamComplaint" ? "complaint"
           : "unsubscribed"
     note: [body.Details, body.SuppressionReason]
-# This block needs feature level 11.
 delivery:
   failure:
     - >-
@@ -51,6 +48,5 @@ delivery:
         ? "soft_bounce" : null
   note: [body.Details, body.Description]
   subject: body.Subject
-
 # If common_signals is set: common_signals: ${common_signals}
 # If suppress_after is set: suppress_after: ${suppress_after}

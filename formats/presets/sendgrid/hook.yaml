@@ -10,10 +10,8 @@ id: item.sg_event_id
 customer:
   email: item.email
 time: item.timestamp
-# This block needs feature level 11.
 # Bounces, complaints and opt-outs come last.
 rank: ['{"processed": 0, "deferred": 1, "delivered": 2, "open": 3, "click": 4}[item.event]', 5]
-
 suppress:
   address: item.email
   reason:
@@ -26,7 +24,6 @@ suppress:
            "bounced address": "hard_bounce", "invalid": "hard_bounce"}[item.reason.lowerAscii()]
         : null
   note: item.reason
-# This block needs feature level 11.
 delivery:
   failure:
     - 'item.event == "dropped" ? "dropped" : null'
@@ -38,6 +35,5 @@ delivery:
         ? "soft_bounce" : null
     - 'item.event == "bounce" ? "blocked" : null'
   note: item.reason
-
 # If common_signals is set: common_signals: ${common_signals}
 # If suppress_after is set: suppress_after: ${suppress_after}

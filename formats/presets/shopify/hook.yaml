@@ -12,7 +12,6 @@ customer:
   email:
     - body.customer.email
     - 'has(body.customer.id) || headers["x-shopify-topic"].startsWith("fulfillments/") ? null : body.email'
-    # Below feature level 9: - 'has(body.customer.id) ? null : body.email'
     - 'has(body.customer.id) ? null : body.contact_email'
     - 'headers["x-shopify-topic"].startsWith("customers_") ? body.email_address : null'
   shopify_id:
@@ -21,7 +20,6 @@ customer:
     - body.admin_graphql_api_customer_kept_id.replace("gid://shopify/Customer/", "")
     - 'headers["x-shopify-topic"].startsWith("customers") ? body.id : null'
 time: headers["x-shopify-triggered-at"]
-# The rest needs feature level 9.
 # Consent has its own topics, and some API versions also copy it into customers, orders and checkouts. The states
 # `not_subscribed` and `pending` mean that the customer has not decided. Only the consent topics lift an opt-out.
 suppress:
@@ -66,20 +64,17 @@ suppress:
 link:
   - { record: order, id: 'headers["x-shopify-topic"].startsWith("orders/") ? body.id : null' }
   - { record: contract, id: 'headers["x-shopify-topic"].startsWith("subscription_contracts/") ? body.id : null' }
-  - { record: return, routed: true, id: 'headers["x-shopify-topic"].startsWith("returns/") ? body.admin_graphql_api_id : null' } # This line needs feature level 10.
+  - { record: return, routed: true, id: 'headers["x-shopify-topic"].startsWith("returns/") ? body.admin_graphql_api_id : null' }
 about:
   - { record: contract, id: body.subscription_contract_id }
   - record: order
     id: [body.order_id, body.order_edit.order_id, body.order.id, 'headers["x-shopify-topic"] == "orders/delete" ? body.id : null']
-  - { record: return, id: 'headers["x-shopify-topic"] == "returns/update" ? body.admin_graphql_api_id : null' } # This line needs feature level 10.
-# The rest needs feature level 10.
+  - { record: return, id: 'headers["x-shopify-topic"] == "returns/update" ? body.admin_graphql_api_id : null' }
 person:
   identifier: shopify_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   duplicates: >-
     body.status in ["completed", "COMPLETED"]
       ? body.admin_graphql_api_customer_deleted_id.replace("gid://shopify/Customer/", "") : null
@@ -88,7 +83,6 @@ person:
   as_of: body.customer.updated_at
 # An order with hundreds of lines is too large for a signal.
 trim_to: [id, product_id, variant_id, line_item_id, sku, title, name, value, quantity, price, amount, code, status, tracking_number, tracking_url]
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -9,7 +9,7 @@ operations:
     inputs:
       record:
         description: The collection, such as customers, subscriptions or checkout/sessions
-        slashes: true # This line needs feature level 9.
+        slashes: true
       id: The object's ID
       fields: { type: map, description: "The new values, such as metadata" }
     path: /v1/{{ record }}/{{ id }}
@@ -21,7 +21,7 @@ operations:
     inputs:
       record:
         description: The collection, such as customers or billing_portal/sessions
-        slashes: true # This line needs feature level 9.
+        slashes: true
       fields: { type: map, description: The values }
     path: /v1/{{ record }}
     headers: { Idempotency-Key: "{{ idempotency_key }}" }

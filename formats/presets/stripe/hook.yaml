@@ -27,7 +27,6 @@ customer:
     - body.data.object.customer
   # If account_id_key is set: account_id: 'body.data.object.object == "customer" ? body.data.object.metadata["${account_id_key}"] : null'
 time: body.created
-# This block needs feature level 11.
 # Within a second, a record is created, awaits payment, is settled, is cancelled and is deleted, in that order.
 # Refunds and disputes follow their payment.
 rank:
@@ -39,7 +38,6 @@ rank:
       "requires_confirmation", "requires_payment_method"] ? 2 : null
   - 'body.data.object.status in ["canceled", "expired", "incomplete_expired", "void"] ? 4 : null'
   - 3
-
 data: body.data.object
 # Anyone with this value can complete the payment.
 omit: [client_secret]
@@ -50,7 +48,6 @@ suppress:
     body.data.object.consent.promotions == "opt_out"
       && (body.data.object.customer_details.email != null || body.data.object.customer_email != null)
       ? "unsubscribed" : null
-# The rest needs feature level 9.
 add:
   previous_attributes: body.data.previous_attributes
 # Refunds, disputes and fraud warnings name only their payment.
@@ -66,15 +63,12 @@ about:
   - { record: charge, id: body.data.object.charge }
   - { record: invoice, id: body.data.object.invoice }
   - { record: payment_intent, id: body.data.object.payment.payment_intent }
-# The rest needs feature level 10.
 # An invoice keeps the address that it had when it was finalised.
 person:
   identifier: stripe_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   copied: >-
     body.data.object.object != "customer" || (has(body.data.previous_attributes) && !has(body.data.previous_attributes.email))
   as_of:
@@ -82,7 +76,6 @@ person:
     - body.data.object.status_transitions.finalized_at
     - 'body.data.object.object == "invoice" ? body.data.object.created : null'
     - 0
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -17,5 +17,4 @@ operations:
       StatusCallback: "{{ status_callback }}"
       From: "{{ from }}"
     result: '{"sid": body.sid, "status": body.status}'
-    # The rest needs feature level 9.
     unsubscribed: body.code == 21610

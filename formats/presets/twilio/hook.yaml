@@ -24,7 +24,6 @@ suppress:
         ? "unsubscribed" : null
 # Twilio reports an error if the response is not TwiML.
 answer: { type: text/xml, body: "<Response/>" }
-# This block needs feature level 11.
 delivery:
   failure:
     # The recipient (30004) or their carrier (30007) refused the message.

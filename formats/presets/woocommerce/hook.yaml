@@ -21,14 +21,11 @@ customer:
 # The other dates are in the shop's time zone, and do not say which that is.
 time: [body.date_modified_gmt, body.date_created_gmt]
 zone: '"UTC"'
-# This block needs feature level 11.
 # Within a second, an order's status only advances.
 rank:
   - '{"pending": 0, "failed": 1, "on-hold": 2, "processing": 3, "completed": 4, "cancelled": 5, "refunded": 6}[string(body.status)]'
   - 'headers["x-wc-webhook-topic"].endsWith(".created") ? 0 : 1'
-
 omit: [_links]
-# The rest needs feature level 9.
 add:
   # Every edit repeats the status, even years later, so only the dates tell it from a payment or completion. An order that is
   # paid on delivery has no date for its change to `processing`.
@@ -49,20 +46,16 @@ link:
   - { record: order, id: 'headers["x-wc-webhook-topic"].startsWith("order.") ? body.id : null' }
 about:
   - { record: order, id: 'headers["x-wc-webhook-topic"] == "order.deleted" ? body.id : null' }
-# The rest needs feature level 10.
 # An order keeps its billing address, which need not be the account's.
 person:
   identifier: woocommerce_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   copied: '!headers["x-wc-webhook-topic"].startsWith("customer.")'
   as_of: 'headers["x-wc-webhook-topic"].startsWith("customer.") ? null : 0'
 # An order with hundreds of lines is too large for a signal.
 trim_to: [id, product_id, variation_id, sku, name, quantity, price, subtotal, total, total_tax, code, reason]
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -11,20 +11,14 @@ customer:
   email: [body.email, 'body.type.startsWith("zen:event-type:user.") ? body.detail.email : null']
   zendesk_id: [body.detail.requester_id, 'body.type.startsWith("zen:event-type:user.") ? body.detail.id : null']
 time: body.time
-# This block needs feature level 11.
 rank: 'body.type.endsWith(".created") ? 0 : body.type.matches("[.](soft_|permanently_)?deleted$") ? 2 : 1'
-
-# The rest needs feature level 10.
 person:
   identifier: zendesk_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   same: 'body.type.endsWith("user.merged") ? [body.detail.id, body.event.user.id] : null'
   copied: '!body.type.matches("user[.](created|identity_)")'
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

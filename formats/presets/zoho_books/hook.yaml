@@ -25,25 +25,19 @@ customer:
         : body.contact.contact_persons.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].email
   zoho_books_id: [item.customer_id, item.contact_id]
 time: [item.last_modified_time, item.updated_time]
-# This block needs feature level 11.
 # Within a second, a record's status only advances. Any other status, such as `sent` or `overdue`, is in the middle.
 rank:
   - >-
     {"draft": 0, "pending_approval": 1, "approved": 2, "accepted": 4, "declined": 4, "partially_paid": 5,
      "partially_invoiced": 5, "paid": 6, "invoiced": 6, "closed": 7, "void": 8}[item.status]
   - 3
-
-# The rest needs feature level 10.
 person:
   identifier: zoho_books_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   copied: '!has(body.contact)'
   as_of: [body.contact.last_modified_time, 'has(body.contact) ? null : has(item.created_time) ? item.created_time : 0']
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -33,7 +33,6 @@ time:
     item.occurred_at != null && string(item.occurred_at).matches("^[0-9]{4}-[0-9-]{5}[T ][0-9:.]+(Z|[+-][0-9:]+)$")
       ? item.occurred_at : null
 omit: [token]
-# The rest needs feature level 9.
 suppress:
   - channel: email
     address: [item.email, item.Email, 'body.affected_values.filter(v, v.record_id == item.id)[0].values.Email']
@@ -57,15 +56,12 @@ about:
   - record: deal
     id: 'item.module == "Deals" && has(item.operation) ? item.id : null'
     copy_as: '"zoho_crm.contact.deal." + item.operation'
-# The rest needs feature level 10.
 # A converted lead gets a new ID. Only an event with both IDs connects them, because colleagues can share an address.
 person:
   identifier: zoho_crm_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   lead: >-
     (item.module == "Leads" || item.event.startsWith("lead."))
       && (!has(item.contact_id) || item.contact_id in [null, ""] || item.contact_id == item.id)
@@ -77,7 +73,6 @@ person:
   email: 'item.module in ["Contacts", "Leads"] && body.affected_values != null ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
   copied: item.event.startsWith("deal.")
   as_of: ['item.event.startsWith("deal.") ? 0 : null', item.modified_time, item.Modified_Time]
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

@@ -18,7 +18,6 @@ customer:
   zoho_desk_id: [item.payload.contactId, 'item.eventType.startsWith("Contact_") ? item.payload.id : null']
 time: item.eventTime
 data: item.payload
-# The rest needs feature level 9.
 # A long message would make the whole signal too large.
 omit: [content]
 add:
@@ -29,16 +28,12 @@ link:
   - { record: ticket, id: 'item.eventType in ["Ticket_Add", "Ticket_Update"] ? item.payload.id : null' }
 about:
   - { record: ticket, id: [item.payload.ticketId, 'item.eventType == "Ticket_Delete" ? item.payload.id : null'] }
-# The rest needs feature level 10.
 person:
   identifier: zoho_desk_id
-# This block needs feature level 11.
   protect_addresses:
     # If protect_addresses is set: - ${protect_addresses}
     - true # The default for new integrations.
-
   copied: item.eventType.startsWith("Ticket_")
-# The rest needs feature level 12.
 profile:
   enabled:
     # If profiles is set: - ${profiles}

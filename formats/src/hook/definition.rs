@@ -11,7 +11,6 @@ use super::records::RecordRules;
 use super::verify::{self, VerificationRule};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::document::{self, Key, Node, NodeKind};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::expr::allowance;
@@ -108,10 +107,8 @@ pub struct Definition {
     pub answer: Option<Reply>,
     /// How the sender reports incoming email, if the hook receives replies instead of events.
     pub replies: Option<InboundFormat>,
-    /// Whether `suppress` is a list of rules, which needs feature level 9.
-    pub has_rule_list: bool,
-    /// The cluster features that this document needs, beyond basic support for hook documents.
-    pub features: Vec<Feature>,
+    /// Whether `suppress` is a list of rules, rather than a single one.
+    pub(super) has_rule_list: bool,
     pub(super) methods: Vec<&'static str>,
     pub(super) handshake: Option<Handshake>,
     pub(super) each: Vec<NestingLevel>,
@@ -211,9 +208,8 @@ impl Definition {
             );
         }
 
-        let mut definition = Definition {
+        Ok(Definition {
             common_signals: common_signals == Some("true"),
-            features: Vec::new(),
             has_rule_list,
             verify: root.optional("verify", verify::parse)?,
             answer: root.optional("answer", parse_custom_reply)?,
@@ -242,40 +238,7 @@ impl Definition {
             delivery,
             suppress_after,
             records: RecordRules::parse(&root)?,
-        };
-
-        definition.features = definition.required_features(&root, common_signals.is_some());
-        Ok(definition)
-    }
-
-    /// Lists the features that a cluster must support to run the document at `root`.
-    fn required_features(
-        &self,
-        root: &DocumentValue<'_>,
-        sets_common_signals: bool,
-    ) -> Vec<Feature> {
-        let has_levels = root.get("each").is_some_and(|each| each.is_map());
-        let reshapes = has_levels || root.get("add").is_some() || root.parsed.decodes.get();
-        let tracks_people =
-            self.person.is_some() || self.records.has_routed_links() || !self.trim_to.is_empty();
-        let protection = root.get("person").and_then(|person| person.get("protect_addresses"));
-        let has_profile = root.get("profile").or(root.get("unescape")).is_some();
-
-        let features = [
-            self.has_rule_list.then_some(Feature::OptOutRules),
-            (!self.records.is_empty()).then_some(Feature::HookData),
-            sets_common_signals.then_some(Feature::MessageRecords),
-            tracks_people.then_some(Feature::HookPeople),
-            reshapes.then_some(Feature::HookDecoding),
-            (!self.rank.is_empty()).then_some(Feature::HookRanks),
-            protection.map(|_| Feature::ProtectedAddresses),
-            self.delivery.is_some().then_some(Feature::DeliveryFailures),
-            self.verify.as_ref().and_then(VerificationRule::feature),
-            has_profile.then_some(Feature::HookProfiles),
-            root.get("member_of").map(|_| Feature::AccountMembers),
-            self.replies.map(|_| Feature::Replies),
-        ];
-        features.into_iter().flatten().collect()
+        })
     }
 
     /// Whether the hook must name a secret or a public key.
@@ -368,7 +331,6 @@ fn parse_suppress_rule(
 #[derive(Default)]
 struct ParseState {
     expressions: Cell<usize>,
-    decodes: Cell<bool>,
     /// The names of the levels of `each`.
     levels: RefCell<Vec<String>>,
 }
@@ -501,7 +463,6 @@ impl<'a> DocumentValue<'a> {
         let hint = format!("for literal text, write '\"{text}\"'");
         let expression = Expression::parse_with(&text, &DECODERS)
             .map_err(|refused| self.error(&refused.message))?;
-        parsed.decodes.set(parsed.decodes.get() || expression.calls_decoder());
         let levels = parsed.levels.borrow();
         let mut known: Vec<&str> = match extra {
             Some(ITEM_VARIABLE) => levels.iter().map(String::as_str).collect(),

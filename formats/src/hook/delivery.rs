@@ -37,7 +37,7 @@ pub(super) fn parse_suppress_after(
     delivery: Option<&DeliveryReportRule>,
 ) -> Result<usize, String> {
     if delivery.is_none_or(|rule| rule.failure.is_empty()) {
-        return Err(entry.error("it needs `delivery.failure`, which requires feature level 11"));
+        return Err(entry.error("it needs `delivery.failure`"));
     }
     match entry.text()?.parse::<usize>() {
         Ok(count @ 1..=MAX_SUPPRESS_AFTER_BOUNCES) => Ok(count),

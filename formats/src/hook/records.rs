@@ -183,16 +183,8 @@ impl RecordRules {
         Ok(RecordRules { links, about })
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.links.is_empty()
-    }
-
     pub fn has_shared_links(&self) -> bool {
         self.links.iter().any(|rule| rule.is_shared)
-    }
-
-    pub fn has_routed_links(&self) -> bool {
-        self.links.iter().any(|rule| rule.is_routed)
     }
 
     /// The links of an event that has a customer.

@@ -4,7 +4,6 @@ use super::definition::{DocumentValue, FallbackExpressions};
 use super::evaluate::{REQUEST_BUDGET, Scope, into_list, scalar_text};
 use super::time::read_time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;
 
 /// How far a signed time may be from the server's clock unless the document says otherwise, in
@@ -127,14 +126,6 @@ impl VerificationRule {
     /// Whether a request contains the secret itself, which must then be hidden.
     pub fn carries_secret(&self) -> bool {
         matches!(self.by, Algorithm::Equals | Algorithm::Basic)
-    }
-
-    /// The cluster feature that the algorithm needs, if it was added after hook documents were
-    /// introduced.
-    pub fn feature(&self) -> Option<Feature> {
-        use Algorithm::{Ecdsa, Equals, HmacSha1, HmacSha256, Jwt};
-        let is_original = matches!(self.by, HmacSha256 | HmacSha1 | Ecdsa | Jwt | Equals);
-        (!is_original).then_some(Feature::SignatureSchemes)
     }
 
     /// Extracts the proof from a request.

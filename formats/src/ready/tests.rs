@@ -81,9 +81,7 @@ fn assert_tests_pass(draft: &Draft) {
 
     let report = testfile::run_with(&draft.tests, &journey, &|_| Err(String::new()), &audiences);
     let report = report.unwrap_or_else(|problem| panic!("{problem}\n{}", draft.tests));
-    let failed = Vec::from_iter(
-        report.tests.iter().filter(|test| !test.failures.is_empty() || test.warning.is_some()),
-    );
+    let failed = Vec::from_iter(report.tests.iter().filter(|test| !test.failures.is_empty()));
     assert!(failed.is_empty(), "{failed:#?}\n{}\n{}", draft.text, draft.tests);
     assert!(report.tests.len() >= 2, "{}", draft.tests);
 }

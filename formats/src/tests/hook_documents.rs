@@ -4,7 +4,6 @@ use crate::hook::{Definition, Request, preview};
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use serde_json::{Value, json};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;
 
 /// Each event as `type identifiers data; notes`, or as `outcome: reason`.
@@ -87,8 +86,6 @@ data: { text: message.text }
         assert!(found.starts_with("invalid: ") && found.contains(why), "{found}");
     }
 
-    let features = Definition::parse(document).unwrap().features;
-    assert_eq!(features, [Feature::HookDecoding]);
     assert!(Expression::parse("json(signal.data.text)").is_err());
 }
 

@@ -3,7 +3,6 @@
 use crate::hook::{Definition, Item, Request, preview};
 use crate::presets::Files;
 use serde_json::{Value, json};
-use sojourn_journey::feature::Feature;
 
 const SECOND: &str = "2026-03-05T09:30:00Z";
 const SECOND_MICROS: i64 = 1_772_703_000_000_000;
@@ -59,8 +58,7 @@ fn a_valid_rank_offsets_a_whole_second_timestamp_and_an_invalid_rank_gets_a_note
 }
 
 #[test]
-fn a_hook_that_ranks_events_requires_a_time_mapping_and_the_hook_ranks_feature() {
-    assert_eq!(Definition::parse(DOCUMENT).unwrap().features, [Feature::HookRanks]);
+fn a_hook_that_ranks_events_requires_a_time_mapping() {
     let undated = DOCUMENT.replace("time: body.time\n", "");
     assert!(Definition::parse(&undated).unwrap_err().contains("needs `time`"));
 }

@@ -5,7 +5,6 @@ use crate::hook::{Definition, Event, Request, SkipReason, preview};
 use crate::memberships::describe_membership;
 use crate::{Mapping, ReadSettings};
 use serde_json::{Value, json};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 
 fn memberships(signal: &v1::Signal) -> String {
@@ -32,7 +31,6 @@ fn map_request(definition: &Definition, body: &Value) -> String {
 fn a_hook_document_maps_an_account_a_role_and_a_departure() {
     let definition = document("{ account_id: body.team, role: body.role, left: body.removed }");
     let definition = definition.unwrap();
-    assert_eq!(definition.features, [Feature::AccountMembers]);
 
     for (body, expected) in [
         (json!({ "team": "acme", "role": "admin" }), "joins account acme as admin"),

@@ -240,8 +240,7 @@ fn a_shopify_order_does_not_make_undated_consent_look_new() {
 #[test]
 fn profiles_stay_off_in_an_integration_that_was_created_without_them() {
     let (_, new) = Files::built_in().find(|(name, _)| *name == "calendly").unwrap();
-    let mut old = new.clone();
-    old.restrict_to_level_11();
+    let old = Files { preset: "title: Calendly".to_owned(), ..Files::default() };
     let mut saved_again = new.clone();
     saved_again.keep_installed_behaviour(&old);
     let booking = json!({ "event": "invitee.created", "payload": { "email": "ann@example.org" } });

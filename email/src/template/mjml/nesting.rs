@@ -3,7 +3,7 @@
 //! each keeps its own Liquid variables.
 
 use super::cascade::AttributeDefaults;
-use super::inline_styles::{self, is_inline_style};
+use super::inline_styles;
 use super::parse::{self, DocumentRole};
 use super::{CONTENT_SLOT_ELEMENT_NAME, Document, Element, SyntaxError, render};
 use crate::entities::decode;
@@ -76,10 +76,6 @@ impl MjmlLayout {
     pub fn warnings(&self) -> Vec<String> {
         [unlinked_button_warnings(&self.0), inline_styles::warnings(&self.0.head)].concat()
     }
-
-    pub fn has_inline_styles(&self) -> bool {
-        self.0.head.iter().any(is_inline_style)
-    }
 }
 
 impl MjmlTemplate {
@@ -123,10 +119,6 @@ impl MjmlTemplate {
     pub fn warnings(&self) -> Vec<String> {
         let document = &self.document;
         [unlinked_button_warnings(document), inline_styles::warnings(&document.head)].concat()
-    }
-
-    pub fn has_inline_styles(&self) -> bool {
-        self.document.head.iter().any(is_inline_style)
     }
 }
 

@@ -2,7 +2,6 @@ use super::is_mjml;
 use crate::content::RenderedContent;
 use crate::template::tests::fill_as;
 use crate::template::{Layout, Library, Source, Template};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_proto::saved_text::SavedText;
 use std::sync::Arc;
@@ -213,7 +212,6 @@ fn mjml_that_an_earlier_release_saved_is_not_compiled() {
         let saved = SavedText { text: template("", ""), liquid: true, mjml, ..Default::default() };
         let source = Library::default().parsed_source(&Arc::new(saved)).expect("a template");
         assert_eq!(source.unfilled_html().contains("<mj-body>"), !mjml);
-        assert_eq!(source.required_feature(), mjml.then_some(Feature::Mjml));
     }
 }
 
@@ -257,5 +255,4 @@ fn inline_styles_are_sent_as_a_sheet_without_the_rules_that_an_inliner_drops() {
     let source = Source::read(&text, Syntax::Liquid).expect("a template");
     let warnings = source.warnings();
     assert!(warnings[0].contains("is sent as a style sheet") && warnings[1].contains("left out"));
-    assert_eq!(source.required_feature(), Some(Feature::InlineStyles));
 }
