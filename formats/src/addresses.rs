@@ -96,7 +96,7 @@ mod tests {
             b"ann@example.org\nbo@example.org".to_vec(),
             b"Opt-outs, March\r\rann@example.org\rbo@example.org\r".to_vec(),
             b"\xef\xbb\xbfName,E-Mail Address\r\n\"Smith, Ann\",ann@example.org\r\n,\r\nBo, bo@example.org\r\n".to_vec(),
-            b"sep=;\nName;Adresse\nM\xfcller, Ann;ann@example.org\nBo;bo@example.org\n".to_vec(),
+            "sep=;\nName;Adresse\nMüller, Ann;ann@example.org\nBo;bo@example.org\n".into(),
             b"address,email,owner\nHigh St,ann@example.org,rep@example.com\n,bo@example.org,rep@example.com".to_vec(),
             b"email,unsubscribed\nann@example.org,TRUE\ncy@example.org,FALSE\ndi@example.org,\nbo@example.org,2026-01-05".to_vec(),
             b"email,status\nann@example.org,Unsubscribed\ncy@example.org,Subscribed\nbo@example.org,unsubscribed".to_vec(),

@@ -34,6 +34,7 @@ pub use identifier_list::read_identifiers;
 pub(crate) use propose::snake_case;
 
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind};
+use crate::encoding::FileError;
 use crate::mapping::DateOrder;
 use crate::number_columns::is_code_heading;
 use crate::table::list::ListFile;
@@ -74,7 +75,7 @@ pub struct ListOptions {
     pub purpose: ListPurpose,
     /// The file's name. In an export from Mailchimp, it gives the status of everyone in the file.
     pub name: String,
-    /// The encoding; empty to detect it.
+    /// The encoding; empty for UTF-8.
     pub encoding: String,
     /// The sheet of a workbook, or the file in a ZIP archive.
     pub sheet: Option<String>,
@@ -131,10 +132,10 @@ pub struct ColumnHints {
 
 impl AudienceFile {
     /// Reads a table (CSV, a workbook, Parquet or JSON records, possibly compressed), detecting its
-    /// separator and header. An empty `encoding` is detected too.
+    /// separator and header. An empty `encoding` means UTF-8.
     ///
     /// # Errors
-    /// The file is not text, is empty or too large, or has an unclosed quote.
+    /// The file is not text in its encoding, is empty or too large, or has an unclosed quote.
     pub fn from_bytes(bytes: Vec<u8>, encoding: &str) -> Result<AudienceFile, String> {
         AudienceFile::with_consent(
             bytes,
@@ -161,14 +162,14 @@ impl AudienceFile {
             channels,
             ..ListOptions::default()
         };
-        AudienceFile::from_upload(bytes.into(), options)
+        Ok(AudienceFile::from_upload(bytes.into(), options)?)
     }
 
     /// Like [`AudienceFile::from_bytes`], with the full set of options.
     ///
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
-    pub fn from_upload(bytes: Bytes, options: ListOptions) -> Result<AudienceFile, String> {
+    pub fn from_upload(bytes: Bytes, options: ListOptions) -> Result<AudienceFile, FileError> {
         AudienceFile::scan_file(table::list_file_from_upload(bytes), options)
     }
 
@@ -177,21 +178,16 @@ impl AudienceFile {
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
     pub fn open(path: &Path, options: ListOptions) -> Result<AudienceFile, String> {
-        AudienceFile::scan_file(ListFile::from_path(path)?, options)
+        Ok(AudienceFile::scan_file(ListFile::from_path(path)?, options)?)
     }
 
-    fn scan_file(input: ListFile, mut options: ListOptions) -> Result<AudienceFile, String> {
-        let mut input = table::with_encoding(input, &options.encoding)?;
+    fn scan_file(input: ListFile, mut options: ListOptions) -> Result<AudienceFile, FileError> {
+        let mut input = input.with_encoding(&options.encoding)?;
         input.known_headings.clone_from(&options.headings);
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
 
-        let mut table = match options.purpose {
-            // Clients written for earlier releases send no file name, and do not expect the status
-            // column that `open_contact_export` can add.
-            ListPurpose::Unspecified if options.name.is_empty() => Table::open_people_list(input)?,
-            _ => Table::open_contact_export(input, &options.name)?,
-        };
+        let mut table = Table::open_contact_export(input, &options.name)?;
         table.strips_apostrophes = options.purpose == ListPurpose::Import;
 
         let mut consent = consent_reader(&table, &options, None);

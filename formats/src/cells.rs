@@ -34,9 +34,9 @@ pub(super) fn check_row_width(
 
 /// The text of a cell, trimmed and with accents composed.
 pub(super) fn normalised_text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
-    let text = std::str::from_utf8(cell).map_err(
-        |_| "the text is not utf-8; save the file as utf-8, or specify its encoding with --encoding",
-    )?;
+    // Text files have been decoded, but a Parquet column can hold any bytes.
+    let text = std::str::from_utf8(cell)
+        .map_err(|_| "the value is not UTF-8 text; export the column as text")?;
     let mut trimmed = text.trim();
     if text.starts_with([' ', '\t']) && trimmed.starts_with('"') {
         trimmed = strip_quotes(trimmed).ok_or(

@@ -1,12 +1,13 @@
-//! Detects a table's header and separator. The header is the first row that contains every mapped
-//! column, so titles and empty rows can precede it.
+//! Resolves a mapping against a table's header, which is the first row that has every mapped column.
 
 use super::consent::address_channel;
 use super::mapping::Mapping;
 use super::stages::{self, StageColumn};
 use super::table::Preamble;
+use super::table::header::{Fit, SplitRow};
 use super::whole_numbers::IdColumn;
 use super::{OpenError, ReadSettings};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -74,62 +75,30 @@ pub(super) fn unreadable_error(why: impl std::fmt::Display) -> OpenError {
 impl Header {
     /// Reads up to the end of the header.
     pub fn find(preamble: &mut Preamble, mapping: &ReadSettings) -> Result<Header, OpenError> {
-        // If no row fits, the error is that of the first row with several cells.
-        let mut why: Option<(usize, OpenError)> = None;
-        let filled = |found: &Option<(usize, OpenError)>| found.as_ref().map_or(0, |f| f.0);
-        let mut index = 0;
-
-        while preamble.has_row(index).map_err(unreadable_error)? {
-            let mut best = None;
-            for separator in
-                mapping.separator.map_or(preamble.candidate_separators(), |given| vec![given])
-            {
-                let record = preamble.split_row(index, separator).map_err(unreadable_error);
-                let names = match record.and_then(|record| column_names(&record)) {
-                    Ok(names) => names,
-                    Err(wrong) => {
-                        best.get_or_insert((0, wrong));
-                        continue;
-                    }
-                };
-
-                let count = names.iter().filter(|name| !name.is_empty()).count();
-                match ResolvedColumns::new(names, mapping) {
-                    Ok(columns) => {
-                        return Ok(Header { separator, columns, index });
-                    }
-                    Err(wrong) if count > filled(&best) => {
-                        best = Some((count, OpenError::Mapping(wrong)))
-                    }
-                    Err(_) => {}
-                }
+        let fit = |row: &SplitRow| {
+            let Ok(names) = &row.names else {
+                return Fit::Possible((0, Reverse(row.index), 0));
+            };
+            if ResolvedColumns::new(names.clone(), mapping).is_ok() {
+                return Fit::Certain;
             }
 
-            if why.is_none() || (filled(&why) < 2 && filled(&best) > filled(&why)) {
-                why = best;
+            // If no row fits, the error is that of the first row with several cells.
+            match names.iter().filter(|name| !name.is_empty()).count() {
+                0 => Fit::No,
+                filled => Fit::Possible((filled.min(2), Reverse(row.index), filled)),
             }
-            index += 1;
-        }
+        };
 
-        let empty = "the file is empty, expected a header line with the column names";
-        Err(why.map_or_else(|| OpenError::File(empty.to_owned()), |(_, wrong)| wrong))
+        let found = preamble.read_header(mapping.separator, fit).map_err(unreadable_error)?;
+        let Some(SplitRow { index, separator, names }) = found else {
+            let text = "the file is empty, expected a header line with the column names";
+            return Err(OpenError::File(text.to_owned()));
+        };
+        let names = names.map_err(unreadable_error)?;
+        let columns = ResolvedColumns::new(names, mapping).map_err(OpenError::Mapping)?;
+        Ok(Header { separator, columns, index })
     }
-}
-
-/// The trimmed cells of a header.
-pub(super) fn column_names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
-    let mut names = Vec::with_capacity(record.len());
-    for (index, cell) in record.iter().enumerate() {
-        let name = std::str::from_utf8(cell).map_err(|_| {
-            OpenError::File(format!(
-                "the name of column {} is not utf-8; save the file as utf-8, or specify its encoding with --encoding",
-                index + 1
-            ))
-        })?;
-        let name = name.trim();
-        names.push(strip_quotes(name).unwrap_or(name).nfc().collect());
-    }
-    Ok(names)
 }
 
 /// Strips the quotes that the CSV parser leaves in a cell when a space precedes the opening quote.

@@ -1,6 +1,7 @@
 //! Reads signals from tables (CSV, Excel workbooks and Parquet) and JSON records with a mapping,
-//! and from CloudEvents 1.0, XES and OCEL. Files may have any encoding and may be compressed with
-//! gzip, xz or ZIP. Ambiguous input is rejected with the name of the option that resolves it.
+//! and from CloudEvents 1.0, XES and OCEL. Text is UTF-8 unless the file or the user names another
+//! encoding, and may be compressed with gzip, xz or ZIP. Ambiguous input is rejected with the name
+//! of the option that resolves it.
 //! `signal import` and `simulate` both use this module, so they see the same signals.
 //!
 //! An unreadable row is returned with an error, and reading continues with the next row.
@@ -60,6 +61,7 @@ pub use audience::{AudienceChannels, AudienceFile, ColumnHints, ListOptions, rea
 pub use cloudevents::is_text_media_type;
 pub use consent::{ConsentAnswers, ImportConsentReader};
 pub use course::RowOrderStats;
+pub use encoding::{EncodingError, FileError};
 pub use hook::hook_signal;
 pub use import_definition::import_definition;
 pub use mapping::separator;
@@ -328,7 +330,7 @@ impl Reader {
         self.notes.routine_texts()
     }
 
-    /// Notes for the user about how the rows so far were read, such as a guessed encoding.
+    /// Notes for the user about how the rows so far were read, such as a skipped sheet.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.notes.all();
         notes.extend(self.placeholders.note());

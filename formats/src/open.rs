@@ -1,7 +1,7 @@
 //! Opens a file as a UTF-8 stream, counting the bytes read, unpacking it and decoding other
 //! encodings.
 
-use super::encoding::Utf8Reader;
+use super::encoding::{EncodingError, Utf8Reader};
 use super::notes::Notes;
 use super::unpack::{
     BUFFER_BYTES, ContentInfo, ExpansionLimit, SeekableSource, Stream, UnpackOptions, Unpacker,
@@ -105,8 +105,8 @@ fn unpack_and_decode(
         let text = format!("it has no sheet or entry called {sheet:?}");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
-    let encoding = if contents.is_table { Some(UTF_8) } else { encoding };
-    let reader = Box::new(Utf8Reader::new(text, encoding, notes.clone())?);
+    let reader: Stream =
+        if contents.is_table { text } else { Box::new(Utf8Reader::new(text, encoding)?) };
     Ok(OpenedFile { reader, read, size, notes, contents })
 }
 
@@ -123,19 +123,24 @@ pub fn read_text(path: &Path) -> io::Result<String> {
         open_file(path).and_then(|(file, size)| read_whole(file, size))?
     };
     let options = UnpackOptions { max_bytes: Some(MAX_TEXT_BYTES), ..UnpackOptions::default() };
-    let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;
+    let text = from_bytes(raw.into(), Some(UTF_8), &options)?.reader;
+    let mut bytes = read_whole(text, None).map_err(advise_saving_as_utf_8)?;
     if !bytes.contains(&b'\n') {
         // Classic Mac OS ends lines with a lone carriage return.
         for byte in bytes.iter_mut().filter(|byte| **byte == b'\r') {
             *byte = b'\n';
         }
     }
-    String::from_utf8(bytes).map_err(|e| {
-        let before = &e.as_bytes()[..e.utf8_error().valid_up_to()];
-        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-        let text = format!("line {line} is not utf-8; save the file as utf-8");
-        io::Error::new(io::ErrorKind::InvalidData, text)
-    })
+    String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
+/// Rewords an [`EncodingError`] for a file whose encoding the user cannot choose.
+fn advise_saving_as_utf_8(error: io::Error) -> io::Error {
+    let Some(EncodingError { line, encoding, .. }) = EncodingError::from_io(&error) else {
+        return error;
+    };
+    let text = format!("line {line} is not valid {}; save the file as UTF-8", encoding.name());
+    io::Error::new(io::ErrorKind::InvalidData, text)
 }
 
 fn read_whole(reader: impl Read, size: Option<u64>) -> io::Result<Vec<u8>> {

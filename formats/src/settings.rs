@@ -1,5 +1,6 @@
 //! The full set of options for reading a file, and the opening of files with them.
 
+use super::encoding::check_encoding;
 use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
 use super::memberships::{MatchedDepartures, MembershipColumns};
 use super::names::TypeNames;
@@ -252,6 +253,23 @@ impl ReadSettings {
         let mut settings = self.clone();
         settings.path = Some(path.to_string_lossy().into_owned());
         settings.read(&name, file.is_some(), &open).map_err(|e| e.with_path(path))
+    }
+
+    /// Checks the encoding of the regular files among `files` to their ends, so that an import can
+    /// refuse a file before it sends any row. Other errors are left for the actual reading to report.
+    ///
+    /// # Errors
+    /// A file has bytes that are not valid in its encoding.
+    pub fn check_encoding(&self, files: &[PathBuf]) -> Result<(), OpenError> {
+        for path in files.iter().filter(|path| path.is_file()) {
+            if let Ok(opened) = open::open_with(path, self.encoding, &self.unpack_options())
+                && !opened.contents.is_table
+            {
+                check_encoding(opened.reader)
+                    .map_err(|error| OpenError::File(error.to_string()).with_path(path))?;
+            }
+        }
+        Ok(())
     }
 
     /// Reads a file that is in memory. Its name may tell its format.

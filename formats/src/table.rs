@@ -2,6 +2,7 @@
 //! choose a separator and a header from the [`Preamble`]; [`Rows`] then splits the text for all of
 //! them.
 
+pub(crate) mod header;
 pub(crate) mod list;
 mod quotes;
 
@@ -73,7 +74,7 @@ impl Preamble {
     }
 
     /// Splits a row that has been read.
-    pub fn split_row(&self, index: usize, separator: u8) -> Result<ByteRecord, String> {
+    fn split_row(&self, index: usize, separator: u8) -> Result<ByteRecord, String> {
         let (line, range) = self.rows[index].clone();
         let mut rows = Rows::new(&self.bytes[range], separator, self.escape, line);
         rows.advance()?;

@@ -2,6 +2,7 @@
 
 mod columnar;
 mod delivery_failures;
+mod encodings;
 mod exports;
 mod hook_documents;
 mod hook_limits;
@@ -178,24 +179,21 @@ fn an_unclosed_quote_is_reported_instead_of_swallowing_rows() {
 
 #[test]
 fn an_invalid_rows_error_names_the_column_and_reading_continues() {
-    let mut csv = b"id,time,app,act\n\
+    let csv = "id,time,app,act\n\
         e1,yesterday,173,A\n\
         e2,2026-01-01T00:00:00,173,A\n\
         ,2026-01-01T00:00:00Z,173,A\n\
         e4,2026-01-01T00:00:00Z,,A\n\
         e5,2026-01-01T00:00:00Z\n\
-        e6,2026-01-01T00:00:00Z,\xff,A\n"
-        .to_vec();
-    csv.extend_from_slice(b"e7,2026-01-01T00:00:00Z,173,A\n");
-    let found = read_all(csv, Format::Csv, &mapping(&format!("{CSV_MAPPING}encoding = \"utf-8\"")));
+        e6,2026-01-01T00:00:00Z,173,A\n";
+    let found = read_all(csv, Format::Csv, &mapping(CSV_MAPPING));
     let expected = [
         "1/2 error: column time: \"yesterday\" is not a valid time, expected one such as",
         "2/3 error: column time: \"2026-01-01T00:00:00\" has no offset; add one",
         "3/4 error: column id: it is empty",
         "4/5 error: column app: it is empty",
         "5/6 error: column act: it is empty",
-        "6/7 error: column app: the text is not utf-8",
-        "7/8 bank/e7 bank.A app=173",
+        "6/7 bank/e6 bank.A app=173",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");
     for (found, expected) in found.iter().zip(expected) {

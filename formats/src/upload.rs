@@ -6,6 +6,7 @@ mod columns;
 mod orders;
 mod propose;
 
+use super::encoding::{FileError, check_encoding};
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
 use super::{
@@ -70,7 +71,7 @@ impl LogUpload {
         if propose && mapping.sheet.is_empty() {
             // The first sheet is often a cover or a summary.
             let has_dates =
-                |layout: &Result<Layout, String>| layout.as_ref().is_ok_and(Layout::has_dates);
+                |layout: &Result<Layout, FileError>| layout.as_ref().is_ok_and(Layout::has_dates);
             for sheet in preview.sheets.iter().take(super::settings::MAX_SHEETS_TRIED) {
                 if has_dates(&layout) {
                     break;
@@ -84,7 +85,14 @@ impl LogUpload {
             }
         }
 
-        let layout = layout?;
+        let layout = match layout {
+            Ok(layout) => layout,
+            Err(FileError::Encoding(error)) => {
+                preview.needs_encoding = true;
+                return Err(error.without_flags());
+            }
+            Err(FileError::Other(why)) => return Err(why),
+        };
         layout.format_name().clone_into(&mut preview.format);
         let stages = propose::stage_column_entries(&layout);
         for (column, stage) in layout.columns.iter().zip(&stages) {
@@ -111,7 +119,6 @@ impl LogUpload {
             return self.open_export(shop, mapping);
         }
 
-        let mapping = &propose::with_default_activity(&self.name, &layout, &stages, mapping);
         let mut settings = build_read_settings(mapping, &layout)?;
         let constant = constant_activity(mapping, &layout);
         settings.mapping.constant = constant.map(|activity| type_names.type_of(activity));
@@ -161,14 +168,21 @@ impl LogUpload {
         settings.open_bytes(&self.name, self.bytes.clone()).map_err(|error| error.to_string())
     }
 
-    fn detect_layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
+    fn detect_layout(&self, mapping: &EventLogMapping) -> Result<Layout, FileError> {
         let settings = base_settings(mapping, MappingFile::default())?;
-        let mut opened =
+        let open_file = || {
             open::from_bytes(self.bytes.clone(), settings.encoding, &settings.unpack_options())
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| error.to_string())
+        };
+        let mut opened = open_file()?;
+        if !opened.contents.is_table {
+            check_encoding(opened.reader)?;
+            opened = open_file()?;
+        }
+
         let by_name = || format_by_extension(&unpack::name_without_compression(&self.name));
         let format = settings.detect_format(&self.name, &mut opened).or_else(by_name);
-        Layout::read(opened.reader, format.unwrap_or(Format::Csv))
+        Ok(Layout::read(opened.reader, format.unwrap_or(Format::Csv))?)
     }
 }
 

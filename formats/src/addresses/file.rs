@@ -4,6 +4,7 @@
 use super::layout::{AddressLayout, check_stray_quotes, is_rounded_number, score_separator};
 use crate::cells::is_error_or_uncalculated;
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind};
+use crate::encoding::FileError;
 use crate::mapping::Mapping;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, ListRows, Row};
@@ -37,6 +38,8 @@ pub struct SuppressionOptions {
     pub column: String,
     /// The reason for rows that give none; unspecified means unsubscribed.
     pub reason: SuppressionReason,
+    /// The encoding; empty for UTF-8.
+    pub encoding: String,
     /// The sheet of a workbook, or the file in a ZIP archive.
     pub sheet: Option<String>,
     /// How to read consent columns.
@@ -83,7 +86,7 @@ impl SuppressionFile {
     /// # Errors
     /// The file cannot be read, or its addresses cannot be found.
     pub fn open(path: &Path, options: &SuppressionOptions) -> Result<SuppressionFile, String> {
-        Self::read(ListFile::from_path(path)?, options)
+        Ok(Self::read(ListFile::from_path(path)?, options)?)
     }
 
     /// Like [`SuppressionFile::open`], for an uploaded file.
@@ -93,11 +96,12 @@ impl SuppressionFile {
     pub fn from_bytes(
         bytes: Bytes,
         options: &SuppressionOptions,
-    ) -> Result<SuppressionFile, String> {
+    ) -> Result<SuppressionFile, FileError> {
         Self::read(ListFile::from_upload(bytes), options)
     }
 
-    fn read(mut input: ListFile, options: &SuppressionOptions) -> Result<SuppressionFile, String> {
+    fn read(input: ListFile, options: &SuppressionOptions) -> Result<SuppressionFile, FileError> {
+        let mut input = input.with_encoding(&options.encoding)?;
         input.options.sheet.clone_from(&options.sheet);
         let opened = input.open(score_separator)?;
         let separator = opened.rows.separator();
@@ -106,10 +110,11 @@ impl SuppressionFile {
             separator.map_or(Ok(()), |separator| check_stray_quotes(&row, separator)).map(|()| row)
         });
 
-        let first: Vec<Row> = rows.by_ref().take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
+        let first: Vec<Row> =
+            rows.by_ref().take(MAX_PREAMBLE_ROWS).collect::<Result<_, String>>()?;
         let width = first.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         if width > MAX_COLUMNS {
-            return Err(format!("it has more than {MAX_COLUMNS} columns"));
+            return Err(format!("it has more than {MAX_COLUMNS} columns").into());
         }
         let AddressLayout { mut headings, start, addresses } =
             AddressLayout::find(&first, &options.column)
@@ -159,7 +164,7 @@ impl SuppressionFile {
         if let Some(line) = too_wide.filter(|_| consent.can_grant_consent()) {
             return Err(format!(
                 "line {line} has more columns than the header, so its consent cannot be read; put quotes around values that contain the separator"
-            ));
+            ).into());
         }
         if !has_phones
             && !consent.has_column_for(Channel::Email)

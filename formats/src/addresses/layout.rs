@@ -5,6 +5,7 @@ use crate::audience::snake_case;
 use crate::cells::reject_rounded_id;
 use crate::consent::{Channel, address_channel};
 use crate::table::MAX_PREAMBLE_ROWS;
+use crate::table::header::{Fit, find_header};
 use crate::table::list::Row;
 use crate::values::{fold, squash};
 use sojourn_journey::data::phone::Phone;
@@ -33,14 +34,16 @@ impl AddressLayout {
         let has_address = |row: &Row| row.cells.iter().any(|cell| is_address(cell));
 
         let data = first.iter().position(has_address);
-        let before = &first[..data.unwrap_or(first.len())];
-        // Several rows may contain an address heading, because a title can say "Emails" too. The
-        // widest is the header.
-        let header = before
-            .iter()
-            .enumerate()
-            .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)))
-            .max_by_key(|(_, row)| row.filled_cell_count());
+        let header = find_header(first.iter().enumerate(), |&(index, row)| {
+            if has_address(row) {
+                Fit::Data
+            } else if row.cells.iter().any(|cell| is_heading(cell)) {
+                // A title can say "Emails" too, but it is narrower than the header, or above it.
+                Fit::Possible((row.filled_cell_count(), index))
+            } else {
+                Fit::No
+            }
+        });
 
         if let Some((row, Row { cells: headings, .. })) = header {
             let table = Table { headings, rows: &first[row + 1..] };
@@ -66,7 +69,7 @@ impl AddressLayout {
             "no email address or phone number was found in the first {MAX_PREAMBLE_ROWS} rows; if there is a column of them, name it with --column"
         );
         let start = data.ok_or(&missing)?;
-        let headings = before.last().map(|row| row.cells.clone()).unwrap_or_default();
+        let headings = first[..start].last().map(|row| row.cells.clone()).unwrap_or_default();
         let table = Table { headings: &headings, rows: &first[start..] };
         let addresses = table.address_columns()?;
         if addresses.is_empty() {

@@ -4,6 +4,7 @@
 use super::extract_email_address;
 use super::propose::is_identifier_heading;
 use crate::table::MAX_PREAMBLE_ROWS;
+use crate::table::header::{Fit, find_header};
 use crate::table::list::{ListRows, Row};
 use crate::unpack::Stream;
 use std::collections::HashSet;
@@ -25,9 +26,25 @@ pub(super) fn score_separator(rows: &[Row]) -> (usize, usize) {
     (regular + rows.iter().filter(|row| has_address(row)).count(), width)
 }
 
-/// The index of the header, or of the first row of data if there is none. Titles have fewer cells
-/// than the table.
-pub(super) fn find_table_start(rows: &[Row]) -> Option<usize> {
+/// The index of the header, or of the first row of data if there is none. A row with all the
+/// `headings` that the user has named takes precedence over the row where the table seems to start.
+pub(super) fn find_list_header(rows: &[Row], headings: &[String]) -> Option<usize> {
+    let has_headings = |row: &Row| {
+        let cells: HashSet<String> = row.cells.iter().map(|cell| cell.to_lowercase()).collect();
+        headings.iter().all(|heading| cells.contains(&heading.to_lowercase()))
+    };
+    let start = apparent_table_start(rows)?;
+
+    find_header(0..rows.len(), |&index| match (index == start, has_headings(&rows[index])) {
+        (true, true) => Fit::Certain,
+        (false, true) if !has_address(&rows[index]) => Fit::Possible(2),
+        (true, false) => Fit::Possible(1),
+        (false, _) => Fit::No,
+    })
+}
+
+/// Where the table starts, judging by its content alone. Titles have fewer cells than the table.
+fn apparent_table_start(rows: &[Row]) -> Option<usize> {
     let widest = rows.iter().map(Row::filled_cell_count).max()?;
     let is_wide = |row: &Row| row.filled_cell_count() * 2 > widest;
     let is_header =
@@ -63,26 +80,13 @@ fn is_header_above_identifiers(row: &Row, below: &[Row]) -> bool {
     })
 }
 
-/// Like [`find_table_start`], but prefers a row with all the headings that the user has named.
-pub(super) fn find_named_header(rows: &[Row], headings: &[String]) -> Option<usize> {
-    let has_headings = |row: &Row| {
-        let cells: HashSet<String> = row.cells.iter().map(|cell| cell.to_lowercase()).collect();
-        headings.iter().all(|heading| cells.contains(&heading.to_lowercase()))
-    };
-    let detected = find_table_start(rows)?;
-    if has_headings(&rows[detected]) {
-        return Some(detected);
-    }
-    Some(rows.iter().position(|row| has_headings(row) && !has_address(row)).unwrap_or(detected))
-}
-
 /// Returns a table's header and first rows, stopping at the first row that cannot be parsed.
 pub(crate) fn first_rows(text: Stream) -> Result<Vec<Vec<String>>, String> {
     let mut rest = ListRows::from_delimited_text(text, score_separator)?;
     let mut first = Vec::from_iter(rest.next().transpose()?);
     let mut rest = rest.map_while(Result::ok).fuse();
     first.extend(rest.by_ref().take(MAX_PREAMBLE_ROWS - 1));
-    let Some(header) = find_table_start(&first) else {
+    let Some(header) = find_list_header(&first, &[]) else {
         return Ok(Vec::new());
     };
     let width = first[header].cells.len().min(super::table::MAX_COLUMNS);

@@ -2,8 +2,9 @@
 //! undone, so a column is chosen without being named only if there is no doubt about it.
 
 use super::propose::{is_identifier_heading, snake_case};
-use super::table::{Table, list_file_from_upload, with_encoding};
+use super::table::{Table, list_file_from_upload};
 use super::{extract_email_address, truncate_sample};
+use crate::FileError;
 use crate::addresses::EMAIL_COLUMNS;
 use crate::cells;
 use crate::table::list::Row;
@@ -19,7 +20,7 @@ const EMAIL_IDENTIFIER_NAME: &str = "email";
 ///
 /// # Errors
 /// The file cannot be read, or it is unclear which column to read or what its identifier is called.
-pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList, String> {
+pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList, FileError> {
     let heading = request.column.as_str();
     let name = request.identifier.as_str();
     if !name.is_empty() {
@@ -34,10 +35,8 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         }
         _ => false,
     };
-    let table = Table::open(
-        with_encoding(list_file_from_upload(request.file.clone()), &request.encoding)?,
-        is_data,
-    )?;
+    let input = list_file_from_upload(request.file.clone()).with_encoding(&request.encoding)?;
+    let table = Table::open(input, is_data)?;
     let column = choose_column(&table, heading, name)?;
 
     let mut cells = Vec::new();
@@ -184,7 +183,7 @@ mod tests {
         for file in [
             b"Ann@Example.org\r\n\r\nbo@example.org".to_vec(),
             b"email=ann@example.org\nemail=bo@example.org".to_vec(),
-            b"Requests, March\n\nName;Email;Owner\nM\xfcller;ann@example.org;rep@example.com\n;;\nBo;bo@example.org;rep@example.com".to_vec(),
+            "Requests, March\n\nName;Email;Owner\nMüller;ann@example.org;rep@example.com\n;;\nBo;bo@example.org;rep@example.com".into(),
             utf16.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         ] {
             let expected = ["email=ann@example.org", "email=bo@example.org"];

@@ -1,13 +1,13 @@
 //! The columns and rows of a list of people. A local file is streamed, so its size does not matter.
 
-use super::header::{find_named_header, find_table_start, has_address, score_separator};
+use super::header::{find_list_header, has_address, score_separator};
 use super::propose::{is_identifier_heading, snake_case};
 use crate::notes::Notes;
 use crate::number_columns::is_code_heading;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, Row};
 use crate::unpack::{format_names, sheet_note};
-use crate::{cells, mapping};
+use crate::{FileError, cells};
 use bytes::Bytes;
 
 /// Limits on an upload's decoded text and rows.
@@ -54,14 +54,6 @@ struct TableFile {
     status: Option<&'static str>,
 }
 
-/// An empty `encoding` is detected.
-pub(super) fn with_encoding(mut input: ListFile, encoding: &str) -> Result<ListFile, String> {
-    if !encoding.is_empty() {
-        input.encoding = Some(mapping::parse_encoding(encoding)?);
-    }
-    Ok(input)
-}
-
 pub(super) fn list_file_from_upload(bytes: Bytes) -> ListFile {
     let mut input = ListFile::from_upload(bytes);
     input.text_bytes = Some(MAX_UPLOAD_TEXT_BYTES);
@@ -83,13 +75,13 @@ fn status_in_file_name(path: &str) -> Option<&'static str> {
 
 impl Table {
     /// Finds the header. A first row that has an address, or that `is_data` accepts, is not one.
-    pub fn open(input: ListFile, is_data: impl Fn(&[String]) -> bool) -> Result<Table, String> {
+    pub fn open(input: ListFile, is_data: impl Fn(&[String]) -> bool) -> Result<Table, FileError> {
         let list = input.open(score_separator)?;
         let separator = list.rows.separator();
-        let early: Vec<Row> = list.rows.take(MAX_PREAMBLE_ROWS).collect::<Result<_, _>>()?;
+        let early: Vec<Row> = list.rows.take(MAX_PREAMBLE_ROWS).collect::<Result<_, String>>()?;
         let index = separator
-            .map_or(Some(0), |_| find_named_header(&early, &input.known_headings))
-            .ok_or("it is empty")?;
+            .map_or(Some(0), |_| find_list_header(&early, &input.known_headings))
+            .ok_or_else(|| "it is empty".to_owned())?;
         let first = &early[index];
 
         let notes = Notes::default();
@@ -103,7 +95,7 @@ impl Table {
             vec![String::new(); early.iter().map(|row| row.cells.len()).max().unwrap_or(0)]
         };
         if headings.len() > MAX_COLUMNS {
-            return Err(format!("it has more than {MAX_COLUMNS} columns"));
+            return Err(format!("it has more than {MAX_COLUMNS} columns").into());
         }
         if index > 0 {
             notes.add(&format!("the text above line {} was skipped as a title", first.line));
@@ -128,14 +120,14 @@ impl Table {
 
     /// Opens a list of people. If a workbook's first sheet has no people and exactly one other
     /// sheet does, reads that sheet.
-    pub fn open_people_list(input: ListFile) -> Result<Table, String> {
+    fn open_people_list(input: ListFile) -> Result<Table, FileError> {
         let has_people = |input: &ListFile| {
             let rows = input
                 .open(score_separator)
                 .into_iter()
                 .flat_map(|list| list.rows.take(MAX_PREAMBLE_ROWS));
             let rows = Vec::from_iter(rows.map_while(Result::ok));
-            let rows = &rows[find_table_start(&rows).unwrap_or(0)..];
+            let rows = &rows[find_list_header(&rows, &[]).unwrap_or(0)..];
             let is_named =
                 rows.len() > 1 && rows[0].cells.iter().any(|cell| is_identifier_heading(cell));
             is_named || rows.iter().filter(|row| has_address(row)).count() * 2 >= rows.len().max(1)
@@ -164,16 +156,16 @@ impl Table {
                 table.notes.add(&input.adapt_error_advice(&sheet_note(only, &sheets)));
                 Ok(table)
             }
-            several => Err(input.adapt_error_advice(&format!(
+            several => Err(FileError::Other(input.adapt_error_advice(&format!(
                 "the sheet {:?} has no list of people, unlike {}; choose another with --sheet",
                 sheets[0],
                 format_names(several)
-            ))),
+            )))),
         }
     }
 
     /// Opens a contact export, which may be an archive with a file for each status.
-    pub fn open_contact_export(input: ListFile, name: &str) -> Result<Table, String> {
+    pub fn open_contact_export(input: ListFile, name: &str) -> Result<Table, FileError> {
         let chosen = input.options.sheet.clone();
         let parts = if chosen.is_none() { input.sheet_or_entry_names() } else { Vec::new() };
         let (files, others): (Vec<_>, Vec<_>) =
@@ -181,15 +173,16 @@ impl Table {
         if files.len() > MAX_SHEETS_OR_FILES {
             return Err(format!(
                 "the archive has more than {MAX_SHEETS_OR_FILES} lists; extract it first"
-            ));
+            )
+            .into());
         }
 
         let mut tables = files.iter().map(|file| {
             let mut table = Table::open(input.select_sheet_or_entry(file), |_| false)
-                .map_err(|why| format!("{file}: {why}"))?;
+                .map_err(|error| error.in_entry(file))?;
             table.parts[0].name = file.clone();
             table.parts[0].status = status_in_file_name(file);
-            Ok::<_, String>(table)
+            Ok::<_, FileError>(table)
         });
         let mut table = match tables.next() {
             Some(first) => tables.try_fold(first?, |all, next| all.append_table(next?))?,
@@ -218,7 +211,7 @@ impl Table {
     }
 
     /// Appends the rows of another file, matching columns by their headings.
-    fn append_table(mut self, mut other: Table) -> Result<Table, String> {
+    fn append_table(mut self, mut other: Table) -> Result<Table, FileError> {
         let mut part = other.parts.remove(0);
         part.columns.clear();
         for heading in other.headings {
@@ -229,7 +222,7 @@ impl Table {
             self.headings.extend(same.is_none().then_some(heading));
         }
         if self.headings.len() > MAX_COLUMNS {
-            return Err(format!("it has more than {MAX_COLUMNS} columns"));
+            return Err(format!("it has more than {MAX_COLUMNS} columns").into());
         }
         self.parts.push(part);
         Ok(self)

@@ -3,6 +3,8 @@
 
 use super::{Preamble, Rows};
 use crate::cells;
+use crate::encoding::{FileError, check_encoding};
+use crate::mapping::parse_encoding;
 use crate::open::{self, OpenedFile};
 use crate::records::table::{JsonTable, is_json};
 use crate::unpack::{
@@ -65,11 +67,13 @@ impl Row {
 pub(crate) struct ListFile {
     source: SeekableSource,
     pub options: UnpackOptions,
-    pub encoding: Option<&'static Encoding>,
+    encoding: Option<&'static Encoding>,
     /// The most bytes of text, after unpacking and decoding.
     pub text_bytes: Option<u64>,
     /// Headings that the user has named, which identify the header row.
     pub known_headings: Vec<String>,
+    /// Set once the whole text is known to be valid in its encoding.
+    is_decodable: OnceLock<()>,
     /// The fields of all JSON records.
     fields: OnceLock<Vec<String>>,
 }
@@ -82,6 +86,7 @@ impl ListFile {
             encoding: None,
             text_bytes: None,
             known_headings: Vec::new(),
+            is_decodable: OnceLock::new(),
             fields: OnceLock::new(),
         }
     }
@@ -108,6 +113,14 @@ impl ListFile {
         )
     }
 
+    /// Sets the encoding by its name, unless that is empty.
+    pub fn with_encoding(mut self, name: &str) -> Result<ListFile, String> {
+        if !name.is_empty() {
+            self.encoding = Some(parse_encoding(name)?);
+        }
+        Ok(self)
+    }
+
     pub fn is_upload(&self) -> bool {
         self.options.max_bytes.is_some()
     }
@@ -124,6 +137,7 @@ impl ListFile {
     pub fn select_sheet_or_entry(&self, name: &str) -> ListFile {
         let mut part = self.clone();
         part.options.sheet = Some(name.to_owned());
+        part.is_decodable = OnceLock::new();
         part.fields = OnceLock::new();
         part
     }
@@ -143,8 +157,15 @@ impl ListFile {
         Ok(opened)
     }
 
-    pub fn open(&self, score: SeparatorScorer) -> Result<OpenedList, String> {
+    /// Opens the list, after checking the encoding of all of it.
+    pub fn open(&self, score: SeparatorScorer) -> Result<OpenedList, FileError> {
         let OpenedFile { mut reader, notes, contents, .. } = self.open_text()?;
+        if !contents.is_table && self.is_decodable.get().is_none() {
+            check_encoding(reader)?;
+            self.is_decodable.get_or_init(|| ());
+            reader = self.open_text()?.reader;
+        }
+
         let start = reader.fill_buf().map_err(|error| error.to_string())?;
         let rows = if !contents.is_table && is_json(start) {
             if self.fields.get().is_none() {
@@ -162,12 +183,8 @@ impl ListFile {
     /// Rewrites advice about command-line flags that the user may not have, as when uploading a
     /// list.
     pub fn adapt_error_advice(&self, message: &str) -> String {
-        let message = message.replace(
-            "if characters look wrong, specify its encoding with --encoding",
-            "if letters look wrong, save the file as UTF-8",
-        );
         if !self.is_upload() {
-            return message;
+            return message.to_owned();
         }
         message
             .replace(CHOOSE_ENTRY_ADVICE, "extract the one to read")

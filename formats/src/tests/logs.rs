@@ -72,7 +72,7 @@ fn mapping_options_apply_to_event_log_attributes_as_they_do_to_table_columns() {
 }
 
 #[test]
-fn a_logs_declared_encoding_is_used_unless_its_bytes_contradict_it() {
+fn a_logs_declared_encoding_is_used() {
     let declared = |name: &str| XES.replace("UTF-8", name);
     let encoded = |text: &str, encoding: &'static encoding_rs::Encoding| {
         let (bytes, _, unmapped) = encoding.encode(text);
@@ -86,10 +86,7 @@ fn a_logs_declared_encoding_is_used_unless_its_bytes_contradict_it() {
         ("windows-1250", encoded(&declared("windows-1250"), encoding_rs::WINDOWS_1250)),
         ("iso-8859-2", encoded(&declared("ISO-8859-2"), encoding_rs::ISO_8859_2)),
         ("iso-8859-15", encoded(&declared("iso-8859-15"), encoding_rs::ISO_8859_15)),
-        ("western in spite of the declaration", encoded(XES, encoding_rs::WINDOWS_1252)),
-        ("utf-16", utf16(&declared("UTF-16"))),
         ("utf-16 with a mark", utf16(&format!("\u{feff}{}", declared("UTF-16")))),
-        ("saved again as utf-8", declared("windows-1250").into()),
         ("written as utf-8 from memory", declared("utf-16").into()),
         ("gzip", gz(XES.as_bytes())),
         ("decomposed", XES.replace('ë', "e\u{308}").into()),
@@ -102,6 +99,12 @@ fn a_logs_declared_encoding_is_used_unless_its_bytes_contradict_it() {
             "{name}"
         );
     }
+
+    let chosen = Mapping { encoding: Some(encoding_rs::UTF_8), ..Mapping::default() };
+    assert_eq!(read(declared("windows-1250"), Format::Xes, &chosen)[0], expected_first_row());
+
+    let found = read(encoded(XES, encoding_rs::WINDOWS_1252), Format::Xes, &Mapping::default());
+    assert!(found[0].contains("is not valid UTF-8"), "{found:?}");
 
     let found = read(declared("klingon"), Format::Xes, &Mapping::default());
     assert!(

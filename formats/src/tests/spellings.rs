@@ -18,34 +18,22 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
-fn a_table_is_read_in_any_encoding_and_with_any_separator() {
+fn a_table_is_read_with_any_byte_order_mark_and_any_separator() {
     let town = TWO_ROW_CSV.replace("20000", "Malmö");
-    let latin: Vec<u8> = town.chars().map(|c| c as u8).collect();
     for separator in [",", ";", "\t", "|"] {
         let text = town.replace(',', separator);
         let cases = [
             ("utf-8", text.clone().into_bytes()),
             ("utf-8 with mark", format!("\u{feff}{text}").into_bytes()),
-            ("utf-16le", utf16(&text, u16::to_le_bytes)),
             ("utf-16le with mark", utf16(&format!("\u{feff}{text}"), u16::to_le_bytes)),
             ("utf-16be with mark", utf16(&format!("\u{feff}{text}"), u16::to_be_bytes)),
-            ("gzip", gz(&utf16(&text, u16::to_be_bytes))),
+            ("gzip", gz(&utf16(&format!("\u{feff}{text}"), u16::to_be_bytes))),
         ];
         for (name, bytes) in cases {
             let found = read_all(bytes, Format::Csv, &mapping(CSV_MAPPING));
             assert_eq!(found, expected_rows_with("Malmö"), "{name}, {separator:?}");
         }
     }
-    let mut reader =
-        Reader::from_bytes(latin.clone(), Format::Csv, &mapping(CSV_MAPPING)).expect("it opens");
-    assert!(reader.next_row().is_ok());
-    assert!(reader.notes()[0].contains("windows-1252"), "{:?}", reader.notes());
-    assert_eq!(
-        read_all(latin.clone(), Format::Csv, &mapping(CSV_MAPPING)),
-        expected_rows_with("Malmö")
-    );
-    let stated = mapping(&format!("{CSV_MAPPING}encoding = \"windows-1251\""));
-    assert_eq!(read_all(latin, Format::Csv, &stated), expected_rows_with("Malmц"));
 }
 
 #[test]
@@ -278,24 +266,23 @@ fn whole_numbers_keep_their_digits() {
 }
 
 #[test]
-fn text_that_is_neither_utf_8_nor_western_is_refused_until_its_encoding_is_named() {
-    for (label, town, western) in [
-        ("windows-1252", "Málaga, São João, 12 m³ à 5 € – l’été", true),
-        ("windows-1251", "Москва", false),
-        ("windows-1250", "Wrocław, Łódź i Białystok", false),
-        ("macintosh", "Malmö, Århus, Härnösand", false),
-        ("shift_jis", "東京", false),
-        ("gbk", "北京", false),
+fn text_that_is_not_utf_8_is_refused_until_its_encoding_is_named() {
+    for (label, town) in [
+        ("windows-1252", "Málaga, São João, 12 m³ à 5 € – l’été"),
+        ("windows-1251", "Москва"),
+        ("windows-1250", "Wrocław, Łódź i Białystok"),
+        ("macintosh", "Malmö, Århus, Härnösand"),
+        ("shift_jis", "東京"),
+        ("gbk", "北京"),
     ] {
         let encoding = encoding_rs::Encoding::for_label(label.as_bytes()).expect("it is known");
         let text = TWO_ROW_CSV.replace("20000", &format!("\"{town}\""));
         let (bytes, _, _) = encoding.encode(&text);
         let found = read_all(bytes.clone(), Format::Csv, &mapping(CSV_MAPPING));
-        if western {
-            assert_eq!(found, expected_rows_with(town), "{label}");
-        } else {
-            assert!(found[0].contains("specify it with --encoding"), "{label}: {found:?}");
+        for expected in ["line 2 is not valid UTF-8", "\"CSV UTF-8\"", "--encoding"] {
+            assert!(found[0].contains(expected), "{label}: {found:?}");
         }
+
         let named = mapping(&format!("{CSV_MAPPING}encoding = \"{label}\""));
         assert_eq!(read_all(bytes, Format::Csv, &named), expected_rows_with(town), "{label}");
     }

@@ -1,9 +1,10 @@
 //! Finds the header of a shop's export, and the cells that hold each of a preset's values.
 
 use super::Shop;
-use crate::header::{column_names, unreadable_error};
+use crate::header::unreadable_error;
 use crate::orders::grouping::OrderRows;
 use crate::presets::exports::OrderExport;
+use crate::table::header::{Fit, SplitRow};
 use crate::table::{Preamble, Rows};
 use crate::unpack::Stream;
 use crate::values::{excerpt_for_error, squash};
@@ -63,28 +64,25 @@ impl Layout {
         separator: Option<u8>,
         shop: &Shop,
     ) -> Result<(Layout, Rows), OpenError> {
-        let mut preamble = Preamble::new(text, None);
-        let mut index = 0;
-        while preamble.has_row(index).map_err(unreadable_error)? {
-            let separators = separator.map_or(preamble.candidate_separators(), |given| vec![given]);
-            let found = separators.into_iter().find_map(|separator| {
-                let headings = column_names(&preamble.split_row(index, separator).ok()?).ok()?;
-                is_export(shop.export, &headings).then_some((separator, headings))
-            });
-
-            if let Some((separator, headings)) = found {
-                let layout = Layout::new(shop.export, headings);
-                layout.check(shop).map_err(OpenError::Mapping)?;
-                let mut rows = preamble.rows_from(index, separator);
-                rows.advance().map_err(unreadable_error)?;
-                return Ok((layout, rows));
+        let fit = |row: &SplitRow| -> Fit<()> {
+            match &row.names {
+                Ok(headings) if is_export(shop.export, headings) => Fit::Certain,
+                _ => Fit::No,
             }
-            index += 1;
-        }
+        };
+        let mut preamble = Preamble::new(text, None);
+        let found = preamble.read_header(separator, fit).map_err(unreadable_error)?;
+        let Some(SplitRow { index, separator, names: Ok(headings) }) = found else {
+            let text =
+                format!("it is not an export of orders from {}. {}", shop.title, shop.export.help);
+            return Err(OpenError::Mapping(text.trim_end_matches('.').to_owned()));
+        };
 
-        let text =
-            format!("it is not an export of orders from {}. {}", shop.title, shop.export.help);
-        Err(OpenError::Mapping(text.trim_end_matches('.').to_owned()))
+        let layout = Layout::new(shop.export, headings);
+        layout.check(shop).map_err(OpenError::Mapping)?;
+        let mut rows = preamble.rows_from(index, separator);
+        rows.advance().map_err(unreadable_error)?;
+        Ok((layout, rows))
     }
 
     fn new(export: &'static OrderExport, headings: Vec<String>) -> Layout {
