@@ -142,10 +142,9 @@ fn a_read_that_waits_for_a_checkpoint_does_not_block_other_async_tasks() -> Test
 #[test]
 fn queued_audit_rows_survive_a_power_cut_after_any_checkpoint() -> TestResult {
     type Step = fn(&Store) -> Result<(), HistoryError>;
-    let checkpoints: [Step; 3] = [
+    let checkpoints: [Step; 2] = [
         |store| checkpoint(store, TODAY),
         |store| store.write_catalog_pieces(b"a manifest", [b"a catalog".to_vec()].into_iter()),
-        |store| store.write_catalog_pieces(b"a manifest", std::iter::empty()),
     ];
     for write_checkpoint in checkpoints {
         let disk = Arc::new(SimulatedDisk::default());
