@@ -6,7 +6,7 @@ import os
 from datetime import UTC, datetime
 from enum import Enum
 
-from support import PATIENCE, URLS, Case, Received, Reply, forward
+from support import PATIENCE, URLS, Case
 
 from sojourn import AsyncSojourn, Customer, RefusedError, parse_time
 
@@ -47,16 +47,6 @@ class Applications(Case):
             execution = self.linked.execution("orders", customer=customer, instance=year)
             assert execution
             self.assertEqual(parse_time(execution.variables["due"]), due)
-
-    def test_an_earlier_server_is_queried_by_the_first_identifier_with_a_warning(self) -> None:
-        def earlier(request: Received) -> Reply:
-            fields = [{"field": "execution.identifiers", "problem": "unknown field"}]
-            refusal = {"error": "unknown field", "code": "INVALID_ARGUMENT", "reason": "", "fields": fields}
-            return (400, {}, refusal) if b'"identifiers"' in request.body else forward(request)
-
-        self.client.send("counter.step", customer=self.customer)
-        with self.assertLogs("sojourn"):
-            self.assertIsNotNone(self.connect(self.serve(earlier)[0]).execution("counter", customer={**self.customer, "crm": 1}))
 
     def test_a_named_workspace_is_never_replaced_by_the_tokens(self) -> None:
         client = self.connect(URLS, token=os.environ["TEST_LINKED_TOKEN"], workspace="default")

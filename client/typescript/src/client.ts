@@ -246,17 +246,8 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
     signal: AbortSignal | undefined,
   ): Promise<Response> {
     const identifiers = customer === undefined || customer === null ? [] : toIdentifiers(customer);
-    if (identifiers.length > 1) {
-      try {
-        return await this.#read(operation, request({ identifiers }), signal);
-      } catch (error) {
-        // Servers up to 0.3.0 refuse the field itself.
-        const fields = error instanceof RefusedError ? error.fields : {};
-        if (!("identifiers" in fields || "execution.identifiers" in fields)) throw error;
-        warn("this server finds a customer only by the first identifier, which may be someone else's; upgrade it");
-      }
-    }
-    return this.#read(operation, request({ customer: identifiers[0] }), signal);
+    const who = identifiers.length > 1 ? { identifiers } : { customer: identifiers[0] };
+    return this.#read(operation, request(who), signal);
   }
 
   async #find<Response>(operation: string, journey: string, query: ExecutionQuery): Promise<Response | null> {

@@ -49,7 +49,6 @@ export interface EncodedSignal {
 
 export function encodeSignal(signal: Signal, defaultSource: string | undefined): EncodedSignal {
   const { type, time, data, attributes, traceparent } = signal;
-  // Earlier servers do not know these fields.
   const editLists = signal.editLists || undefined;
   const memberOf = signal.memberOf?.length ? signal.memberOf.map(encodeMembership) : undefined;
   const source = signal.source || defaultSource;

@@ -43,19 +43,6 @@ test("parseTime returns the time that a variable was given, and refuses a missin
   for (const missing of [undefined, null, ""]) assert.throws(() => parseTime(missing), TypeError);
 });
 
-test("an earlier server is queried by the first identifier, with a warning", async (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
-  const fields = [{ field: "execution.identifiers", problem: "unknown field" }];
-  const refusal = { error: "unknown field", code: "INVALID_ARGUMENT", reason: "", fields };
-  const { url } = await serve(t, (request) =>
-    request.body.includes('"identifiers"') ? [400, refusal] : forward(request),
-  );
-  const customer = { id: t.name, crm: 1 };
-  await sojourn.send("counter.step", { customer });
-  assert.notEqual(await connect(url).execution("counter", { customer }), null);
-  assert.equal(warn.mock.callCount(), 1);
-});
-
 test("a reused ID and a misspelt journey cause warnings", async (t) => {
   const warnings: string[] = [];
   t.mock.method(console, "warn", (message: string) => warnings.push(message));

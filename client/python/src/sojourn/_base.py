@@ -84,13 +84,7 @@ class BaseClient:
         """Reads from the server. `request` builds the body around the fields that select the customer."""
         names = [] if customer is None else identifiers(customer)
         if len(names) > 1:
-            try:
-                return (yield from self._read(operation, request({"identifiers": names})))
-            except RefusedError as error:
-                # Servers up to 0.3.0 refuse the field itself.
-                if error.fields.keys().isdisjoint({"identifiers", "execution.identifiers"}):
-                    raise
-                log.warning("this server finds a customer only by the first identifier, which may be someone else's; upgrade it")
+            return (yield from self._read(operation, request({"identifiers": names})))
         return (yield from self._read(operation, request({"customer": names[0]} if names else {})))
 
     def _find(

@@ -76,7 +76,6 @@ def encode_signal(signal: Signal, default_source: str | None) -> EncodedSignal:
         "data": signal.data,
         "attributes": signal.attributes,
         "traceparent": signal.traceparent,
-        # Earlier servers do not know these fields.
         "edit_lists": signal.edit_lists or None,
         "member_of": [_encode_membership(entry) for entry in signal.member_of] or None,
     }
