@@ -5,5 +5,6 @@ mod cluster_commands;
 mod cluster_sending;
 mod command_lines;
 mod commands;
+mod old_clusters;
 mod sending;
 mod world;

@@ -55,6 +55,11 @@ async fn the_status_nodes_and_shards_commands_name_the_reporting_node() {
             voters: vec![2],
             ..Default::default()
         }],
+        problems: vec![v1::HealthProblem {
+            kind: "no_owner".into(),
+            level: v1::HealthLevel::Unavailable.into(),
+            ..Default::default()
+        }],
         ..Default::default()
     };
     let server = Server::start(&world);

@@ -1,5 +1,6 @@
 //! Tests the output and exit codes of commands, both offline and against a fault-injecting server.
 
+mod encodings;
 mod files;
 mod offline_audiences;
 mod paths;

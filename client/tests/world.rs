@@ -5,6 +5,7 @@
 mod admin;
 pub mod cluster;
 mod executions;
+mod lookups;
 
 use admin::AdminScript;
 use cluster::{Node, Topology};
@@ -61,6 +62,8 @@ pub struct MockState {
     pub executions: Vec<v1::Execution>,
     pub admin: AdminScript,
     pub topology: Topology,
+    /// The feature level that `WhoAmI` reports.
+    pub feature_level: u32,
 }
 
 impl MockCluster {
@@ -74,6 +77,7 @@ impl MockCluster {
             executions: Vec::new(),
             admin: AdminScript::default(),
             topology: Topology::default(),
+            feature_level: sojourn_journey::feature::NEWEST_LEVEL,
         };
         MockCluster(Arc::new(Mutex::new(state)), Arc::default())
     }
@@ -200,14 +204,14 @@ impl signals_server::Signals for Node {
         &self,
         _request: Request<v1::ListTitlesRequest>,
     ) -> Result<Response<v1::ListTitlesResponse>, Status> {
-        Err(Status::unimplemented("not here"))
+        Ok(Response::new(Default::default()))
     }
 
     async fn put_titles(
         &self,
         _request: Request<v1::PutTitlesRequest>,
     ) -> Result<Response<v1::PutTitlesResponse>, Status> {
-        Err(Status::unimplemented("not here"))
+        Ok(Response::new(Default::default()))
     }
 
     async fn list_unmatched(
@@ -317,6 +321,9 @@ impl Server {
             .add_service(signals_server::SignalsServer::new(node.clone()))
             .add_service(executions_server::ExecutionsServer::new(node.clone()))
             .add_service(cluster_server::ClusterServer::new(node))
+            .add_service(lookups::access(world))
+            .add_service(lookups::linking(world))
+            .add_service(lookups::signal_catalogue(world))
             .add_service(journeys_server::JourneysServer::new(world.clone()));
 
         runtime.spawn(router.serve_with_incoming(incoming));

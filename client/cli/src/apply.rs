@@ -181,15 +181,8 @@ async fn check_directory(
         actor: args.by.name(),
         note: args.note.as_deref().unwrap_or_default(),
     };
-    let mut plan =
-        plan_and_rehearse(&client, objects, &steps, args, on_drift).await.map_err(|error| {
-            match error.code() {
-                Code::Unsupported => {
-                    CliError::failure("the server runs a release without `apply`; upgrade it")
-                }
-                _ => CliError::from_query(error),
-            }
-        })?;
+    let planned = plan_and_rehearse(&client, objects, &steps, args, on_drift).await;
+    let mut plan = planned.map_err(CliError::from_query)?;
 
     if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
         // Skipped files become errors, because one of them may define an object that --prune is
@@ -226,22 +219,17 @@ async fn plan_and_rehearse(
     let mut plan = plan::plan_changes(&objects, &remote, steps, args.prune);
     plan.rehearse(client, &remote).await?;
 
-    if let Some(records) = drift::fetch_applied_records(client).await? {
-        let (found, mut unrecorded) =
-            drift::find_drift(&objects, &remote, &plan, &records, args.prune);
-        if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
-            objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
-            plan = plan::plan_changes(&objects, &remote, steps, args.prune);
-            plan.rehearse(client, &remote).await?;
-            drift::check_emails_after_keeping_drift(client, &found, &mut plan).await?;
-        }
-        plan.problems.extend(drift::to_problems(&found, on_drift));
-        plan.drift = found;
-        plan.unrecorded = unrecorded;
-    } else if matches!(on_drift, Some(OnDrift::Stop | OnDrift::Keep)) {
-        let why = "detecting drift needs feature level 10; finish upgrading the cluster, or omit --on-drift";
-        plan.problems.push(Problem::error("", why));
+    let records = client.applied().await?.definitions;
+    let (found, mut unrecorded) = drift::find_drift(&objects, &remote, &plan, &records, args.prune);
+    if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
+        objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
+        plan = plan::plan_changes(&objects, &remote, steps, args.prune);
+        plan.rehearse(client, &remote).await?;
+        drift::check_emails_after_keeping_drift(client, &found, &mut plan).await?;
     }
+    plan.problems.extend(drift::to_problems(&found, on_drift));
+    plan.drift = found;
+    plan.unrecorded = unrecorded;
 
     let cautions = cautions::find_plan_warnings(&plan, &objects, &remote, args.enable_endpoints);
     plan.problems.extend(cautions);

@@ -194,7 +194,12 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let client = global.client().await?;
+    let client = global.client_at_any_level().await?;
+    // The other commands ask only for what every release understands.
+    if matches!(command, ClusterCommand::BeginRestored(_) | ClusterCommand::Release(_)) {
+        crate::options::refuse_outdated_cluster(&client).await?;
+    }
+
     match command {
         ClusterCommand::Init { secure } => create_cluster(&client, secure, output).await?,
         ClusterCommand::BeginRestored(args) => {
@@ -320,6 +325,7 @@ async fn create_cluster(
 ) -> Result<(), CliError> {
     let created =
         if secure { client.cluster_init_secure().await? } else { client.cluster_init().await? };
+    // A node has no feature level to check before its cluster exists.
     if secure && !created.guarded {
         return Err(CliError::failure(
             "the cluster was created, but is open because the node runs an earlier version; \

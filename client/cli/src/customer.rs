@@ -280,8 +280,7 @@ fn print_search_results(found: &v1::FindCustomersResponse, output: &mut Output) 
 
 fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
     let Some(consent) = consent else {
-        return "consent is unknown, because a node is out of date or runs an earlier release"
-            .to_owned();
+        return "consent is unknown, because a node is out of date".to_owned();
     };
     let state = consent.state();
     let is_from_form = consent.evidence.as_ref().is_some_and(|one| !one.form.is_empty());

@@ -131,11 +131,6 @@ pub(super) async fn run(
                 breaker_pause_ms: flag_as_millis("breaker-pause", put.breaker_pause)?,
                 ..Default::default()
             };
-            let uses_new_fields = !matches!(endpoint.definition.trim(), "" | "{}")
-                || endpoint
-                    .credentials
-                    .iter()
-                    .any(|c| !credentials::file_or_variable_text(c).is_empty());
 
             let reset = limits::keep_omitted_limits_or_warn(&client, &mut endpoint).await?;
             let saved = client.put_endpoint_with_warnings(endpoint, put.by.name()).await?;
@@ -144,14 +139,6 @@ pub(super) async fn run(
             }
 
             let endpoint = saved.endpoint.unwrap_or_default();
-            if uses_new_fields && endpoint.definition.is_empty() && endpoint.credentials.is_empty()
-            {
-                return Err(CliError::failure(
-                    "the server saved the endpoint without its definition and credentials, because it runs an earlier \
-                     version; upgrade it and run this command again",
-                ));
-            }
-
             if output.json() {
                 output.value(&json::endpoint_to_json(&endpoint));
             } else {

@@ -432,8 +432,6 @@ async fn list(
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
     let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_to_proto);
-    // Use the top-level fields rather than `filter` where possible, because older servers
-    // understand them too.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
         journey: filter_args.journey.clone().unwrap_or_default(),
         stage: filter_args.stage.unwrap_or_default(),

@@ -162,9 +162,7 @@ async fn print_snippet(
 ) -> Result<(), CliError> {
     let found = client.hook(name).await.map_err(CliError::from_query)?;
     let Some(details) = found.form else {
-        return Err(CliError::failure(format!(
-            "hook {name} is not a public form, or the server runs an earlier release"
-        )));
+        return Err(CliError::failure(format!("hook {name} is not a public form")));
     };
     if output.json() {
         output.value(&json!({ "snippet": details.snippet }));

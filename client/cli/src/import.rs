@@ -35,7 +35,6 @@ use progress::Progress;
 use resume::ResumeFile;
 use rows::RowSender;
 use sojourn_formats::{ImportConsentReader, ReadSettings};
-use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::RowSource;
 use std::path::PathBuf;
@@ -136,22 +135,16 @@ pub(super) async fn run(
         ));
     }
 
+    mapping.check_encoding(&args.files)?;
+
     // Connect now to fail fast if there is no server. Later outages are retried.
     let client = global.client().await?;
-    if args.is_history() {
-        client.require_history().await.map_err(CliError::from_query)?;
-    }
-    if args.wake_at_most.is_some() {
-        client
-            .require_feature(Feature::HistoryWake, "wake executions")
-            .await
-            .map_err(CliError::from_query)?;
-    }
 
     if let Some(integration) = &args.orders_of {
         orders::read_as_export(&client, integration, args, &mut mapping).await?;
     } else if args.history && mapping.gather.order_number.is_some() {
-        orders::read_as_past_orders(&client, &mut mapping).await?;
+        // Gathered orders that are imported as history start no journey.
+        mapping.backfills_orders = true;
     }
 
     if is_contact_list(&mapping) {
@@ -205,7 +198,6 @@ async fn import_files(
         old: OldRows::new(args.is_history() || args.yes),
         linked: IdentifierGroups::scan(client.with_deadline(args.patience), &args.files, &mapping)
             .await?,
-        supported_features: Vec::new(),
     };
 
     let people = seen.linked.as_ref().map(|linked| &linked.people);
@@ -343,8 +335,6 @@ struct ImportState {
     departures: DepartureCheck,
     old: OldRows,
     linked: Option<IdentifierGroups>,
-    /// The features that rows have needed so far, and that the server is known to support.
-    supported_features: Vec<Feature>,
 }
 
 /// Sends the rows of one or more files as one sequence, and returns a summary for each file.

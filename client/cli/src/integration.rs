@@ -341,9 +341,6 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
         output.talk(format_args!("warning: {warning}"));
     }
     let integration = saved.integration.unwrap_or_default();
-    if args.rate.is_some_and(|rate| rate > 0.0) && integration.rate <= 0.0 {
-        output.talk("warning: --rate was ignored, because the server runs an earlier release");
-    }
 
     if output.json() {
         let mut value = integration_json(&integration);

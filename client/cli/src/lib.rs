@@ -73,7 +73,6 @@ mod sending;
 mod show;
 mod signal;
 mod signal_data;
-mod signal_features;
 mod simulate;
 mod skipped_events;
 mod stream;

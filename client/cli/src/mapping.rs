@@ -113,7 +113,7 @@ pub struct MappingArgs {
     /// Character that escapes a quote, such as \ [default: quotes are escaped by doubling them]
     #[arg(long, value_name = "CHARACTER", help_heading = HELP_HEADING)]
     escape: Option<String>,
-    /// Text encoding, such as windows-1250 [default: detected]
+    /// Text encoding, such as windows-1252 [default: UTF-8]
     #[arg(long, value_name = "NAME", help_heading = HELP_HEADING)]
     encoding: Option<String>,
     /// Whether the day or the month comes first in dates such as 05/03/2026

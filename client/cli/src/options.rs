@@ -2,7 +2,8 @@
 
 use crate::args;
 use crate::exit::CliError;
-use sojourn_sdk::Client;
+use sojourn_sdk::internal::outdated_cluster_advice;
+use sojourn_sdk::{Client, Code};
 use std::io::Write as _;
 use std::time::Duration;
 
@@ -41,8 +42,15 @@ pub struct GlobalOpts {
 }
 
 impl GlobalOpts {
-    /// Connects with these options.
+    /// Connects with these options, and refuses a cluster that is too old for this version.
     pub(crate) async fn client(&self) -> Result<Client, CliError> {
+        let client = self.client_at_any_level().await?;
+        Box::pin(refuse_outdated_cluster(&client)).await?;
+        Ok(client)
+    }
+
+    /// Connects for a command that the operator of an old cluster needs in order to upgrade it.
+    pub(crate) async fn client_at_any_level(&self) -> Result<Client, CliError> {
         Client::builder(self.server.join(","))
             .workspace(&self.workspace)
             .deadline(self.deadline)
@@ -55,6 +63,20 @@ impl GlobalOpts {
                     CliError::from_query(e)
                 }
             })
+    }
+}
+
+/// A server ignores the fields that it does not know. An old one could therefore send a broadcast
+/// to too many people, or run the actions of imported history.
+pub(crate) async fn refuse_outdated_cluster(client: &Client) -> Result<(), CliError> {
+    match client.who_am_i().await {
+        Ok(caller) => match outdated_cluster_advice(caller.feature_level) {
+            Some(advice) => Err(CliError::failure(advice)),
+            None => Ok(()),
+        },
+        // The command's own request is refused too, and the audit trail should name that one.
+        Err(error) if error.code() == Code::Denied => Ok(()),
+        Err(error) => Err(CliError::from_query(error)),
     }
 }
 

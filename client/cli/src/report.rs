@@ -10,7 +10,7 @@ use sojourn_journey::executions::split::{CONVERTED_OUTCOME, NEUTRAL_OUTCOME};
 use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_journey::reports::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Code, Error};
+use sojourn_sdk::{Client, Error};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Report {
@@ -244,13 +244,8 @@ impl Report {
     /// # Errors
     /// They cannot be computed. The rest of the report is still valid.
     pub async fn fetch_goal(&mut self, client: &Client, version: Option<u32>) -> Result<(), Error> {
-        let results = client.goal(&self.journey, version).await;
-        match results {
-            Ok(results) => self.goal = results.goal.is_some().then_some(results),
-            // The server is too old to have such goals.
-            Err(error) if error.code() == Code::Unsupported => {}
-            Err(error) => return Err(error),
-        }
+        let results = client.goal(&self.journey, version).await?;
+        self.goal = results.goal.is_some().then_some(results);
         Ok(())
     }
 

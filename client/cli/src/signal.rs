@@ -5,7 +5,6 @@ pub(super) mod types;
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, meaning, title, unmatched};
 use crate::period::TimeArg;
-use crate::signal_features::required_features;
 use jiff::tz::TimeZone;
 use sojourn_sdk::{Error, Fate, Identifier, Outcome, Part, Receipt, Signal};
 
@@ -123,9 +122,6 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
 
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;
-    for (feature, purpose) in required_features(&signal) {
-        client.require_feature(feature, purpose).await?;
-    }
     match client.send(signal).await.map_err(|e| send_error(&id, e))? {
         Outcome::Done(receipt) => {
             if output.json() {
@@ -184,11 +180,6 @@ fn receipt_text(receipt: &Receipt) -> String {
         let fate = part_result_text(part);
         let execution = if part.execution.is_empty() { "-" } else { &part.execution };
         lines.push(format!("{again}{} {fate} ({execution})", part.journey));
-    }
-    // Servers up to 0.3.0 do not add this note themselves.
-    let reused = "an earlier signal with this id had different content; this one was ignored";
-    if receipt.content_differs && !receipt.notes.iter().any(|note| note == reused) {
-        lines.push(format!("note: {reused}"));
     }
     if receipt.time_ahead {
         lines.push("note: its time is in the future, so the current time was used".to_owned());

@@ -124,6 +124,9 @@ pub struct ImportArgs {
     /// Column with the addresses [default: detected]
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
+    /// Encoding of the file, such as windows-1252 [default: UTF-8]
+    #[arg(long, value_name = "NAME")]
+    encoding: Option<String>,
     /// Sheet of a workbook, or file in a ZIP archive [default: the first sheet]
     #[arg(long, visible_alias = "entry", value_name = "NAME")]
     sheet: Option<String>,
@@ -193,6 +196,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
     let mut options = SuppressionOptions::default();
     options.column = args.column.unwrap_or_default();
     options.reason = args.reason.into();
+    options.encoding = args.encoding.unwrap_or_default();
     options.sheet = args.sheet;
     options.consent = args.consent.answers()?;
 
@@ -200,10 +204,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
     file.check_consent()
         .map_err(|why| CliError::usage(format!("{path}: nothing was imported: {why}")))?;
     if file.has_topics() {
-        let topics = match client.workspace_topics().await {
-            Err(error) if error.code() == sojourn_sdk::Code::Unsupported => Vec::new(),
-            topics => topics.map_err(CliError::from_query)?,
-        };
+        let topics = client.workspace_topics().await.map_err(CliError::from_query)?;
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
 

@@ -5,7 +5,7 @@ use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::Value;
 use sojourn_sdk::wire::{CallerKind, PreviewTaskResponse, Status, Task};
-use sojourn_sdk::{Client, Code, Command};
+use sojourn_sdk::{Client, Command};
 
 /// `sojourn task …`.
 #[derive(Debug, clap::Subcommand)]
@@ -86,12 +86,8 @@ pub struct CompleteArgs {
 
 /// The caller's email address, if the caller is a person.
 async fn caller_email(client: &Client) -> Result<Option<String>, CliError> {
-    match client.who_am_i().await {
-        Ok(caller) => Ok((caller.kind() == CallerKind::Person).then_some(caller.name)),
-        // The server predates access control.
-        Err(error) if error.code() == Code::Unsupported => Ok(None),
-        Err(error) => Err(CliError::from_query(error)),
-    }
+    let caller = client.who_am_i().await.map_err(CliError::from_query)?;
+    Ok((caller.kind() == CallerKind::Person).then_some(caller.name))
 }
 
 pub(super) async fn run(

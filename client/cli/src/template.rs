@@ -173,9 +173,6 @@ pub(super) async fn run(
             }
             email::print_warnings(&saved.warnings, output);
             email::print_warnings(&template.content_warnings, output);
-            if let Some(why) = uncompiled_mjml_problem(&args.file, &template) {
-                email::print_warnings(&[why.to_owned()], output);
-            }
         }
 
         TemplateCommand::List => list_templates(global, output).await?,
@@ -321,15 +318,6 @@ fn print_example_sources(preview: &PreviewTemplateResponse, output: &mut Output)
         ExampleGap::NotPermitted => "that needs the permission signals.read",
     };
     output.talk(format!("shows no real data: {why}"));
-}
-
-/// Reports an `.mjml` file that the server read as Markdown without saying so, as older ones do.
-pub(crate) fn uncompiled_mjml_problem(file: &Path, saved: &Template) -> Option<&'static str> {
-    let is_mjml_file =
-        file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("mjml"));
-    (is_mjml_file && saved.text.contains("</mjml>") && !saved.is_mjml && !saved.outdated).then_some(
-        "the server would send this MJML without compiling it: upgrade to 0.5.0 or later",
-    )
 }
 
 fn read_template_file(file: &Path) -> Result<String, CliError> {

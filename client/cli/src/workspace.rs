@@ -238,11 +238,10 @@ pub(super) async fn run(
                 sandbox: args.sandbox.then_some(true),
                 ..args.settings.into_settings_update(Workspace::default())
             };
-            let sets_brand = settings.sets_brand();
-            let sets_privacy_url = settings.sets_privacy_url();
+            let sets_brand = settings.brand.is_some();
             let created = client.create_workspace(&args.name, settings, args.actor.name()).await?;
             if sets_brand {
-                brand::check_brand_was_saved(&client, &created, sets_privacy_url, output).await?;
+                brand::warn_if_logo_is_missing(&client, &created, output).await;
             }
 
             let result = if args.sandbox {
@@ -338,11 +337,10 @@ async fn update(
         ));
     }
 
-    let sets_brand = settings.sets_brand();
-    let sets_privacy_url = settings.sets_privacy_url();
+    let sets_brand = settings.brand.is_some();
     let updated = client.update_workspace(name, settings, args.actor.name()).await?;
     if sets_brand {
-        brand::check_brand_was_saved(client, &updated, sets_privacy_url, output).await?;
+        brand::warn_if_logo_is_missing(client, &updated, output).await;
     }
     Ok(updated)
 }

@@ -12,7 +12,7 @@ mod workspaces;
 
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::{Code, Error};
+use sojourn_types::Error;
 use std::time::Duration;
 
 /// How long a new token is valid.
@@ -41,7 +41,7 @@ impl Client {
     /// Returns the client's identity and permissions.
     ///
     /// # Errors
-    /// [`Code::Denied`] if the cluster does not accept the client's credentials.
+    /// [`crate::Code::Denied`] if the cluster does not accept the client's credentials.
     pub async fn who_am_i(&self) -> Result<v1::WhoAmIResponse, Error> {
         self.call(rpc::access::WhoAmI, v1::WhoAmIRequest {}).await
     }
@@ -51,12 +51,7 @@ impl Client {
     /// # Errors
     /// Fails if the request cannot be completed.
     pub async fn cluster_id(&self) -> Result<String, Error> {
-        match self.who_am_i().await {
-            Err(error) if error.code() == Code::Unsupported => {
-                Ok(Box::pin(self.cluster_status()).await?.cluster)
-            }
-            me => Ok(me?.cluster),
-        }
+        Ok(self.who_am_i().await?.cluster)
     }
 
     /// Reports whether the cluster requires credentials. If it does not, the report lists the
@@ -73,7 +68,7 @@ impl Client {
     /// returns the report.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if the report lists obstacles.
+    /// [`crate::Code::Conflict`] if the report lists obstacles.
     pub async fn enable_access(
         &self,
         dry_run: bool,
@@ -114,7 +109,7 @@ impl Client {
     /// Creates or replaces a service account. Its tokens are kept.
     ///
     /// # Errors
-    /// [`Code::Denied`] if the account has or would have a permission that the client lacks.
+    /// [`crate::Code::Denied`] if the account has or would have a permission that the client lacks.
     pub async fn put_account(
         &self,
         account: v1::ServiceAccount,
@@ -132,7 +127,7 @@ impl Client {
     /// Deletes a service account and revokes its tokens.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if it is the last super administrator.
+    /// [`crate::Code::Conflict`] if it is the last super administrator.
     pub async fn delete_account(
         &self,
         name: &str,
@@ -149,7 +144,7 @@ impl Client {
     /// Lists the tokens of one service account, or of all.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such account.
+    /// [`crate::Code::NotFound`] if there is no such account.
     pub async fn tokens(&self, account: Option<&str>) -> Result<Vec<v1::ApiToken>, Error> {
         let request = v1::ListTokensRequest {
             workspace: self.workspace.to_string(),
@@ -161,7 +156,7 @@ impl Client {
     /// Creates a token for a service account. The response has the only copy of its secret.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such account, or [`Code::Invalid`] if `scope` allows more
+    /// [`crate::Code::NotFound`] if there is no such account, or [`crate::Code::Invalid`] if `scope` allows more
     /// than the account may do.
     pub async fn create_token(
         &self,
@@ -186,7 +181,7 @@ impl Client {
     /// Replaces a token. The old one keeps working for `overlap`, unless it expires sooner.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such token, or [`Code::Conflict`] if it was already
+    /// [`crate::Code::NotFound`] if there is no such token, or [`crate::Code::Conflict`] if it was already
     /// replaced.
     pub async fn rotate_token(
         &self,
@@ -236,7 +231,7 @@ impl Client {
     /// Creates or replaces a custom profile.
     ///
     /// # Errors
-    /// [`Code::Denied`] if it has a permission that the client lacks.
+    /// [`crate::Code::Denied`] if it has a permission that the client lacks.
     pub async fn put_profile(
         &self,
         profile: v1::Profile,
@@ -254,7 +249,7 @@ impl Client {
     /// Deletes a custom profile. Returns false if it did not exist.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if the profile is still granted to someone.
+    /// [`crate::Code::Conflict`] if the profile is still granted to someone.
     pub async fn delete_profile(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteProfileRequest {
             workspace: self.workspace.to_string(),
@@ -268,8 +263,7 @@ impl Client {
     /// Like [`Client::cluster_init`], but the cluster requires credentials from the start.
     ///
     /// # Errors
-    /// As for [`Client::cluster_init`]. A node of an earlier release creates an open cluster, and
-    /// the response's `guarded` is then false.
+    /// As for [`Client::cluster_init`].
     pub async fn cluster_init_secure(&self) -> Result<v1::InitResponse, Error> {
         let request = v1::InitRequest { secure: true };
         self.call_once(rpc::setup::Init, request).await

@@ -26,7 +26,7 @@ impl Client {
     /// columns of a contact list.
     ///
     /// # Errors
-    /// The caller may not read executions, or the server runs an earlier release.
+    /// The caller may not read executions.
     pub async fn column_hints(&self) -> Result<v1::GetColumnHintsResponse, Error> {
         let request = v1::GetColumnHintsRequest { workspace: self.workspace.to_string() };
         self.call(rpc::audiences::GetColumnHints, request).await

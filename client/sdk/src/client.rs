@@ -23,7 +23,6 @@ use sojourn_types::internal::ErrorExt as _;
 use sojourn_types::{Code, Error, Identifier, Outcome, Receipt, Signal};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -50,8 +49,6 @@ pub struct Client {
     /// Limits the bytes of signals that are awaiting a result.
     queue_bytes: Arc<Semaphore>,
     link_error: LinkError,
-    /// Set once the cluster is known to support history imports, so that the check is not repeated.
-    pub(crate) imports_history: Arc<AtomicBool>,
     pub(crate) ordering: Arc<IdentitySettingsCache>,
     /// Set if calls wait for reports that outlast the deadline.
     show_report_progress: Option<ProgressCallback>,
@@ -153,19 +150,14 @@ impl Client {
     /// # Errors
     /// [`Code::Overloaded`] if the queue stays full until the deadline.
     pub async fn enqueue(&self, signal: Signal) -> Result<Pending, Error> {
-        self.enqueue_until(signal, Instant::now() + self.deadline).await
-    }
-
-    /// Like `enqueue`, but with a deadline of any length.
-    #[doc(hidden)]
-    pub async fn enqueue_until(&self, signal: Signal, deadline: Instant) -> Result<Pending, Error> {
+        let deadline = Instant::now() + self.deadline;
         let lanes = self.lanes(&signal.wire);
         self.enqueue_in(signal, lanes, deadline).await
     }
 
-    /// Like `enqueue_until`, but with explicit ordering keys (`lanes`): the signal waits for every
-    /// earlier signal that shares one of them. If `lanes` is empty, the signal is ordered by its
-    /// first identifier.
+    /// Like `enqueue`, but with a deadline of any length and explicit ordering keys (`lanes`): the
+    /// signal waits for every earlier signal that shares one of them. If `lanes` is empty, the
+    /// signal is ordered by its first identifier.
     #[doc(hidden)]
     pub async fn enqueue_in(
         &self,
@@ -173,10 +165,6 @@ impl Client {
         lanes: Vec<u64>,
         deadline: Instant,
     ) -> Result<Pending, Error> {
-        if signal.wire.history() != v1::History::Unspecified {
-            self.require_history().await?;
-        }
-
         let (reply, answer) = oneshot::channel();
         // A signal larger than the whole budget waits until the queue is empty.
         let bytes = signal.wire.encoded_len().clamp(1, MAX_QUEUED_BYTES);

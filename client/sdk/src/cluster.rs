@@ -189,7 +189,7 @@ impl Client {
     /// right first, and repeat the call until no shard remains.
     ///
     /// # Errors
-    /// The cluster is below feature level 9.
+    /// Fails if the request cannot be completed.
     pub async fn cluster_repair_time(&self) -> Result<v1::RepairTimeResponse, Error> {
         self.call_patiently(rpc::cluster::RepairTime, v1::RepairTimeRequest {}).await
     }

@@ -150,7 +150,7 @@ impl Client {
     ) -> Result<v1::ListExecutionsResponse, Error> {
         let mut request = self.list_request(filter);
         token.clone_into(&mut request.page_token);
-        self.fetch_execution_page(self.placement_hash_of_filter(filter), request).await
+        self.call_at(rpc::executions::List, self.placement_hash_of_filter(filter), request).await
     }
 
     fn list_request(&self, filter: &Filter) -> v1::ListExecutionsRequest {
@@ -171,17 +171,6 @@ impl Client {
 
     fn placement_hash_of_filter(&self, filter: &Filter) -> Option<u64> {
         filter.customer.as_ref().and_then(|c| self.placement_hash(c))
-    }
-
-    async fn fetch_execution_page(
-        &self,
-        place: Option<u64>,
-        request: v1::ListExecutionsRequest,
-    ) -> Result<v1::ListExecutionsResponse, Error> {
-        if let Some(filter) = request.filter.as_ref().filter(|_| request.page_token.is_empty()) {
-            self.require_filter(filter).await?;
-        }
-        self.call_at(rpc::executions::List, place, request).await
     }
 
     /// Streams all matching executions, fetching pages on demand. The stream ends after the first
@@ -239,7 +228,7 @@ impl Client {
             let client = client.clone();
             async move {
                 let mut request = request?;
-                let page = client.fetch_execution_page(place, request.clone()).await;
+                let page = client.call_at(rpc::executions::List, place, request.clone()).await;
                 Some(match page {
                     Ok(page) => {
                         let more = !page.next_page_token.is_empty();
@@ -263,7 +252,6 @@ impl Client {
         filter: v1::ExecutionFilter,
         by_stage: bool,
     ) -> Result<v1::CountExecutionsResponse, Error> {
-        self.require_filter(&filter).await?;
         let request = v1::CountExecutionsRequest {
             workspace: self.workspace.to_string(),
             filter: Some(filter),

@@ -9,7 +9,6 @@ mod ready;
 pub(crate) mod secrets;
 
 use crate::client::Client;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};
 
@@ -114,10 +113,8 @@ impl Client {
     /// them whom [`Client::activate_with_stale_entries`] would admit.
     ///
     /// # Errors
-    /// The journey does not exist, or the cluster is below feature level 11.
+    /// The journey does not exist.
     pub async fn stale_entries(&self, name: &str) -> Result<v1::GetStaleEntriesResponse, Error> {
-        self.require_feature(Feature::StaleEntries, "count stale entries").await?;
-
         let mut total = v1::GetStaleEntriesResponse::default();
         let mut page_token = String::new();
         loop {
@@ -140,14 +137,12 @@ impl Client {
     /// over 24 hours old, if the change of membership still holds.
     ///
     /// # Errors
-    /// The journey does not exist, or the cluster is below feature level 11.
+    /// The journey does not exist.
     pub async fn activate_with_stale_entries(
         &self,
         name: &str,
         actor: &str,
     ) -> Result<v1::ActivateResponse, Error> {
-        self.require_feature(Feature::StaleEntries, "admit stale entries").await?;
-
         let request = v1::ActivateRequest {
             workspace: self.workspace.to_string(),
             journey: name.to_owned(),
@@ -161,7 +156,7 @@ impl Client {
     /// Pauses a journey. Its signals, timers and entries wait until it is activated again.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if the journey does not exist. Also fails below feature level 10.
+    /// [`Code::NotFound`] if the journey does not exist.
     pub async fn pause_journey(&self, name: &str, actor: &str) -> Result<v1::JourneyInfo, Error> {
         let request = v1::DeactivateRequest {
             workspace: self.workspace.to_string(),
@@ -170,12 +165,10 @@ impl Client {
             actor: actor.to_owned(),
             entries_wait: true,
         };
-        self.call_patiently(rpc::journeys::Deactivate, request).await?.journey.filter(|info| info.entries_wait).ok_or_else(|| {
-            Error::new(
-                Code::Conflict,
-                "this server is too old to pause a journey; it is now held, and refuses entries",
-            )
-        })
+        self.call_patiently(rpc::journeys::Deactivate, request)
+            .await?
+            .journey
+            .ok_or_else(|| missing_field_error("a journey"))
     }
 
     /// Deactivates a journey.

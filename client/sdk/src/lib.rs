@@ -47,7 +47,7 @@ pub type Wish = ClusterChange;
 /// Items that the CLI and the server share with the SDK. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::cluster::upgrade::format_id_list;
+    pub use crate::cluster::upgrade::{format_id_list, outdated_cluster_advice};
     pub use crate::connection::nodes::Address;
     pub use crate::connection::topology::{place, slice};
     pub use crate::connection::transport::socket::SocketPath;

@@ -248,7 +248,6 @@ impl cluster_server::Cluster for Node {
         &self,
         _: Request<v1::FinishUpgradeRequest>,
     ) -> Result<Response<v1::FinishUpgradeResponse>, Status> {
-        // Respond like an older server that lacks this method.
         Err(Status::unimplemented(""))
     }
 

@@ -20,9 +20,6 @@ impl Signal {
     /// [time](Signal::time), and it triggers no actions. Timers that it makes overdue also fire
     /// without actions. Send each customer's history oldest first.
     ///
-    /// Sending fails with [`Code::Unsupported`](crate::Code::Unsupported) if the cluster cannot
-    /// import history yet.
-    ///
     /// ```
     /// # use sojourn_types::{History, Signal};
     /// let signup = Signal::with_id("web.signup", "2023-0001")

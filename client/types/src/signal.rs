@@ -143,16 +143,14 @@ impl Signal {
     }
 
     /// Makes attributes such as `{"$add": ["vip"], "$remove": ["trial"]}` change a list's items,
-    /// instead of being stored as maps. Use it only once the cluster is at feature level 11:
-    /// servers up to 0.4.0 ignore it.
+    /// instead of being stored as maps.
     pub fn edit_lists(mut self) -> Signal {
         self.wire.edit_lists = true;
         self
     }
 
     /// States that the customer belongs to the account with this `account_id`. A member keeps the
-    /// role that they have. Use it only once the cluster is at feature level 12: servers up to 0.5.0
-    /// ignore memberships.
+    /// role that they have.
     pub fn member_of(self, account_id: impl Into<String>) -> Signal {
         self.member_with_role(account_id, "")
     }

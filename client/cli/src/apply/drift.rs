@@ -16,7 +16,7 @@ use crate::{json, prompt, show};
 use serde_json::{Value, json};
 use sojourn_proto::definition_kinds::{AppliedKind, JOURNEY_TESTS_KEY};
 use sojourn_proto::v1::AppliedDefinition;
-use sojourn_sdk::{Client, Code, Error};
+use sojourn_sdk::{Client, Error};
 use std::collections::BTreeMap;
 
 type AppliedRecords = BTreeMap<String, AppliedDefinition>;
@@ -101,21 +101,6 @@ pub(super) fn to_problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Probl
         });
     }
     problems
-}
-
-/// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster
-/// does not support them.
-pub(super) async fn fetch_applied_records(
-    client: &Client,
-) -> Result<Option<AppliedRecords>, Error> {
-    match client.applied().await {
-        Err(error)
-            if matches!(error.code(), Code::Unsupported) || error.cause() == "earlier_version" =>
-        {
-            Ok(None)
-        }
-        listed => Ok(Some(listed?.definitions)),
-    }
 }
 
 /// Returns the drift, and the records that need updating once the rehearsed plan has been applied.

@@ -375,7 +375,6 @@ impl Plan {
             }
         }
 
-        // Releases up to 0.3.0 refuse this step, which leaves its response empty.
         for detail in (templates.read)(results.next().unwrap_or_default().response)?.problems {
             self.template_gaps.insert(detail.message.clone());
             if self.problems.iter().all(|told| told.detail.message != detail.message) {

@@ -4,7 +4,7 @@ use super::object::{Content, DefinitionFile, Object, ObjectKey, normalize_file_t
 use super::{connections, secrets, settings};
 use sojourn_proto::definition_kinds::AppliedKind;
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Code, Error};
+use sojourn_sdk::{Client, Error};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the server knows about an object besides its definition. Files don't express this, and
@@ -115,11 +115,7 @@ impl RemoteWorkspace {
             }
 
             AppliedKind::Meanings => {
-                let text = match client.meanings().await {
-                    // A server from before meanings has none.
-                    Err(error) if error.code() == Code::Unsupported => String::new(),
-                    listed => listed?.text,
-                };
+                let text = client.meanings().await?.text;
                 if !text.is_empty() {
                     self.add(kind, "", text_content(&text));
                 }
@@ -176,12 +172,7 @@ impl RemoteWorkspace {
             }
 
             AppliedKind::Picture => {
-                let pictures = match client.pictures().await {
-                    // Releases up to 0.3.0 have no pictures.
-                    Err(error) if matches!(error.code(), Code::Unsupported) => Vec::new(),
-                    listed => listed?,
-                };
-                for listed in pictures {
+                for listed in client.pictures().await? {
                     let saved = client.picture(&listed.name).await?;
                     self.add(kind, &saved.name, Content::Picture(saved.data));
                 }

@@ -182,7 +182,6 @@ pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
             SettingFieldMut::Origins(value) => {
                 file.with_some(key, value.as_ref().map(|list| &list.origins))
             }
-            // An empty list is left out, so that earlier releases can read the file.
             SettingFieldMut::Hosts(value) => {
                 let hosts = value.as_ref().map(|list| &list.entries);
                 file.with_some(key, hosts.filter(|hosts| !hosts.is_empty()))
@@ -201,7 +200,7 @@ fn write_company(company: &v1::Company) -> Yaml {
         .with_some("website", Some(&company.website))
 }
 
-/// An empty brand is left out, so that earlier releases can read the file.
+/// An empty brand is left out.
 fn write_brand(brand: &v1::Brand) -> Option<Yaml> {
     (*brand != v1::Brand::default()).then(|| {
         Yaml::map()

@@ -179,32 +179,16 @@ impl StepBuilder<'_> {
     }
 
     fn save_workspace(&self, settings: v1::WorkspaceSettings) -> Step {
-        let sets_brand = settings.sets_brand();
-        let sets_privacy_url = settings.sets_privacy_url();
         let request = request!(self, UpdateWorkspaceRequest { settings: Some(settings) });
-        rpc_step(rpc::workspaces::Update, request, move |saved| {
-            if sets_brand && saved.brand.is_none() {
-                let problem = error_at(0, 0, crate::workspace::brand::BRAND_UNSUPPORTED_ERROR);
-                return Reply::from_problems(vec![problem]);
-            }
-            if sets_privacy_url && saved.brand.as_ref().is_some_and(|b| b.privacy_url.is_none()) {
-                let problem =
-                    error_at(0, 0, crate::workspace::brand::PRIVACY_URL_UNSUPPORTED_ERROR);
-                return Reply::from_problems(vec![problem]);
-            }
+        rpc_step(rpc::workspaces::Update, request, |saved| {
             let settings = settings::workspace_settings(saved);
             Reply::saved(Some(Content::Workspace(settings.into())), Vec::new())
         })
     }
 
     pub fn save_hook(&self, hook: v1::Hook) -> Step {
-        let form = hook.form.clone();
         let request = request!(self, PutHookRequest { hook: Some(hook) });
-        rpc_step(rpc::hooks::Put, request, move |saved| {
-            if saved.hook.as_ref().is_some_and(|hook| hook.form != form) {
-                let problem = error_at(0, 0, crate::hook::form::FORM_SETTINGS_UNSUPPORTED_ERROR);
-                return Reply::from_problems(vec![problem]);
-            }
+        rpc_step(rpc::hooks::Put, request, |saved| {
             Reply::saved(saved.hook.map(Box::new).map(Content::Hook), saved.warnings)
         })
     }
@@ -235,7 +219,6 @@ impl StepBuilder<'_> {
     fn save_text(&self, object: &Object, text: String, state: &RemoteState) -> Step {
         let name = object.name.clone();
         let note = self.note.to_owned();
-        let path = std::path::PathBuf::from(&object.path);
         let expected_revision = Some(state.revision);
 
         match object.kind {
@@ -243,16 +226,10 @@ impl StepBuilder<'_> {
             AppliedKind::Template => rpc_step(
                 rpc::templates::Put,
                 request!(self, PutTemplateRequest { name, text, expected_revision }),
-                move |mut put| {
-                    let template = put.template.unwrap_or_default();
-                    let uncompiled = crate::template::uncompiled_mjml_problem(&path, &template);
-                    if let Some(why) = uncompiled.filter(|_| put.saved) {
-                        return Reply::from_problems(vec![error_at(0, 0, why)]);
-                    }
-
+                |mut put| {
                     // Drop the warnings about journeys that use this template, since this run may
                     // change them too. `check_templates` repeats the check after all changes.
-                    let early = template.journey_warnings;
+                    let early = put.template.unwrap_or_default().journey_warnings;
                     put.warnings.retain(|warning| !early.contains(warning));
                     Reply::saved_or_conflict(put.saved, put.warnings)
                 },
@@ -425,7 +402,7 @@ pub(super) fn check_templates(workspace: &str) -> Step {
 /// Turns a missing-template warning into an error. Publishing tolerates it because the template can
 /// be saved later, but a directory must be complete.
 fn escalate_missing_template(mut problem: v1::Problem) -> v1::Problem {
-    problem.warning &= !sojourn_proto::legacy::is_missing_template(&problem);
+    problem.warning &= problem.code() != v1::problem::Code::MissingTemplate;
     problem
 }
 
@@ -437,10 +414,6 @@ fn only_errors(mut problems: Vec<v1::Problem>) -> Vec<v1::Problem> {
 fn test_failures(tried: v1::TryResponse) -> Reply {
     let mut test_problems = tried.test_problems;
     for test in &tried.tests {
-        if !test.warning.is_empty() {
-            let problem = error_at(test.line, 1, &test.warning);
-            test_problems.push(v1::Problem { warning: true, ..problem });
-        }
         for step in &test.steps {
             let failed = |why| error_at(step.line, 1, format!("test {:?} fails: {why}", test.name));
             test_problems.extend(step.failures.iter().map(failed));

@@ -4,7 +4,6 @@ use super::reach::{self, retry_until_ready};
 use crate::exit::{CliError, Exit};
 use crate::{ActorArgs, Output, batch, signal_data};
 use serde_json::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Command};
 
@@ -44,12 +43,6 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let data = signal_data::parse(args.data.as_deref())?;
-    if data.is_some() {
-        client
-            .require_feature(Feature::ListOptions, "use --data")
-            .await
-            .map_err(CliError::from_query)?;
-    }
 
     let command = Command::new(args.who.name(), "");
     let mut request = v1::EnrolAudienceRequest {

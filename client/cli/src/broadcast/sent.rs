@@ -4,7 +4,6 @@ use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{Output, json, show};
 use serde_json::{Value, json};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{self, CardHeadingKind};
 use sojourn_sdk::Client;
 
@@ -73,7 +72,6 @@ pub(super) async fn list_links(
     name: &str,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    client.require_feature(Feature::BroadcastEmails, "count clicks by link").await?;
     if client.broadcast(name).await.map_err(CliError::from_query)?.untracked {
         return Err(CliError::failure(format!("clicks were not tracked for broadcast {name}")));
     }

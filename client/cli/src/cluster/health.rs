@@ -1,8 +1,7 @@
-//! Determines whether a cluster is healthy. Current nodes report this themselves; for older nodes,
-//! it is derived from their shards.
+//! Describes a cluster's health, from the problems that its nodes report.
 
-use super::text;
 use sojourn_proto::v1::{self, HealthLevel};
+use sojourn_sdk::internal::outdated_cluster_advice;
 
 pub(super) fn level_name(level: HealthLevel) -> &'static str {
     match level {
@@ -14,14 +13,7 @@ pub(super) fn level_name(level: HealthLevel) -> &'static str {
 
 /// `well`, `degraded` or `unavailable`.
 pub(super) fn health_keyword(status: &v1::ClusterStatus) -> &'static str {
-    let judges = status.nodes.iter().any(|node| !node.program.is_empty());
     match status.problems.iter().map(v1::HealthProblem::level).max() {
-        None if !judges && status.shards.iter().any(|s| s.owner == 0) => "unavailable",
-        None if !judges
-            && status.shards.iter().any(|s| !text::shard_problems(status, s).is_empty()) =>
-        {
-            "degraded"
-        }
         None | Some(HealthLevel::Notice) => "well",
         Some(worst) => level_name(worst),
     }
@@ -63,15 +55,25 @@ pub(super) fn details_text(status: &v1::ClusterStatus) -> String {
         status.continuous_backup.iter().filter(|backup| backup.protected_up_to > 0).map(|backup| {
             format!("\nprotected up to {}", crate::show::time(Some(backup.protected_up_to)))
         });
-    let level = match status.feature_level {
-        0 => None,
-        level if status.upgrade_pending => Some(format!(
+    let level = feature_level_text(status);
+    problems
+        .chain(email_totals_text(status))
+        .chain(backup)
+        .chain(protected)
+        .chain([level])
+        .collect()
+}
+
+fn feature_level_text(status: &v1::ClusterStatus) -> String {
+    let level = status.feature_level;
+    match outdated_cluster_advice(level) {
+        Some(advice) => format!("\nfeature level {level}: {advice}"),
+        None if status.upgrade_pending => format!(
             "\nfeature level {level}: the upgrade is not finished, so the new features are unavailable\n  \
              once you no longer need to roll back, run `sojourn cluster upgrade --finish`"
-        )),
-        level => Some(format!("\nfeature level {level}")),
-    };
-    problems.chain(email_totals_text(status)).chain(backup).chain(protected).chain(level).collect()
+        ),
+        None => format!("\nfeature level {level}"),
+    }
 }
 
 /// A line for each relay, with the totals of the reachable nodes since they started.

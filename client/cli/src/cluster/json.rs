@@ -28,7 +28,7 @@ pub(super) fn status_to_json(status: &v1::ClusterStatus) -> Value {
             "position": status.catalog_position,
         },
         "layout": status.layout,
-        "feature_level": sojourn_sdk::feature_level(status), "upgrade_pending": status.upgrade_pending,
+        "feature_level": status.feature_level, "upgrade_pending": status.upgrade_pending,
         "health": super::health::health_keyword(status),
         "problems": status.problems.iter().map(problem_to_json).collect::<Vec<_>>(),
         "last_backup": status.last_backup.as_ref().map(|b| json!({ "id": b.id, "at": time_or_null(b.at), "place": b.place })),

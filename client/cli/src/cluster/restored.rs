@@ -62,7 +62,7 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
 
 /// Reports the messages that are about to be sent, and asks whether to hold them.
 async fn offer_to_pause_sending(client: &Client, output: &mut Output) -> bool {
-    // The cluster's feature level or the caller's permissions may not allow this.
+    // The caller's permissions may not allow this.
     let Ok(status) = client.sending_status(SendingScope::Cluster, true).await else {
         return false;
     };

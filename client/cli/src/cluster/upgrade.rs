@@ -1,16 +1,10 @@
 //! `cluster upgrade`: checks that a rolling upgrade is safe, or finishes one.
 
-mod corrections;
-mod forms;
-mod impact;
-mod saved_view;
-
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output};
-use impact::UpgradeImpact;
 use serde_json::{Value, json};
-use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
 use sojourn_proto::node_names::NodeNames;
 use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 
@@ -18,8 +12,8 @@ use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("step").required(true).args(["check", "finish"]))]
 pub struct UpgradeArgs {
-    /// Check that nodes can be restarted one by one, name the definitions that the upgrade can
-    /// affect, and show the next step; exits with code 1 if a check fails
+    /// Check that nodes can be restarted one by one, and show the next step; exits with code 1 if a
+    /// check fails
     #[arg(long)]
     check: bool,
     /// Raise the feature level once every node runs the new version; nodes cannot be rolled back
@@ -58,8 +52,7 @@ fn describe_finish_response(previous: u32, level: u32) -> Result<String, CliErro
     const CHECK_HINT: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
     match (previous < level, level < NEWEST_LEVEL) {
         (true, false) => Ok(format!(
-            "the upgrade is finished: the feature level rose from {previous} to {level}\n\
-             if a script runs `sojourn backup now`, make sure that it uses version 0.4.0 or later"
+            "the upgrade is finished: the feature level rose from {previous} to {level}"
         )),
         (false, false) => Ok(format!("the cluster is already at feature level {level}")),
         (true, true) => Ok(format!(
@@ -74,10 +67,9 @@ fn describe_finish_response(previous: u32, level: u32) -> Result<String, CliErro
 
 async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let report = client.cluster_check_upgrade().await.map_err(CliError::from_query)?;
-    let impact = UpgradeImpact::assess(client, &report).await;
 
     if output.json() {
-        output.value(&to_json(&report, impact.as_ref()));
+        output.value(&to_json(&report));
     } else {
         let columns = ["check", "result", "detail"].map(|name| (name, Align::Left));
         let mut table = Table::new(&columns);
@@ -86,8 +78,9 @@ async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result
         }
         let names = super::node_names(client).await;
         output.data(table);
-        if let Some(impact) = &impact {
-            impact.print(output);
+        if report.level < NEWEST_LEVEL {
+            output
+                .data("\nto see what the upgrade changes, run `sojourn docs production/upgrading`");
         }
         output.data(format_args!(
             "\nfeature level {}: {}",
@@ -121,14 +114,27 @@ fn next_step_advice(report: &UpgradeReport, names: &NodeNames) -> String {
     }
 }
 
-fn to_json(report: &UpgradeReport, impact: Option<&UpgradeImpact>) -> Value {
+fn to_json(report: &UpgradeReport) -> Value {
     let checks = report.checks.iter().map(
         |check| json!({ "name": check.name, "result": check_result_name(check.result), "detail": check.detail }),
     );
     json!({
         "level": report.level, "target_level": report.target_level, "ready": report.is_ready(),
         "can_finish": report.can_finish(), "nodes_to_upgrade": report.nodes_to_upgrade,
-        "checks": checks.collect::<Vec<_>>(), "impact": impact.map(UpgradeImpact::to_json),
+        "checks": checks.collect::<Vec<_>>(), "impact": impact_to_json(report.level),
+    })
+}
+
+/// The definitions that this release's corrections can affect, or `None` once the upgrade is
+/// finished. No correction depends on a definition, so no workspace is read.
+fn impact_to_json(level: u32) -> Option<Value> {
+    let unchecked =
+        (level < OLDEST_LEVEL).then_some("earlier releases' corrections: read their upgrade notes");
+    (level < NEWEST_LEVEL).then(|| {
+        json!({
+            "release": env!("CARGO_PKG_VERSION"), "workspaces": [], "corrections": [],
+            "unchecked": unchecked.as_slice(),
+        })
     })
 }
 
@@ -146,7 +152,6 @@ mod tests {
         for (previous, level, expected) in [
             (old - 1, old, "but this version supports"),
             (old, new, "the upgrade is finished"),
-            (old, new, "`sojourn backup now`"),
             (new, new, "already at"),
             (new + 1, new + 1, "already at"),
         ] {

@@ -5,7 +5,6 @@ use crate::table::{Align, Table};
 use crate::{Output, json, show};
 use serde_json::{Value, json};
 use sojourn_journey::data::member_of::ACCOUNT_IDENTIFIER;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::limits::MAX_MEMBERS_PER_ACCOUNT;
 use sojourn_proto::v1::{self, MemberListing};
 use sojourn_sdk::{Client, Identifier};
@@ -21,17 +20,11 @@ pub struct MembersArgs {
     role: Vec<String>,
 }
 
-async fn require_support(client: &Client) -> Result<(), CliError> {
-    let supported = client.require_feature(Feature::AccountMembers, "list memberships").await;
-    supported.map_err(CliError::from_query)
-}
-
 pub(super) async fn list_accounts(
     client: &Client,
     customer: &Identifier,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    require_support(client).await?;
     let accounts = client.customer_accounts(customer).await.map_err(CliError::from_query)?.accounts;
 
     if output.json() {
@@ -49,7 +42,6 @@ pub(super) async fn list_members(
     args: &MembersArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    require_support(client).await?;
     let listed = client.account_members(&args.account, &args.role).await;
     let listed = listed.map_err(CliError::from_query)?;
 

@@ -43,15 +43,6 @@ pub(super) fn flag_for_heading(flag: &str, heading: &str, usage: &str) -> String
     format!("--{flag} '{quoted}={usage}'")
 }
 
-pub(super) fn has_lists_or_topics(columns: &[v1::AudienceColumn]) -> bool {
-    columns.iter().any(|column| match column.role() {
-        ColumnRole::Attribute | ColumnRole::Data => {
-            matches!(column.format(), ColumnFormat::List | ColumnFormat::ListReplace)
-        }
-        role => role == ColumnRole::Topic,
-    })
-}
-
 pub(super) fn apply_column_flags(
     columns: &mut [v1::AudienceColumn],
     flags: &[String],

@@ -5,7 +5,6 @@ use crate::Output;
 use crate::exit::{CliError, Exit};
 use serde_json::{Value, json};
 use sojourn_journey::data::list::{TAGS_ATTRIBUTE, split_items};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{self, ImportStatus};
 use sojourn_sdk::{Client, Identifier};
 
@@ -50,9 +49,6 @@ pub(super) async fn run(
     args: CreateArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    if !args.tag.is_empty() || !args.topic.is_empty() {
-        client.require_feature(Feature::Tags, "add tags or topics").await?;
-    }
     let result = client
         .import_customers(vec![to_imported_customer(args)], false)
         .await?

@@ -9,7 +9,6 @@ use crate::mapping::ConsentArgs;
 use crate::signal_data;
 use prost::Message;
 use serde_json::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{self, ColumnRole, ListPurpose};
 use sojourn_sdk::Client;
 use std::io::Read;
@@ -55,7 +54,7 @@ pub struct EnrolArgs {
     /// Time zone of times without an offset, such as Europe/Berlin
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// Encoding of the file [default: detected]
+    /// Encoding of the file, such as windows-1252 [default: UTF-8]
     #[arg(long, value_name = "NAME")]
     encoding: Option<String>,
     /// Sheet of a workbook, or file in a ZIP archive [default: detected]
@@ -170,19 +169,6 @@ async fn parse_file_on_server(
     output: &mut Output,
 ) -> Result<v1::ReadAudienceResponse, CliError> {
     args.consent.answers()?;
-    // An older server would silently ignore these options.
-    if args.record_opt_outs
-        || args.sheet.is_some()
-        || args.column.iter().any(|flag| flag.ends_with(":date") && flag.matches(':').count() > 1)
-    {
-        client
-            .require_feature(
-                Feature::CustomerImport,
-                "use --record-opt-outs, --sheet or the format date",
-            )
-            .await
-            .map_err(CliError::from_query)?;
-    }
 
     let path = args.file.display();
     let mut bytes = Vec::new();
@@ -211,15 +197,6 @@ async fn parse_file_on_server(
     request.columns = proposal.map_err(CliError::from_query)?.columns;
     request.page_size = 0;
     columns::apply_column_flags(&mut request.columns, &args.column)?;
-    if args.signal.is_some()
-        || !args.tag.is_empty()
-        || columns::has_lists_or_topics(&request.columns)
-    {
-        client
-            .require_feature(Feature::ListOptions, "use --signal, lists, tags or topics")
-            .await
-            .map_err(CliError::from_query)?;
-    }
 
     let mut file = client.read_audience(request.clone()).await.map_err(CliError::from_query)?;
     output.talk(columns::columns_table(&file.columns, &file.consent_columns));
@@ -233,15 +210,6 @@ async fn parse_file_on_server(
     if !file.problem.is_empty() {
         let text = format!("{path}: {} (see --column)", file.problem);
         return Err(CliError::usage(text));
-    }
-    // An older server ignores `--consent`, and would contact the people whom it is meant to
-    // exclude.
-    if file.consent_columns.is_empty()
-        && request.consent.iter().any(|answer| !answer.ends_with("ignore"))
-    {
-        return Err(CliError::failure(
-            "this server does not support --consent; upgrade it, or remove those rows from the file",
-        ));
     }
 
     while file.rows.len() < file.total as usize {

@@ -15,8 +15,7 @@ use futures_util::StreamExt as _;
 use missing_consent::MissingConsent;
 use prost::Message;
 use sojourn_formats::{AudienceFile, ColumnHints, DateOrder, ListOptions};
-use sojourn_journey::feature::Feature;
-use sojourn_proto::v1::{self, ColumnRole, ImportStatus, ListPurpose};
+use sojourn_proto::v1::{self, ImportStatus, ListPurpose};
 use sojourn_sdk::Client;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -67,7 +66,7 @@ pub struct ImportArgs {
     /// Time zone of times without an offset, such as Europe/Berlin [default: they stay local times]
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// Encoding of the file [default: detected]
+    /// Encoding of the file, such as windows-1252 [default: UTF-8]
     #[arg(long, value_name = "NAME")]
     encoding: Option<String>,
     /// Sheet of a workbook, or file in a ZIP archive [default: detected]
@@ -103,10 +102,6 @@ pub(super) async fn run(
         ));
     }
 
-    client
-        .require_feature(Feature::CustomerImport, "import customers")
-        .await
-        .map_err(CliError::from_query)?;
     let list = Arc::new(open_customer_file(client, args, output).await?);
 
     let missing_consent = MissingConsent::detect(&list.file, &list.columns);
@@ -188,18 +183,6 @@ async fn open_customer_file(
     let id_notes = id_questions::ask(&questions, &names.sources, &mut columns, args, output);
     let found = file.personal_detail_columns(&columns, &hints);
     let suggestion = personal_details::offer(found, &mut columns, args, output);
-    if !args.tag.is_empty() || columns::has_lists_or_topics(&columns) {
-        client
-            .require_feature(Feature::ListOptions, "import lists, tags or topics")
-            .await
-            .map_err(CliError::from_query)?;
-    }
-    if columns.iter().any(|column| column.role() == ColumnRole::Account) {
-        client
-            .require_feature(Feature::AccountMembers, "import memberships")
-            .await
-            .map_err(CliError::from_query)?;
-    }
     file.read_topics(&columns).map_err(unreadable)?;
 
     let consent = file.consent_columns();

@@ -42,8 +42,7 @@ async fn print_customer_count(
     let mut pager = Pager::for_query();
     let mut count = 0;
     while let Some(page) = pager.next(fetch).await? {
-        // An earlier release returns the customers instead of their number.
-        count += page.count + page.customers.len() as u64;
+        count += page.count;
     }
     if output.json() {
         output.value(&serde_json::json!({ "count": count }));

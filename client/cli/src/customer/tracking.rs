@@ -32,9 +32,7 @@ pub(super) async fn run(
     }
 
     let customer = client.customer(&args.customer, Read::default()).await;
-    let tracking = customer.map_err(CliError::from_query)?.tracking.ok_or_else(|| {
-        CliError::failure("the server runs an earlier release, which has no choice of tracking")
-    })?;
+    let tracking = customer.map_err(CliError::from_query)?.tracking.unwrap_or_default();
     if output.json() {
         output.value(&json::tracking_to_json(&tracking));
     } else {

@@ -111,7 +111,7 @@ pub(super) fn run_result(result: &RunDashboardResponse, output: &mut Output) {
     if result.dropped > 0 {
         let dropped = show::count(result.dropped);
         output.talk(format_args!(
-            "{dropped} older events are not counted: nodes of earlier releases read only 4,096 per customer"
+            "{dropped} events are left out, because only each customer's newest are kept"
         ));
     }
 

@@ -31,11 +31,10 @@ pub(super) async fn keep_omitted_limits_or_warn(
     )))
 }
 
-/// Treats a denied or unsupported listing as empty. A caller may be allowed to save endpoints but
-/// not to list them, and older servers have no integrations.
+/// Treats a denied listing as empty. A caller may be allowed to save endpoints but not to list them.
 fn empty_if_denied<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError> {
     listed.or_else(|error| match error.code() {
-        Code::Denied | Code::Unsupported => Ok(Vec::new()),
+        Code::Denied => Ok(Vec::new()),
         _ => Err(CliError::from_query(error)),
     })
 }

@@ -186,7 +186,7 @@ fn is_internal_event(event: &v1::Event) -> bool {
 
 /// Lists the missing values, and says which of them came too early.
 fn missing_values_text(missing: &[String], way: &v1::Way) -> String {
-    let early = |path: &&String| sojourn_proto::legacy::came_too_early(way, path);
+    let early = |path: &&String| way.too_early.contains(*path);
     let (early, never): (Vec<&String>, Vec<&String>) = missing.iter().partition(early);
     let list = |paths: Vec<&String>, what: &str| {
         let paths: Vec<&str> = paths.into_iter().map(String::as_str).collect();

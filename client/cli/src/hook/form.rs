@@ -5,10 +5,6 @@ use serde_json::{Value, json};
 use sojourn_sdk::wire::{FormConfirmation, FormDetails, Hook, PublicForm};
 use std::num::NonZeroU32;
 
-/// The error for a server that has dropped the settings that it does not know.
-pub(crate) const FORM_SETTINGS_UNSUPPORTED_ERROR: &str = "the server runs an earlier release, which does not keep all of \
-    this form's settings; upgrade it and run this command again";
-
 // A doc comment would replace the description of `hook put`.
 #[derive(Debug, clap::Args)]
 #[group(conflicts_with_all = ["customer", "file", "segment"])]

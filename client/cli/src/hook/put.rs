@@ -4,7 +4,6 @@ use super::form::{self, FormArgs};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output};
 use serde_json::json;
-use sojourn_journey::feature::Feature;
 use sojourn_sdk::wire::{Hook, HookCheck, WriteKey};
 use sojourn_sdk::{Client, Identifier};
 use std::path::PathBuf;
@@ -191,25 +190,7 @@ pub(super) async fn run(
     let is_secret_unused =
         hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
 
-    if args.accounts {
-        client.require_feature(Feature::AccountMembers, "read groups as accounts").await?;
-    }
-
-    let newer = |hook: &Hook| (hook.each.is_some(), hook.id_parts.len(), hook.time_zone.len());
-    let asked = newer(&hook);
-    let asked_form = hook.form.clone();
     let mut saved = client.put_hook(hook, args.actor.name()).await?;
-    if saved.hook.as_ref().is_some_and(|hook| newer(hook) != asked) {
-        return Err(CliError::failure(
-            "the hook was saved without --each, --time-zone and further --id-at, because the server runs an earlier \
-             release; upgrade it and run this command again",
-        ));
-    }
-
-    if saved.hook.as_ref().is_some_and(|hook| hook.form != asked_form) {
-        return Err(CliError::failure(form::FORM_SETTINGS_UNSUPPORTED_ERROR));
-    }
-
     if is_secret_unused {
         let warning =
             "the secret is not used, so requests are not verified; add --signed or --hmac";

@@ -68,7 +68,7 @@ pub(super) async fn run(
         && hook.form.is_none()
         && hook.each.is_none();
     if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
-        // Map simple hooks locally, so that the command also works with older servers.
+        // A simple hook yields exactly one signal, which is printed as a single JSON document.
         let signal = hook_signal(&hook, body.as_bytes(), preview::DERIVED_ID);
         output.value(&json::signal_to_json(&signal.map_err(|e| to_error(&e.in_body()))?));
         return Ok(Exit::Done);
@@ -104,10 +104,7 @@ pub(super) async fn run(
         if !event.message.is_empty() {
             output.talk(format_args!("event {index}: {}: {}", event.outcome, event.message));
         }
-        // A server of an earlier release reports only the address.
-        let address =
-            Some(&event.suppresses).filter(|a| !a.is_empty() && event.opt_outs.is_empty());
-        for opt_out in event.opt_outs.iter().chain(address) {
+        for opt_out in &event.opt_outs {
             output.talk(format_args!("event {index}: suppresses {opt_out}"));
         }
         if !event.delivery_failure.is_empty() {

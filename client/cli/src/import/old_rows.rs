@@ -7,7 +7,7 @@ use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use sojourn_journey::language::compile::Journey;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Code, Error, Signal};
+use sojourn_sdk::{Client, Error, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The age at which a row counts as old. It is long enough that a nightly export causes no warning.
@@ -108,7 +108,6 @@ impl OldRows {
         if self.journeys.is_none() {
             match journeys_with_actions(client).await {
                 Ok(journeys) => self.journeys = Some(journeys),
-                Err(error) if error.code() == Code::Unsupported => self.journeys = Some(Vec::new()),
                 Err(error) => {
                     self.cutoff = None;
                     return Some(format!(

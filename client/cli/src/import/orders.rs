@@ -4,7 +4,6 @@ use super::ImportArgs;
 use crate::exit::CliError;
 use crate::show;
 use sojourn_formats::ReadSettings;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::EventLogOrders;
 use sojourn_sdk::Client;
 
@@ -20,10 +19,6 @@ pub(super) async fn read_as_export(
             "--orders-of reads the files twice, so it cannot be used with stdin",
         ));
     }
-    client
-        .require_feature(Feature::Backfill, "import a shop's orders")
-        .await
-        .map_err(CliError::from_query)?;
 
     let mut shops = client.column_hints().await.map_err(CliError::from_query)?.sources;
     shops.retain(|source| !source.orders_help.is_empty());
@@ -39,19 +34,6 @@ pub(super) async fn read_as_export(
         )));
     };
     settings.read_orders_of(shop, args.currency.as_deref()).map_err(CliError::usage)
-}
-
-/// Changes the settings so that gathered orders start no journey.
-pub(super) async fn read_as_past_orders(
-    client: &Client,
-    settings: &mut ReadSettings,
-) -> Result<(), CliError> {
-    client
-        .require_feature(Feature::Backfill, "import gathered orders as history")
-        .await
-        .map_err(CliError::from_query)?;
-    settings.backfills_orders = true;
-    Ok(())
 }
 
 /// Notes with which the user can check a file's orders against their shop.

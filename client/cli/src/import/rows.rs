@@ -98,12 +98,6 @@ impl RowSender<'_> {
                         return self.stop_after(&mut ahead, progress, CliError::failure(e)).await;
                     }
                     Ok(Some(PositionedRow { file, place, row, also_ends })) => {
-                        if let Ok(signal) = &row.signal
-                            && let Err(error) = self.require_features(signal).await
-                        {
-                            return self.stop_after(&mut ahead, progress, error).await;
-                        }
-
                         let ImportState { opt_outs, unwoken, .. } = &mut *self.seen;
                         if let Err(error) = opt_outs.flush_before_row(unwoken, output).await {
                             return ImportOutcome::Stopped(error);
@@ -201,19 +195,6 @@ impl RowSender<'_> {
             ends.push(client.enqueue_in(end, lanes.clone(), distant_deadline()).await?);
         }
         Ok((pending, ends))
-    }
-
-    /// Fails unless the cluster supports the fields that a signal uses. An older server would ignore
-    /// them: it would replace a list with its edit, and lose a membership.
-    async fn require_features(&mut self, signal: &Signal) -> Result<(), CliError> {
-        for (feature, purpose) in crate::signal_features::required_features(signal) {
-            if !self.seen.supported_features.contains(&feature) {
-                let client = self.client.with_deadline(self.args.patience);
-                client.require_feature(feature, purpose).await.map_err(CliError::from_query)?;
-                self.seen.supported_features.push(feature);
-            }
-        }
-        Ok(())
     }
 
     /// Waits for the rows in flight, so that they are counted, and then stops with `error`.

@@ -5,7 +5,7 @@ use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::{ReadSettings, Reader, TypeNames};
 use sojourn_journey::data::identifier::is_name;
-use sojourn_sdk::{Client, Code, Error};
+use sojourn_sdk::{Client, Code};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -17,11 +17,10 @@ pub(super) async fn assign_signal_types(
     files: &[PathBuf],
 ) -> Result<(), CliError> {
     let activities = settings.activities(files);
-    // With a send-only token or an older server, types are assigned from the files alone.
-    let is_unavailable = |error: &Error| matches!(error.code(), Code::Denied | Code::Unsupported);
+    // With a send-only token, types are assigned from the files alone.
     let titles = match client.titles().await {
         Ok(titles) => titles,
-        Err(error) if is_unavailable(&error) => Vec::new(),
+        Err(error) if error.code() == Code::Denied => Vec::new(),
         Err(error) => return Err(CliError::from_query(error)),
     };
 
@@ -37,7 +36,7 @@ pub(super) async fn assign_signal_types(
         };
         match types.await {
             Ok(seen) => in_use.extend(seen.types.into_iter().map(|seen| seen.r#type)),
-            Err(error) if is_unavailable(&error) => {}
+            Err(error) if error.code() == Code::Denied => {}
             Err(error) => return Err(CliError::from_query(error)),
         }
     }
@@ -76,13 +75,11 @@ impl SignalTypeTitles {
             return;
         }
         self.uploaded = self.all.len();
-        let uploaded = client.put_titles(self.all.clone(), true, "").await;
-        match uploaded {
-            Err(error) if error.code() != Code::Unsupported => output.talk(format_args!(
+        if let Err(error) = client.put_titles(self.all.clone(), true, "").await {
+            output.talk(format_args!(
                 "warning: path reports will show types such as {} instead of their names in the file: {error}",
                 self.all.keys().next().map_or("", String::as_str)
-            )),
-            _ => {}
+            ));
         }
     }
 }

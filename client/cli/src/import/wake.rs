@@ -77,15 +77,12 @@ impl ExecutionsToWake {
         let sent =
             futures_util::stream::iter(requests.collect::<Vec<_>>()).map(|request| async move {
                 match client.send(request).await? {
-                    Outcome::Done(receipt) => Ok(woken_count(&receipt)),
+                    Outcome::Done(receipt) => Ok(woken_count(&receipt).unwrap_or(0)),
                     Outcome::Refused(error) | Outcome::Unknown(error) => Err(error),
                 }
             });
-        let counts: Vec<Option<usize>> =
-            sent.buffer_unordered(MAX_CONCURRENT_WAKES).try_collect().await?;
-        // Earlier releases do not report a number.
-        let reported = counts.into_iter().flatten().reduce(|a, b| a + b);
-        self.woken = reported.unwrap_or(self.executions.len());
+        let counts: Vec<usize> = sent.buffer_unordered(MAX_CONCURRENT_WAKES).try_collect().await?;
+        self.woken = counts.into_iter().sum();
         Ok(())
     }
 

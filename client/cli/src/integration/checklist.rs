@@ -33,12 +33,12 @@ pub struct SubscribeArgs {
     by: ActorArgs,
 }
 
-/// Reads a checklist, unless there is none, the caller may not see it or the server is too old.
+/// Reads a checklist, unless there is none or the caller may not see it.
 pub(super) async fn read(client: &Client, name: &str) -> Result<Option<v1::Checklist>, CliError> {
     match client.integration_checklist(name, &[]).await {
         Ok(checklist) => Ok(Some(checklist)),
         Err(error) => match error.code() {
-            Code::NotFound | Code::Conflict | Code::Denied | Code::Unsupported => Ok(None),
+            Code::NotFound | Code::Conflict | Code::Denied => Ok(None),
             _ => Err(CliError::from_query(error)),
         },
     }

@@ -4,7 +4,6 @@ use crate::exit::{CliError, Exit};
 use crate::report::Report;
 use crate::{GlobalOpts, Output};
 use serde_json::json;
-use sojourn_sdk::Code;
 
 pub(super) async fn run(
     name: &str,
@@ -32,8 +31,6 @@ pub(super) async fn run(
             }
             None
         }
-        // The cluster has not been upgraded yet.
-        Err(error) if matches!(error.code(), Code::Unsupported | Code::Conflict) => None,
         Err(error) => {
             output.talk(format_args!("warning: stranded customers were not counted: {error}"));
             None

@@ -5,7 +5,7 @@ use crate::exit::{CliError, Exit};
 use crate::show::{count, journey_state};
 use crate::{GlobalOpts, Output, json};
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Code, Deactivation};
+use sojourn_sdk::{Client, Deactivation};
 
 pub(super) async fn activate(
     args: &ActivateArgs,
@@ -108,7 +108,7 @@ async fn count_stale_entries(
         Ok(counted) => Ok(Some(counted)),
         Err(error) if args.admit_stale || args.ask => Err(error.into()),
         Err(error) => {
-            if !matches!(error.code(), Code::NotFound | Code::Unsupported) {
+            if !error.is_not_found() {
                 output.talk(format_args!("warning: stale entries were not counted: {error}"));
             }
             Ok(None)

@@ -76,10 +76,6 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
 
         let mut tests = Vec::new();
         for test in &report.tests {
-            if let Some(warning) = test.warning {
-                output.talk(format_args!("{}:{}: warning: {warning}", path.display(), test.line));
-            }
-
             let ok = test.failures.is_empty();
             if ok {
                 passed += 1;
@@ -94,7 +90,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                     .collect();
                 tests.push(json!({
                     "test": test.name, "line": test.line, "steps": test.steps, "passed": ok, "failures": failures,
-                    "warning": test.warning,
+                    "warning": null,
                 }));
                 continue;
             }

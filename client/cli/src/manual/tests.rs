@@ -48,9 +48,8 @@ fn best_match(query: &str) -> Option<String> {
 }
 
 #[test]
-fn a_page_is_found_by_its_name_its_path_or_the_path_that_earlier_releases_print() {
-    for name in ["connect/hooks", "Hooks", "docs/connect/hooks.md", "docs/hooks.md", "hooks#hooks"]
-    {
+fn a_page_is_found_by_its_name_its_path_or_its_last_part() {
+    for name in ["connect/hooks", "Hooks", "docs/connect/hooks.md", "hooks#hooks"] {
         let page = sample_manual().read(name).unwrap();
         assert_eq!(page.name, "connect/hooks");
         assert!(page.text.starts_with("# Hooks") && page.text.ends_with("None."), "{name}");

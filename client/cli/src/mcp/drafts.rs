@@ -192,8 +192,6 @@ async fn run_and_summarise_checks(
 fn describe_tests(tried: &v1::TryResponse) -> &'static str {
     if !tried.passed {
         "Its tests FAIL; run test_journey for the details."
-    } else if tried.tests.iter().any(|test| !test.warning.is_empty()) {
-        "Its tests pass, but some are outdated; run test_journey for the details."
     } else {
         "Its tests pass."
     }

@@ -142,7 +142,6 @@ fn test_offline(checked: CheckedJourney, tests: &str) -> v1::TryResponse {
     let tests = trial.tests.into_iter().map(|test| v1::TriedTest {
         name: test.name,
         steps: test.steps,
-        warning: test.warning.unwrap_or_default().to_owned(),
         ..Default::default()
     });
     v1::TryResponse {
@@ -181,9 +180,6 @@ fn print_test_results(results: &v1::TryResponse, output: &mut Output) -> Result<
         let has_passed = test.steps.iter().all(|step| step.failures.is_empty());
         failed += usize::from(!has_passed);
         output.data(format!("{}  {}", if has_passed { "passed" } else { "FAILED" }, test.name));
-        if !test.warning.is_empty() {
-            output.data(format!("  warning: {}", test.warning));
-        }
         for step in &test.steps {
             print_test_step_results(step, output);
         }

@@ -7,7 +7,6 @@ use crate::show::{count, duration_from_seconds};
 use crate::{GlobalOpts, Output};
 use sojourn_paths::draft::{
     Draft, DraftError, DraftSource, Nudge, NudgeOptions, NudgeReplay, PathSelection, ReplayResult,
-    SignalOrder,
 };
 use sojourn_proto::v1;
 use std::path::Path;
@@ -57,7 +56,7 @@ pub(super) async fn run(
     let (text, warnings, replay) = if let Some(path) = &args.log.log {
         let along = PathSelection::Top(args.variants);
         let draft = generate_from_file(&args.log, path, global, output, |source| {
-            Draft::new(source, &args.journey, &along, SignalOrder::EventTime)
+            Draft::new(source, &args.journey, &along)
         })
         .await?;
         (draft.text, draft.warnings, draft.replay)
@@ -216,7 +215,8 @@ fn describe_routes(replay: ReplayResult) -> String {
 
 fn describe_conversions(replay: ReplayResult) -> String {
     if replay.conversions == 0 {
-        return "conversions are untested; that needs a --goal that customers have reached and, on a server, release 0.5.0 or later".to_owned();
+        return "conversions are untested; that needs a --goal that customers have reached"
+            .to_owned();
     }
 
     let mut parts = vec![format!(

@@ -2,7 +2,7 @@
 //! server.
 
 use super::read::{self, ActivityNaming};
-use super::report_set::{ReportSet, selects_single_report};
+use super::report_set::ReportSet;
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use crate::period::TimeArg;
@@ -148,7 +148,6 @@ impl LogArgs {
             None => Value::Object(Map::new()),
         };
 
-        // Set these keys only when their flags are given, because older servers do not know them.
         if self.details {
             config["details"] = true.into();
         }
@@ -449,29 +448,19 @@ async fn fetch_from_server(
 ) -> Result<Value, CliError> {
     let client = crate::options::with_report_progress(&global.client().await?);
     let config = config.to_string();
-    let mut asked = format!("{names},{WARNINGS_REPORT}");
+    let asked = format!("{names},{WARNINGS_REPORT}");
     let audience = args.audience.as_deref();
-    let mut answer = if args.messages {
+    let answer = if args.messages {
         Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await
     } else {
         client.path_report_within(&asked, &config, paths, audience).await
     };
-
-    // Older servers have no `warnings` report, so retry without it.
-    if answer
-        .as_ref()
-        .is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS_REPORT))
-    {
-        asked = names.to_owned();
-        answer = client.path_report_within(&asked, &config, paths, audience).await;
-    }
     let answer = answer.map_err(CliError::from_query)?;
     warn_about_omitted_events(&answer, output);
 
-    let found: Value = serde_json::from_str(&answer.report).map_err(|e| {
+    serde_json::from_str(&answer.report).map_err(|e| {
         CliError::new(Exit::Bug, format!("the server's report is not valid JSON: {e}"))
-    })?;
-    Ok(if selects_single_report(&asked) { json!({ asked: found }) } else { found })
+    })
 }
 
 pub(crate) fn warn_about_omitted_events(response: &PathReportResponse, output: &mut Output) {

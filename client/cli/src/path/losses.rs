@@ -5,7 +5,6 @@ use super::overview::format_percent;
 use crate::exit::CliError;
 use crate::show::count;
 use crate::{GlobalOpts, Output};
-use serde_json::{Map, Value, json};
 use sojourn_paths::report::key;
 use sojourn_paths::report::types::GoalProgress;
 use std::cmp::Reverse;
@@ -30,24 +29,10 @@ pub(super) async fn run(
     if output.json() {
         output.value(found.json(&key::GOAL_PROGRESS));
     } else {
-        let progress = read_progress(found.json(&key::GOAL_PROGRESS).clone())?;
+        let progress = found.read(&key::GOAL_PROGRESS)?;
         output.data(format_losses(&progress, args.log.case_noun(), args.top));
     }
     Ok(())
-}
-
-/// Reads the report. A server up to 0.5.0 knows no order, and counts losses at the last step.
-fn read_progress(mut report: Value) -> Result<GoalProgress, CliError> {
-    if report.is_object() && report.get("order").is_none() {
-        report["order"] = json!([]);
-        report["order_source"] = json!("");
-        report["route"] = json!([]);
-        for step in report["steps"].as_object_mut().into_iter().flat_map(Map::values_mut) {
-            step["stopped"] = step["lost"].clone();
-        }
-    }
-    let reports = json!({ key::GOAL_PROGRESS.name(): report });
-    key::GOAL_PROGRESS.read(&reports).map_err(|error| CliError::failure(error.to_string()))
 }
 
 fn format_losses(progress: &GoalProgress, noun: &str, top: usize) -> String {

@@ -20,12 +20,8 @@ impl ReportSet {
         &self.0[key.name()]
     }
 
-    /// The warnings, which an older server doesn't send.
     pub fn warnings(&self) -> Result<Vec<WarningRow>, CliError> {
-        match self.json(&key::WARNINGS) {
-            Value::Null => Ok(Vec::new()),
-            _ => self.read(&key::WARNINGS),
-        }
+        self.read(&key::WARNINGS)
     }
 
     /// The report with this name, or an object of several if the names are comma-separated.
@@ -44,6 +40,6 @@ impl ReportSet {
 }
 
 /// Whether the names select a single report, which is not wrapped in an object.
-pub(super) fn selects_single_report(names: &str) -> bool {
+fn selects_single_report(names: &str) -> bool {
     names != "all" && !names.contains(',')
 }

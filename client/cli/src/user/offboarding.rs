@@ -79,11 +79,6 @@ pub(super) async fn run(
                 client.offboard_person(request.clone()).await?
             };
             report_removal(&client, &request, &response, dry_run, output).await;
-            if revoke_tokens && response.offboarding.is_none() {
-                return Err(CliError::failure(
-                    "this server is too old to revoke their tokens; use `sojourn token revoke`",
-                ));
-            }
         }
 
         OffboardingCommand::Disable { person: PersonArgs { person, place }, revoke_tokens } => {

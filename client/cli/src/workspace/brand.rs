@@ -1,14 +1,8 @@
 //! The options that set a workspace's brand.
 
 use crate::Output;
-use crate::exit::CliError;
 use sojourn_sdk::Client;
 use sojourn_sdk::wire::{Brand, Workspace};
-
-pub(crate) const BRAND_UNSUPPORTED_ERROR: &str =
-    "the server is too old to store a brand; upgrade it to 0.5.0 or later";
-pub(crate) const PRIVACY_URL_UNSUPPORTED_ERROR: &str =
-    "the server is too old to store a privacy link; upgrade it to 0.6.0 or later";
 
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
 pub(super) struct BrandArgs {
@@ -61,22 +55,16 @@ impl BrandArgs {
     }
 }
 
-/// Checks that the server has stored the brand that it was sent, and warns if its logo is missing.
-pub(super) async fn check_brand_was_saved(
+/// Warns if the brand's logo is not one of the workspace's pictures.
+pub(super) async fn warn_if_logo_is_missing(
     client: &Client,
     saved: &Workspace,
-    sets_privacy_url: bool,
     output: &mut Output,
-) -> Result<(), CliError> {
-    let Some(Brand { logo, privacy_url, .. }) = &saved.brand else {
-        return Err(CliError::failure(BRAND_UNSUPPORTED_ERROR));
+) {
+    let Some(Brand { logo, .. }) = saved.brand.as_ref().filter(|brand| !brand.logo.is_empty())
+    else {
+        return;
     };
-    if sets_privacy_url && privacy_url.is_none() {
-        return Err(CliError::failure(PRIVACY_URL_UNSUPPORTED_ERROR));
-    }
-    if logo.is_empty() {
-        return Ok(());
-    }
 
     let pictures = client.with_workspace(saved.name.as_str()).pictures().await;
     if pictures.is_ok_and(|all| all.iter().all(|picture| picture.name != *logo)) {
@@ -84,5 +72,4 @@ pub(super) async fn check_brand_was_saved(
             "warning: picture {logo} does not exist; upload it with `sojourn picture put {logo} FILE`"
         ));
     }
-    Ok(())
 }

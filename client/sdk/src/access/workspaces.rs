@@ -100,8 +100,7 @@ impl Client {
     /// each. Nothing is saved.
     ///
     /// # Errors
-    /// [`crate::Code::Unsupported`] if the server runs an earlier release. A step's own error is
-    /// part of its result.
+    /// Fails if the request cannot be completed. A step's own error is part of its result.
     pub async fn rehearse(
         &self,
         name: &str,
@@ -116,7 +115,7 @@ impl Client {
     /// definition.
     ///
     /// # Errors
-    /// The cluster's feature level is below 10.
+    /// Fails if the request cannot be completed.
     pub async fn applied(&self) -> Result<v1::ListAppliedResponse, Error> {
         let request = v1::ListAppliedRequest { workspace: self.workspace().to_owned() };
         self.call_patiently(rpc::workspaces::ListApplied, request).await

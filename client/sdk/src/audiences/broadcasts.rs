@@ -2,7 +2,6 @@
 
 use crate::client::{Client, DEADLINE_MAX};
 use crate::executions::batches::{MAX_OUTAGE, POLL_INTERVAL};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 use std::time::Instant;
@@ -51,9 +50,6 @@ impl Client {
         mut request: v1::PreviewBroadcastRequest,
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
-        if let Some(content) = &request.content {
-            self.require_broadcast_features(content).await?;
-        }
         let client = self.with_deadline(DEADLINE_MAX);
         client.call_patiently(rpc::audiences::PreviewBroadcast, request).await
     }
@@ -70,35 +66,7 @@ impl Client {
         mut request: v1::SendBroadcastRequest,
     ) -> Result<v1::SendBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
-        if let Some(content) = &request.content {
-            self.require_broadcast_features(content).await?;
-        }
         self.call_patiently(rpc::audiences::SendBroadcast, request).await
-    }
-
-    /// Fails if the broadcast uses options that the cluster does not support. An older server would
-    /// ignore them, and send another email or to the whole audience.
-    async fn require_broadcast_features(
-        &self,
-        content: &v1::BroadcastContent,
-    ) -> Result<(), Error> {
-        if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
-            let action = "give a broadcast its own email, subject or UTM tags";
-            self.require_feature(Feature::BroadcastEmails, action).await?;
-        }
-        if !content.send_until.is_empty() {
-            self.require_feature(Feature::LongBroadcasts, "give a broadcast an end time").await?;
-        }
-        if content.subject_test.is_some() {
-            self.require_feature(Feature::SubjectTests, "test a broadcast's subject").await?;
-        }
-        if !content.tag.is_empty() {
-            self.require_feature(Feature::Tags, "send to a tag").await?;
-        }
-        if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
-            self.require_feature(Feature::BroadcastChoices, "choose these recipients").await?;
-        }
-        Ok(())
     }
 
     /// Changes the time of a broadcast. The request's workspace is replaced by the client's.
@@ -111,9 +79,6 @@ impl Client {
         mut request: v1::RescheduleBroadcastRequest,
     ) -> Result<v1::Broadcast, Error> {
         request.workspace = self.workspace.to_string();
-        if !request.send_until().is_empty() {
-            self.require_feature(Feature::LongBroadcasts, "give a broadcast an end time").await?;
-        }
         self.call_patiently(rpc::audiences::RescheduleBroadcast, request).await
     }
 

@@ -178,7 +178,6 @@ impl Builder {
             sender,
             queue_bytes: Arc::new(Semaphore::new(MAX_QUEUED_BYTES)),
             link_error: trouble,
-            imports_history: Arc::default(),
             ordering: Arc::default(),
             show_report_progress: None,
         }

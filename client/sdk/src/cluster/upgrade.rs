@@ -1,11 +1,13 @@
-//! Rolling upgrades: checking that a cluster is ready for one, and finishing one.
+//! Feature levels and rolling upgrades: checking that a cluster is ready for one, and finishing one.
 
 use crate::client::Client;
-use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::{Feature, NEWEST_LEVEL, OLDEST_LEVEL};
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::internal::ErrorExt as _;
 use sojourn_types::{Code, Error};
+
+/// The release whose feature level is [`OLDEST_LEVEL`].
+const PREVIOUS_RELEASE: &str = "0.6.0";
 
 /// The age, in microseconds, up to which a backup counts as recent.
 const MAX_BACKUP_AGE_MICROS: i64 = 24 * 3_600 * 1_000_000;
@@ -28,7 +30,8 @@ pub struct UpgradeReport {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct UpgradeCheck {
-    /// `nodes`, `change`, `replicas`, `equal`, `disk` or `backup`.
+    /// `nodes`, `change`, `replicas`, `equal`, `disk` or `backup`. A cluster that is too old for a
+    /// rolling upgrade to this version also fails the check `level`.
     pub name: &'static str,
     /// Whether the precondition holds.
     pub result: CheckResult,
@@ -59,21 +62,22 @@ impl UpgradeReport {
     }
 }
 
-/// The highest level that a node supports. Level 7 servers report it only as the suffix of their
-/// version.
-fn supported_level(node: &v1::NodeStatus) -> u32 {
-    let suffix = node.program.rsplit_once('+').and_then(|(_, level)| level.parse().ok());
-    node.max_feature_level.max(suffix.unwrap_or(0))
+/// Returns a cluster's feature level.
+pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
+    status.feature_level
 }
 
-/// Returns a cluster's feature level. If the server is too old to report one, it is derived from
-/// the nodes' versions.
-pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
-    if status.feature_level > 0 {
-        return status.feature_level;
-    }
-    let lowest = status.nodes.iter().filter(|node| node.reachable).map(supported_level).min();
-    lowest.unwrap_or(0).min(LAST_AUTOMATIC_LEVEL)
+/// Tells the operator of a cluster below [`OLDEST_LEVEL`] how to upgrade it; `None` at any other
+/// level.
+#[doc(hidden)]
+pub fn outdated_cluster_advice(level: u32) -> Option<String> {
+    (level < OLDEST_LEVEL).then(|| {
+        format!(
+            "the cluster is below feature level {OLDEST_LEVEL}, so this version cannot work with its nodes; either upgrade \
+             them one at a time to {PREVIOUS_RELEASE} and run `sojourn cluster upgrade --finish`, or stop all nodes and \
+             start them with this version"
+        )
+    })
 }
 
 fn nodes_where(status: &v1::ClusterStatus, matches: impl Fn(&v1::NodeStatus) -> bool) -> Vec<u64> {
@@ -166,38 +170,39 @@ fn build_report(
         matches!(change.state(), v1::ChangeState::Running | v1::ChangeState::Paused)
     });
 
-    let target_level = status.nodes.iter().map(supported_level).fold(NEWEST_LEVEL, u32::max);
-    let level = feature_level(status);
+    let mut checks = vec![
+        check_from_failure(
+            "nodes",
+            "every node is reachable",
+            unreachable.map(|nodes| format!("cannot reach {nodes}")),
+        ),
+        check_from_failure(
+            "change",
+            "no layout change is in progress",
+            change.map(|change| {
+                format!("change {} is in progress; wait for it, or cancel it", change.id)
+            }),
+        ),
+        check_replicas(status),
+        check_replicas_equal(verified),
+        check_from_failure(
+            "disk",
+            "every node has enough free space",
+            short.map(|nodes| format!("the disk is nearly full on {nodes}")),
+        ),
+        check_backup(status),
+    ];
 
-    UpgradeReport {
-        level,
-        target_level,
-        nodes_to_upgrade: nodes_where(status, |node| {
-            supported_level(node).max(level) < target_level
-        }),
-        checks: vec![
-            check_from_failure(
-                "nodes",
-                "every node is reachable",
-                unreachable.map(|nodes| format!("cannot reach {nodes}")),
-            ),
-            check_from_failure(
-                "change",
-                "no layout change is in progress",
-                change.map(|change| {
-                    format!("change {} is in progress; wait for it, or cancel it", change.id)
-                }),
-            ),
-            check_replicas(status),
-            check_replicas_equal(verified),
-            check_from_failure(
-                "disk",
-                "every node has enough free space",
-                short.map(|nodes| format!("the disk is nearly full on {nodes}")),
-            ),
-            check_backup(status),
-        ],
+    let level = status.feature_level;
+    if let Some(detail) = outdated_cluster_advice(level) {
+        checks.insert(0, UpgradeCheck { name: "level", result: CheckResult::Failed, detail });
     }
+
+    let supported_levels = status.nodes.iter().map(|node| node.max_feature_level);
+    let target_level = supported_levels.fold(NEWEST_LEVEL, u32::max);
+    let nodes_to_upgrade =
+        nodes_where(status, |node| node.max_feature_level.max(level) < target_level);
+    UpgradeReport { level, target_level, nodes_to_upgrade, checks }
 }
 
 impl Client {
@@ -220,19 +225,23 @@ impl Client {
     /// earlier releases refuse the data folders afterwards. Calling it again changes nothing.
     ///
     /// # Errors
-    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version;
-    /// [`Code::Unsupported`] if that is the node which received the call.
+    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version.
     pub async fn cluster_finish_upgrade(
         &self,
         actor: &str,
     ) -> Result<v1::FinishUpgradeResponse, Error> {
         let request = v1::FinishUpgradeRequest { actor: actor.to_owned() };
-        self.call_patiently(rpc::cluster::FinishUpgrade, request).await.map_err(|error| match error.code() {
-            Code::Unsupported => error.with_message(
-                "cannot finish the upgrade: the node that received the request runs an earlier version of Sojourn; \
-                 `sojourn cluster upgrade --check` lists the nodes to upgrade",
-            ),
-            _ => error,
-        })
+        self.call_patiently(rpc::cluster::FinishUpgrade, request).await
+    }
+
+    /// Fails unless the cluster supports `feature`. Call this before sending fields that the
+    /// previous release would ignore.
+    #[doc(hidden)]
+    pub async fn require_feature(&self, feature: Feature) -> Result<(), Error> {
+        let level = Box::pin(self.who_am_i()).await?.feature_level;
+        if feature.is_available_at(level) {
+            return Ok(());
+        }
+        Err(Error::new(Code::Unsupported, feature.unavailable_at(level)))
     }
 }

@@ -39,7 +39,7 @@ pub fn slice(hash: u64, count: usize) -> usize {
     usize::try_from(slice).unwrap_or(0)
 }
 
-/// The known topology. It is empty if the server is standalone or too old to report one.
+/// The known topology. It is empty until a node has reported one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct View {

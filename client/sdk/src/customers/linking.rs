@@ -3,14 +3,14 @@
 use crate::client::Client;
 use crate::executions::Command;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::{Code, Error, Identifier};
+use sojourn_types::{Error, Identifier};
 
 impl Client {
     /// Turns on identifier linking for the workspace, or changes its settings. A change may append
     /// identifier names, but not remove or reorder them.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if the settings are invalid, or [`Code::Conflict`] if names were removed
+    /// [`crate::Code::Invalid`] if the settings are invalid, or [`crate::Code::Conflict`] if names were removed
     /// or reordered.
     pub async fn put_identity(
         &self,
@@ -27,18 +27,14 @@ impl Client {
         Ok(saved)
     }
 
-    /// Returns the workspace's identity settings. They are absent if linking is off or the server
-    /// does not support it.
+    /// Returns the workspace's identity settings. They are absent if linking is off.
     ///
     /// # Errors
     /// No node responded.
     pub async fn identity(&self) -> Result<v1::GetIdentitySettingsResponse, Error> {
         let workspace = self.workspace.to_string();
         let request = v1::GetIdentitySettingsRequest { workspace };
-        let found = match self.call(rpc::linking::GetSettings, request).await {
-            Err(error) if error.code() == Code::Unsupported => Default::default(),
-            found => found?,
-        };
+        let found = self.call(rpc::linking::GetSettings, request).await?;
         self.ordering.store(&self.workspace, found.settings.clone());
         Ok(found)
     }
@@ -47,7 +43,7 @@ impl Client {
     /// reported and left unlinked.
     ///
     /// # Errors
-    /// [`Code::Invalid`] unless the identifiers use at least two different names from the
+    /// [`crate::Code::Invalid`] unless the identifiers use at least two different names from the
     /// workspace's identity settings.
     pub async fn link(
         &self,
@@ -68,7 +64,7 @@ impl Client {
     /// of `into`, unless the key of `from` ranks higher in the workspace's identity settings.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if either customer does not exist, or [`Code::Conflict`] if they exceed a
+    /// [`crate::Code::NotFound`] if either customer does not exist, or [`crate::Code::Conflict`] if they exceed a
     /// limit together.
     pub async fn merge(
         &self,
@@ -111,7 +107,7 @@ impl Client {
     /// through it.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if the identifier is a customer's key.
+    /// [`crate::Code::Conflict`] if the identifier is a customer's key.
     pub async fn unlink(
         &self,
         identifier: &Identifier,
@@ -131,7 +127,7 @@ impl Client {
     /// itself. Do not cache the result: a merge or an unlink changes it.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if an identifier is invalid or there are too many.
+    /// [`crate::Code::Invalid`] if an identifier is invalid or there are too many.
     pub async fn resolve(&self, identifiers: &[Identifier]) -> Result<Vec<Identifier>, Error> {
         let request = v1::ResolveRequest {
             workspace: self.workspace.to_string(),
@@ -158,7 +154,7 @@ impl Client {
     /// Paging works as in [`Client::conflicts`].
     ///
     /// # Errors
-    /// A shard has no owner, or its owner runs an earlier release.
+    /// A shard has no owner.
     pub async fn joined_accounts(
         &self,
         page_token: &str,
@@ -175,7 +171,7 @@ impl Client {
     /// [`Client::conflicts`].
     ///
     /// # Errors
-    /// [`Code::Conflict`] if linking is off.
+    /// [`crate::Code::Conflict`] if linking is off.
     pub async fn backfill(
         &self,
         apply: bool,

@@ -2,7 +2,6 @@
 
 use crate::client::Client;
 use crate::executions::Command;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, batch_operation::Operation};
 use sojourn_types::Error;
@@ -46,24 +45,11 @@ impl BatchSpec {
 }
 
 impl Client {
-    /// Fails if `filter` selects by batch or audience and the cluster does not support that. An
-    /// older server would ignore those fields, and select too many executions.
-    pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
-        if !filter.audiences.is_empty() {
-            self.require_feature(Feature::Audiences, "filter by audience").await?;
-        }
-        if filter.batches.is_empty() {
-            return Ok(());
-        }
-        self.require_feature(Feature::BatchSelection, "filter by batch").await
-    }
-
     /// Counts the executions that a batch would select, without starting it.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the operation or the filter is invalid.
     pub async fn preview_batch(&self, spec: &BatchSpec) -> Result<v1::PreviewBatchResponse, Error> {
-        self.require_filter(&spec.filter).await?;
         let request = v1::PreviewBatchRequest {
             workspace: self.workspace.to_string(),
             operation: spec.operation(),
@@ -97,7 +83,6 @@ impl Client {
         spec: &BatchSpec,
         command: &Command,
     ) -> Result<v1::StartBatchResponse, Error> {
-        self.require_filter(&spec.filter).await?;
         let request = v1::StartBatchRequest {
             workspace: self.workspace.to_string(),
             id: command.id.clone(),

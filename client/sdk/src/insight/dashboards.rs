@@ -1,7 +1,6 @@
 //! The `Dashboards` service. docs/reference/dashboard-files.md describes the file format.
 
 use crate::client::Client;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
@@ -59,7 +58,6 @@ impl Client {
         mut request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Error> {
         request.workspace = self.workspace.to_string();
-        self.require_filters(&request.filters).await?;
         self.call_patiently(rpc::dashboards::Run, request).await
     }
 
@@ -73,18 +71,8 @@ impl Client {
         mut request: v1::SendDashboardRequest,
     ) -> Result<Vec<v1::DashboardDelivery>, Error> {
         request.workspace = self.workspace.to_string();
-        self.require_filters(&request.filters).await?;
         let response = self.call_once(rpc::dashboards::Send, request);
         Ok(response.await?.deliveries)
-    }
-
-    /// Fails if there are filters and the cluster does not support them. An older server would
-    /// ignore them, and return or email unfiltered results.
-    async fn require_filters(&self, filters: &[v1::DashboardSelection]) -> Result<(), Error> {
-        if filters.is_empty() {
-            return Ok(());
-        }
-        self.require_feature(Feature::EventProperties, "filter a dashboard").await
     }
 
     /// Sets a dashboard's email schedule, or removes it if `schedule` is `None`.

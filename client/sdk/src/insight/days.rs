@@ -9,8 +9,7 @@ impl Client {
     /// ignored in favour of the client's.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the time zone is unknown or there are too many days. Fails below
-    /// feature level 9.
+    /// [`crate::Code::Invalid`] if the time zone is unknown or there are too many days.
     pub async fn daily_counts(
         &self,
         mut request: v1::GetDailyCountsRequest,

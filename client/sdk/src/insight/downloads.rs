@@ -2,15 +2,7 @@
 
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::{Code, Error};
-
-/// Treats `Unsupported` as success, because older servers neither restrict nor record downloads.
-fn ignore_unsupported(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error> {
-    match result {
-        Err(error) if error.code() != Code::Unsupported => Err(error),
-        _ => Ok(()),
-    }
-}
+use sojourn_types::Error;
 
 impl Client {
     /// Checks that the caller may download a whole list, and records that in the audit trail.
@@ -25,7 +17,7 @@ impl Client {
             list: list.into(),
             name: name.to_owned(),
         };
-        ignore_unsupported(self.call_patiently(rpc::downloads::Start, request).await)
+        self.call_patiently(rpc::downloads::Start, request).await.map(drop)
     }
 
     /// Like [`Client::start_download`], for the customers of a Path Finder report.
@@ -35,7 +27,7 @@ impl Client {
     pub async fn start_paths_download(&self) -> Result<(), Error> {
         let workspace = self.workspace.to_string();
         let request = v1::StartPathsDownloadRequest { workspace };
-        ignore_unsupported(self.call_patiently(rpc::downloads::StartPaths, request).await)
+        self.call_patiently(rpc::downloads::StartPaths, request).await.map(drop)
     }
 
     /// Returns whether the workspace restricts downloads.
@@ -52,7 +44,7 @@ impl Client {
     /// restriction.
     ///
     /// # Errors
-    /// The cluster is below feature level 9.
+    /// Fails if the request cannot be completed.
     pub async fn restrict_downloads(
         &self,
         restricted: bool,

@@ -1,10 +1,9 @@
 //! The `Paths` service: path reports and path definitions.
 
 use crate::client::Client;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, DefinitionChange};
-use sojourn_types::{Code, Error};
+use sojourn_types::Error;
 
 /// The paths that a report covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,7 +67,6 @@ impl Client {
         paths: Paths<'_>,
         audience: Option<&str>,
     ) -> Result<v1::PathReportResponse, Error> {
-        self.require_feature(Feature::EventProperties, "report on messages").await?;
         self.request_path_report(report, config, paths, audience, true).await
     }
 
@@ -80,10 +78,6 @@ impl Client {
         audience: Option<&str>,
         messages: bool,
     ) -> Result<v1::PathReportResponse, Error> {
-        if audience.is_some() {
-            self.require_feature(Feature::Audiences, "filter by audience").await?;
-        }
-
         let (definition, definition_text) = match paths {
             Paths::All => ("", ""),
             Paths::Of(name) => (name, ""),
@@ -107,13 +101,7 @@ impl Client {
             ..Default::default()
         };
 
-        let answer = self.call_patiently(rpc::paths::Report, request).await?;
-        if answer.journey != journey {
-            let text =
-                "the server runs an earlier version, which cannot report on the paths of journeys";
-            return Err(Error::new(Code::Unsupported, text));
-        }
-        Ok(answer)
+        self.call_patiently(rpc::paths::Report, request).await
     }
 
     /// Returns up to 50 reports, in order. Reports on the same paths read them only once, and an
@@ -125,9 +113,6 @@ impl Client {
         &self,
         reports: Vec<v1::PathReportRequest>,
     ) -> Result<Vec<v1::PathReportResult>, Error> {
-        if reports.iter().any(|report| !report.audience.is_empty()) {
-            self.require_feature(Feature::Audiences, "filter by audience").await?;
-        }
         let workspace = self.workspace.to_string();
         let request = v1::PathReportsRequest { workspace, reports };
         let response = self.call_patiently(rpc::paths::Reports, request).await?;
@@ -158,28 +143,13 @@ impl Client {
     /// a journey that nudges the customers who stop at a step. It uses the client's workspace.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if there are no paths, and [`crate::Code::Unsupported`] if the
-    /// server is too old for the request.
+    /// [`crate::Code::NotFound`] if there are no paths.
     pub async fn generate_journey(
         &self,
         mut request: v1::PathDraftRequest,
     ) -> Result<v1::PathDraftResponse, Error> {
         request.workspace = self.workspace.to_string();
-        let has_definition = !request.definition.is_empty() || !request.definition_text.is_empty();
-        let is_nudge = request.nudge.is_some();
-        let has_link_or_amount =
-            request.nudge.iter().any(|nudge| !nudge.link.is_empty() || !nudge.amount.is_empty());
-
-        let response = self.call_patiently(rpc::paths::Draft, request).await?;
-        if response.used_definition != has_definition || response.nudge.is_some() != is_nudge {
-            let text = "the server runs an earlier version, which cannot generate a nudge or use a path definition";
-            return Err(Error::new(Code::Unsupported, text));
-        }
-        if has_link_or_amount && response.nudge.iter().any(|nudge| nudge.replay.is_none()) {
-            let text = "the server runs an earlier version, whose nudges have no link or amount";
-            return Err(Error::new(Code::Unsupported, text));
-        }
-        Ok(response)
+        self.call_patiently(rpc::paths::Draft, request).await
     }
 
     /// Publishes and activates a new version of a path definition.

@@ -51,7 +51,6 @@ impl Client {
         migration: &v1::Migration,
         filter: v1::ExecutionFilter,
     ) -> Result<v1::PlanMigrationResponse, Error> {
-        self.require_filter(&filter).await?;
         let request = v1::PlanMigrationRequest {
             workspace: self.workspace.to_string(),
             journey: journey.to_owned(),

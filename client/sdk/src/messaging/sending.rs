@@ -1,9 +1,8 @@
 //! Pausing, resuming and discarding outgoing messages.
 
 use crate::client::Client;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::{Code, Error};
+use sojourn_types::Error;
 
 /// Selects the outgoing messages of one workspace or of the whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +18,7 @@ impl Client {
     /// Returns the pauses that affect a scope. With `count`, it also counts the waiting messages.
     ///
     /// # Errors
-    /// The cluster has not reached feature level 9.
+    /// Fails if the request cannot be completed.
     pub async fn sending_status(
         &self,
         scope: SendingScope,
@@ -42,7 +41,7 @@ impl Client {
     /// on the shards in the response's `unconfirmed_shards`.
     ///
     /// # Errors
-    /// The workspace does not exist, or the cluster has not reached feature level 9.
+    /// The workspace does not exist.
     pub async fn pause_sending(
         &self,
         scope: SendingScope,
@@ -98,21 +97,14 @@ impl Client {
     /// [`Client::cluster_begin_restored`].
     ///
     /// # Errors
-    /// The cluster is not suspended, or has not reached feature level 10.
+    /// The cluster is not suspended.
     pub async fn cluster_hold(&self, actor: &str) -> Result<(), Error> {
         let request = v1::PauseClusterSendingRequest {
             actor: actor.to_owned(),
             reason: String::new(),
             hold: true,
         };
-        let status = self.call_patiently(rpc::sending::PauseCluster, request).await?;
-        if status.pauses.iter().any(|pause| pause.holds_timers) {
-            return Ok(());
-        }
-        Err(Error::new(
-            Code::Conflict,
-            "sending is paused, but this server cannot hold timers; upgrade it",
-        ))
+        self.call_patiently(rpc::sending::PauseCluster, request).await.map(drop)
     }
 
     /// Ends the hold set by [`Client::cluster_hold`], and returns whether there was one. Pauses
@@ -128,14 +120,12 @@ impl Client {
     /// hold has delayed by over 24 hours.
     ///
     /// # Errors
-    /// The waiting messages are being discarded, or the cluster is below feature level 11.
+    /// The waiting messages are being discarded.
     pub async fn cluster_release_with_stale_entries(&self, actor: &str) -> Result<bool, Error> {
-        self.require_feature(Feature::StaleEntries, "admit stale entries").await?;
         self.release_hold(actor, true).await
     }
 
     async fn release_hold(&self, actor: &str, admit_stale_entries: bool) -> Result<bool, Error> {
-        // An older server would ignore `only_hold`, and end any pause.
         let status = self.sending_status(SendingScope::Cluster, false).await?;
         let is_held = status.pauses.iter().any(|pause| pause.holds_timers);
         if is_held {

@@ -2,14 +2,14 @@
 
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
-use sojourn_types::{Code, Error, Identifier};
+use sojourn_types::{Error, Identifier};
 
 impl Client {
     /// Adds up to 1,000 entries to the suppression list. Invalid addresses are reported in the
     /// response.
     ///
     /// # Errors
-    /// The list is full, or the cluster has not reached feature level 8.
+    /// The list is full.
     pub async fn add_suppressions(
         &self,
         suppressions: Vec<v1::Suppression>,
@@ -24,12 +24,10 @@ impl Client {
     }
 
     /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list. With only the
-    /// permission `signals.send`, all are listed as opt-outs. A node that runs 0.3.0 or earlier
-    /// requires `executions.act`.
+    /// permission `signals.send`, all are listed as opt-outs.
     ///
     /// # Errors
-    /// An entry is of another kind or has a topic, note or hashed address, or the cluster has not
-    /// reached feature level 8.
+    /// An entry is of another kind or has a topic, note or hashed address.
     pub async fn add_opt_outs(
         &self,
         suppressions: Vec<v1::Suppression>,
@@ -37,17 +35,10 @@ impl Client {
     ) -> Result<v1::AddOptOutsResponse, Error> {
         let request = v1::AddSuppressionsRequest {
             workspace: self.workspace.to_string(),
-            suppressions: suppressions.clone(),
+            suppressions,
             actor: actor.to_owned(),
         };
-        let response = self.call_patiently(rpc::suppressions::AddOptOuts, request);
-        match response.await {
-            Err(error) if error.code() == Code::Unsupported => Ok(v1::AddOptOutsResponse {
-                rejected: self.add_suppressions(suppressions, actor).await?.rejected,
-                ..Default::default()
-            }),
-            response => response,
-        }
+        self.call_patiently(rpc::suppressions::AddOptOuts, request).await
     }
 
     /// Removes an address's entry for one reason, or all of its entries. Returns how many were
@@ -95,9 +86,6 @@ impl Client {
             not_after: None,
             topic: topic.to_owned(),
         };
-        // Fail first if the server does not support topics. It would ignore `topic` and remove the
-        // full opt-out.
-        self.workspace_topics().await?;
         let answer = self.call_patiently(rpc::suppressions::Remove, request);
         Ok(answer.await?.removed)
     }
@@ -105,7 +93,7 @@ impl Client {
     /// Returns the workspace's topics, with their defaults.
     ///
     /// # Errors
-    /// [`crate::Code::Unsupported`] if the server runs a release without topics.
+    /// Fails if the request cannot be completed.
     pub async fn workspace_topics(&self) -> Result<Vec<v1::TopicChoice>, Error> {
         let request =
             v1::GetTopicsRequest { workspace: self.workspace.to_string(), ..Default::default() };
@@ -172,7 +160,7 @@ impl Client {
     /// Records that a customer agrees to the tracking of their opens and clicks, or declines it.
     ///
     /// # Errors
-    /// The cluster is below feature level 12, or no server responds. Repeating the call is safe.
+    /// No server responds. Repeating the call is safe.
     pub async fn set_tracking(
         &self,
         customer: &Identifier,

@@ -19,7 +19,7 @@ impl Client {
     /// workspace. Nothing is changed.
     ///
     /// # Errors
-    /// A shard is unavailable, or the cluster is below feature level 9.
+    /// A shard is unavailable.
     pub async fn preview_retention(
         &self,
         days: u32,
@@ -76,7 +76,7 @@ impl Client {
     /// workspace. Nothing is changed.
     ///
     /// # Errors
-    /// A shard is unavailable, or the cluster is below feature level 10.
+    /// A shard is unavailable.
     pub async fn preview_history_retention(
         &self,
         days: u32,

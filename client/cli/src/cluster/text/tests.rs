@@ -43,7 +43,7 @@ fn healthy_status() -> v1::ClusterStatus {
         last_backup: None,
         continuous_backup: None,
         restored: None,
-        feature_level: 0,
+        feature_level: 99,
         upgrade_pending: false,
         cluster: "c1".into(),
         node: 2,
@@ -69,6 +69,7 @@ fn the_status_of_a_healthy_cluster_lists_its_nodes_and_no_problems() {
         "   2  host2  -     active     1         2      -1.5  yes",
         "",
         "2 shards, all well",
+        "feature level 99",
     ];
     assert_eq!(format_status(&healthy_status()), expected.join("\n"));
 }

@@ -29,7 +29,7 @@ pub(super) struct FileArgs {
     /// With --file: the identifier's name, such as customer_id [default: derived from the heading]
     #[arg(long, value_name = "NAME", conflicts_with = "customer")]
     identifier: Option<String>,
-    /// With --file: the file's encoding [default: detected]
+    /// With --file: the file's encoding, such as windows-1252 [default: UTF-8]
     #[arg(long, value_name = "NAME", conflicts_with = "customer")]
     encoding: Option<String>,
 }
@@ -114,7 +114,8 @@ fn read_erasure_list(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, St
         encoding: args.encoding.clone().unwrap_or_default(),
     });
     list.map_err(|why| {
-        why.replace("as the column", "with --column")
+        why.to_string()
+            .replace("as the column", "with --column")
             .replace("name the identifier,", "name the identifier with --identifier,")
     })
 }
