@@ -3,7 +3,6 @@
 
 mod capacity;
 mod cluster;
-mod deprecated;
 mod health;
 mod jobs;
 mod lag;
@@ -144,23 +143,22 @@ impl Metrics {
     /// Returns all metrics in Prometheus' text format.
     pub(crate) fn render(&self, api: &ApiContext, features: &[Collector]) -> String {
         let stats = api.membership.host.stats();
-        let mut current = scrape::Scrape::default();
-        features.iter().for_each(|collect| collect(&mut current));
-        capacity::collect(&mut current, api);
-        cluster::collect(&mut current, api, &stats);
-        health::collect(&mut current, api);
-        jobs::collect(&mut current, api);
-        lag::collect(&mut current, api, &mut self.timers.lock());
-        process::collect(&mut current);
+        let mut scrape = Scrape::default();
+        features.iter().for_each(|collect| collect(&mut scrape));
+        capacity::collect(&mut scrape, api);
+        cluster::collect(&mut scrape, api, &stats);
+        health::collect(&mut scrape, api);
+        jobs::collect(&mut scrape, api);
+        lag::collect(&mut scrape, api, &mut self.timers.lock());
+        process::collect(&mut scrape);
         let help = "Time since the node started";
         let uptime = self.started.elapsed();
-        current.add(&[], &[("sojourn_uptime_seconds", help, uptime.as_secs())]);
-        listeners::collect(&mut current, api);
-        quotas::collect(&mut current, api);
-        let mut old = deprecated::to_deprecated_metrics(&current);
-        deprecated::add_log_syncs(&mut old, &stats);
+        scrape.add(&[], &[("sojourn_uptime_seconds", help, uptime.as_secs())]);
+        listeners::collect(&mut scrape, api);
+        quotas::collect(&mut scrape, api);
+
         let mut families = self.registry.gather();
-        families.extend(current.0.into_values().chain(old.0.into_values()));
+        families.extend(scrape.0.into_values());
         let text = TextEncoder::new().encode_to_string(&families);
         text.unwrap_or_else(|error| format!("# {error}\n"))
     }
