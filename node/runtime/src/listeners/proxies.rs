@@ -1,6 +1,7 @@
 //! Finds the client's address behind the reverse proxies in `listen.trusted_proxies`.
 
 use axum::http::HeaderMap;
+use ipnet::IpNet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ const MAX_NETWORKS: usize = 1_000;
 
 /// The networks whose `X-Forwarded-For` headers are believed.
 #[derive(Clone, Debug, Default)]
-pub struct TrustedProxies(Arc<[Network]>);
+pub struct TrustedProxies(Arc<[IpNet]>);
 
 impl TrustedProxies {
     /// Reads addresses and networks in CIDR notation.
@@ -20,8 +21,8 @@ impl TrustedProxies {
         if entries.len() > MAX_NETWORKS {
             return Err(format!("listen.trusted_proxies may have at most {MAX_NETWORKS} entries"));
         }
-        let read = |entry: &String| match Network::parse(entry) {
-            Some(network) if network.prefix > 0 => Ok(network),
+        let read = |entry: &String| match parse_network(entry) {
+            Some(network) if network.prefix_len() > 0 => Ok(network),
             Some(_) => Err(format!(
                 "listen.trusted_proxies contains {entry:?}, which would let every client choose its own address; list \
                  only your proxies"
@@ -58,7 +59,7 @@ impl TrustedProxies {
     }
 
     fn contains(&self, address: IpAddr) -> bool {
-        self.0.iter().any(|network| network.contains(address))
+        self.0.iter().any(|network| network.contains(&address.to_canonical()))
     }
 }
 
@@ -81,29 +82,13 @@ fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
     with_port.or_else(bare).ok()
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Network {
-    address: IpAddr,
-    prefix: u32,
-}
-
-impl Network {
-    fn parse(text: &str) -> Option<Network> {
-        let (address, prefix) = text.split_once('/').unzip();
-        let address = address.unwrap_or(text).parse::<IpAddr>().ok()?.to_canonical();
-        let bits = if address.is_ipv4() { 32 } else { 128 };
-        let prefix = prefix.map_or(Ok(bits), str::parse).ok()?;
-        (prefix <= bits).then_some(Network { address, prefix })
+/// Reads a network or a single address. An IPv4-mapped address stands for its IPv4 form.
+fn parse_network(text: &str) -> Option<IpNet> {
+    if let Ok(address) = text.parse::<IpAddr>() {
+        return Some(address.to_canonical().into());
     }
-
-    fn contains(self, address: IpAddr) -> bool {
-        let shared_bits = match (self.address, address.to_canonical()) {
-            (IpAddr::V4(a), IpAddr::V4(b)) => (a.to_bits() ^ b.to_bits()).leading_zeros(),
-            (IpAddr::V6(a), IpAddr::V6(b)) => (a.to_bits() ^ b.to_bits()).leading_zeros(),
-            _ => return false,
-        };
-        shared_bits >= self.prefix
-    }
+    let network: IpNet = text.parse().ok()?;
+    IpNet::new(network.addr().to_canonical(), network.prefix_len()).ok()
 }
 
 #[cfg(test)]
@@ -139,6 +124,20 @@ mod tests {
 
         for invalid in ["proxy.example", "10.0.0.0/33", "0.0.0.0/0", "::/0", ""] {
             assert!(TrustedProxies::parse(&[invalid.to_owned()]).is_err());
+        }
+    }
+
+    #[test]
+    fn an_entry_may_be_ipv4_mapped_or_have_host_bits() {
+        for (entry, inside, outside) in [
+            ("::ffff:192.0.2.1", "192.0.2.1", "192.0.2.2"),
+            ("::ffff:192.0.2.0/24", "::ffff:192.0.2.9", "192.0.3.9"),
+            ("10.0.0.7/24", "10.0.0.1", "10.0.1.7"),
+            ("::1", "::1", "127.0.0.1"),
+        ] {
+            let proxies = TrustedProxies::parse(&[entry.to_owned()]).unwrap();
+            assert!(proxies.contains(inside.parse().unwrap()), "{entry}");
+            assert!(!proxies.contains(outside.parse().unwrap()), "{entry}");
         }
     }
 }
