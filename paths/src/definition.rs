@@ -45,8 +45,8 @@ pub struct Definition {
     pub goal: Option<String>,
     /// The stages and touchpoints that lead to the goal, from the earliest to the furthest. The
     /// default is the order of `stages`.
-    #[serde(default, deserialize_with = "deserialize_order")]
-    pub order: Option<Vec<String>>,
+    #[serde(default, deserialize_with = "one_or_many")]
+    pub order: Vec<String>,
     /// Where a path ends, and the next touchpoint begins another.
     #[serde(default)]
     pub ends: Ends,
@@ -158,11 +158,6 @@ fn deserialize_silence<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>
     }
 }
 
-/// Keeps an empty `order` apart from a missing one, because earlier releases cannot read the key.
-fn deserialize_order<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
-    one_or_many(from).map(Some)
-}
-
 fn deserialize_within<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     let text = String::deserialize(from)?;
     parse_duration_micros(&text)
@@ -253,7 +248,7 @@ impl Definition {
             }
         }
 
-        let order = self.order.as_deref().unwrap_or_default();
+        let order = &self.order;
         let mut ordered = BTreeSet::new();
         if let Some(step) = order.iter().find(|step| !ordered.insert(*step)) {
             return Err(format!("order: {step} is named twice"));
@@ -336,7 +331,7 @@ impl Definition {
 
     /// The steps in their order, including the goal.
     fn ordered_steps(&self) -> Vec<String> {
-        let mut steps = self.order.clone().unwrap_or_default();
+        let mut steps = self.order.clone();
         if steps.is_empty() {
             steps.extend(self.stages.iter().map(|stage| stage.stage.clone()));
         }

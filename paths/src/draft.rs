@@ -73,15 +73,6 @@ pub enum PathSelection {
     Listed(Vec<Vec<String>>),
 }
 
-/// The order in which a drafted journey takes its signals.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SignalOrder {
-    /// By event time, like the paths themselves. The journey gets `reorder_within`.
-    EventTime,
-    /// As they arrive, for a cluster whose feature level does not allow that key.
-    Arrival,
-}
-
 /// Why no journey could be generated.
 #[derive(Debug, thiserror::Error)]
 pub enum DraftError {
@@ -120,11 +111,10 @@ impl Draft {
         source: DraftSource<'_>,
         name: &str,
         along: &PathSelection,
-        order: SignalOrder,
     ) -> Result<Draft, DraftError> {
         let paths = ObservedPaths::new(source)?;
         let routes = ChosenRoutes::choose(&paths, along)?.ok_or(DraftError::NoPaths)?;
-        let writer = DraftWriter::new(&paths, &routes, name, order)?;
+        let writer = DraftWriter::new(&paths, &routes, name)?;
         let text = writer.to_yaml(&paths.triggers);
         compile(&text)?;
 

@@ -41,7 +41,7 @@ const INTERNAL_PROPERTIES: [&str; 3] =
 /// versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ending {
-    /// The case is not an execution, or comes from a node of an earlier release.
+    /// The case is not an execution.
     #[default]
     Unknown,
     /// It has not ended.

@@ -39,8 +39,7 @@ pub const MAX_LAST_RESULTS_BYTES: usize = 32 << 20;
 pub const MAX_LAST_RESULT_AGE_MICROS: i64 = 26 * 3_600 * 1_000_000;
 /// How long after a table has failed a workspace's new tables get only the columns that they need.
 pub const EXTRA_COLUMNS_PAUSE: std::time::Duration = std::time::Duration::from_secs(300);
-/// How long a node waits to read a table again after an error, or after meeting a node of an
-/// earlier release.
+/// How long a node waits to read a table again after an error.
 pub const MAX_FAILED_TABLE_RETRY_DELAY: std::time::Duration = std::time::Duration::from_secs(30);
 /// Rows in a page of an export.
 pub const MAX_EXPORT_PAGE_ROWS: u32 = 10_000;

@@ -73,8 +73,8 @@ impl Definition {
         if let Some(goal) = &self.goal {
             line(format!("goal: {}", yaml_string(goal)));
         }
-        if let Some(order) = &self.order {
-            line(format!("order: {}", yaml_list(order)));
+        if !self.order.is_empty() {
+            line(format!("order: {}", yaml_list(&self.order)));
         }
 
         if !self.stages.is_empty() {

@@ -17,7 +17,6 @@ use super::{DraftError, DraftSource, ObservedPaths, compile};
 use crate::log::Log;
 use crate::report::Warning;
 use crate::report::durations::Durations;
-use sojourn_journey::feature::NEWEST_LEVEL;
 use std::collections::BTreeSet;
 use write::{AddressCheck, NudgeWriter};
 
@@ -53,7 +52,7 @@ pub struct Nudge {
 }
 
 /// What a nudge sends and measures.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct NudgeOptions<'a> {
     /// The email's template. Without one, the journey has a short text of its own.
     pub template: Option<&'a str>,
@@ -63,20 +62,6 @@ pub struct NudgeOptions<'a> {
     pub amount: Option<&'a str>,
     /// The signals that earn revenue. The first rule that covers the goal's types applies.
     pub revenue_rules: &'a [RevenueRule],
-    /// The feature level of the cluster that will run the journey.
-    pub level: u32,
-}
-
-impl Default for NudgeOptions<'_> {
-    fn default() -> Self {
-        NudgeOptions {
-            template: None,
-            link: None,
-            amount: None,
-            revenue_rules: &[],
-            level: NEWEST_LEVEL,
-        }
-    }
 }
 
 /// How some signal types earn revenue. The fields are the keys of a journey's goal.

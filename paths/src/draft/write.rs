@@ -3,13 +3,13 @@
 //! A draft with a goal keeps every conversion that follows its entry, because every stage leads to
 //! the goal, and the only other end is a deadline that outlasts the slowest conversion.
 
+use super::ObservedPaths;
 use super::routes::ChosenRoutes;
 use super::triggers::StepTriggers;
 use super::yaml::{
     DAY_MICROS, SECOND_MICROS, TIMEOUT_STAGE, quote_if_needed, round_up_duration,
     unique_stage_names_by_step,
 };
-use super::{ObservedPaths, SignalOrder};
 use crate::report::merge::MinMax;
 use crate::report::statistics::seconds_to_micros;
 use crate::report::{self, ReportError, types};
@@ -23,7 +23,6 @@ pub(super) struct DraftWriter<'a> {
     paths: &'a ObservedPaths<'a>,
     routes: &'a ChosenRoutes<'a>,
     name: &'a str,
-    order: SignalOrder,
     edges: Vec<types::Edge>,
     slowest_conversion_micros: i64,
     /// The stage of each step.
@@ -35,7 +34,6 @@ impl<'a> DraftWriter<'a> {
         paths: &'a ObservedPaths<'a>,
         routes: &'a ChosenRoutes<'a>,
         name: &'a str,
-        order: SignalOrder,
     ) -> Result<DraftWriter<'a>, ReportError> {
         let without_repeats = paths.selected.with_merged_repeats();
         let edges = report::directly_follows_graph(paths.source.scope(&without_repeats));
@@ -45,7 +43,6 @@ impl<'a> DraftWriter<'a> {
             paths,
             routes,
             name,
-            order,
             edges: edges?,
             slowest_conversion_micros: times.max().unwrap_or_default(),
             stages: unique_stage_names_by_step(&routes.steps),
@@ -91,11 +88,9 @@ impl<'a> DraftWriter<'a> {
             ),
             "# The number after each transition says how often it was taken.".to_owned(),
             format!("journey: {}", quote_if_needed(self.name)),
+            "reorder_within: 3d".to_owned(),
         ];
 
-        if self.order == SignalOrder::EventTime {
-            lines.push("reorder_within: 3d".to_owned());
-        }
         if let [goal] = &self.paths.goals[..] {
             lines.push(format!("goal: {{ stage: {} }}", self.stages[goal.as_str()]));
         }

@@ -8,7 +8,7 @@ use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::testing::simulate::Simulation;
-use sojourn_paths::draft::{DraftSource, PathSelection, SignalOrder};
+use sojourn_paths::draft::{DraftSource, PathSelection};
 use sojourn_paths::{Definition, Draft, Event, Log, LogBuilder, Query, report};
 use std::sync::Arc;
 
@@ -46,7 +46,7 @@ pub(super) fn query(config: Value) -> Query {
 fn draft_of(signals: &Log, definition: Option<&Definition>, config: Value) -> Option<Draft> {
     let query = definition.iter().fold(query(config), |query, one| one.apply_defaults(query));
     let source = DraftSource::new(signals, definition, &query);
-    match Draft::new(source, "draft", &PathSelection::Top(3), SignalOrder::EventTime) {
+    match Draft::new(source, "draft", &PathSelection::Top(3)) {
         Err(sojourn_paths::draft::DraftError::NoPaths) => None,
         other => Some(other.unwrap()),
     }

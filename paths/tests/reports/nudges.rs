@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value as Field;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::testing::simulate::Simulation;
@@ -234,7 +233,7 @@ fn a_replay_counts_those_who_stall_including_those_who_went_back() {
 }
 
 #[test]
-fn a_nudge_has_a_link_and_revenue_and_uses_no_key_above_the_clusters_level() {
+fn a_nudge_has_a_link_and_revenue_and_ignores_imported_history() {
     let config = json!({ "goals": "paid" });
     let rule = |kind: &str, amount: &str| RevenueRule {
         on: vec![kind.to_owned()],
@@ -249,12 +248,7 @@ fn a_nudge_has_a_link_and_revenue_and_uses_no_key_above_the_clusters_level() {
     assert!(nudge.text.contains("https://shop.example/?a=%7B%7Bb%7D%7D"), "{}", nudge.text);
     let goal = compile(&nudge).signal_goal.clone().unwrap();
     assert_eq!(goal.amount.as_deref(), Some("signal.data.total"));
-
-    assert!(compile(&nudge).features.contains(&Feature::LiveEntries));
-    assert!(!Feature::LiveEntries.is_available_at(11));
-
-    let older = generate(&shop_log(), &config, "cart", NudgeOptions { level: 11, ..options });
-    assert!(compile(&older).features.iter().all(|feature| feature.is_available_at(11)));
+    assert!(nudge.text.contains("history: false"), "{}", nudge.text);
 }
 
 /// Each visit has its step's rank and its hour.

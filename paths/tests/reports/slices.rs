@@ -2,9 +2,7 @@
 
 use super::shops::{DAY, query};
 use serde_json::{Value, json};
-use sojourn_paths::draft::{
-    DraftError, DraftSource, Nudge, PathSelection, SignalOrder, SlicedDraft,
-};
+use sojourn_paths::draft::{DraftError, DraftSource, Nudge, PathSelection, SlicedDraft};
 use sojourn_paths::report::{self, SlicedReports};
 use sojourn_paths::{
     CaseId, CaseRows, Definition, Draft, Ending, Event, Log, LogBuilder, Query, SeenSignalTypes,
@@ -427,9 +425,7 @@ fn assert_same_journey_in_slices<T: PartialEq + std::fmt::Debug>(
 
 #[test]
 fn drafts_and_nudges_are_the_same_in_slices_as_on_the_whole_log() {
-    let draft = |source: DraftSource<'_>| {
-        Draft::new(source, "draft", &PathSelection::Top(3), SignalOrder::EventTime)
-    };
+    let draft = |source: DraftSource<'_>| Draft::new(source, "draft", &PathSelection::Top(3));
     let nudge = |source: DraftSource<'_>| Nudge::new(source, "nudge", "visit", None);
     let drafts = (0..24).filter(|seed| assert_same_journey_in_slices(*seed, &draft)).count();
     let nudges = (0..24).filter(|seed| assert_same_journey_in_slices(*seed, &nudge)).count();

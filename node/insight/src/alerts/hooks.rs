@@ -4,7 +4,6 @@
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_formats::hook::Definition;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -18,10 +17,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The counts of this node, for the forms and hooks that still exist.
 pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
     let mut counts = count_form_problems(api);
-    // Earlier releases would describe the alert as one about an endpoint.
-    if api.require_feature(Feature::HookProfiles).is_ok() {
-        counts.extend(count_unmatched_opt_outs(api));
-    }
+    counts.extend(count_unmatched_opt_outs(api));
     counts
 }
 
@@ -57,12 +53,6 @@ fn count_form_problems(api: &ApiContext) -> Vec<AlertCount> {
 
 /// The counts of every reachable node.
 pub(super) async fn count_problems_on_all_nodes(api: &ApiContext) -> Vec<AlertCount> {
-    let has_forms = api.catalog.state().hooks.public_forms().next().is_some();
-    let feature = if has_forms { Feature::CompleteForms } else { Feature::HookProfiles };
-    if api.require_feature(feature).is_err() {
-        return Vec::new();
-    }
-
     let responses = every_node::forward(
         api,
         &CallContext::internal(),
@@ -81,11 +71,6 @@ pub(super) async fn count_problems_on_all_nodes(api: &ApiContext) -> Vec<AlertCo
 
 /// The number of shared records that have reached their limit, for each hook that has any.
 pub(super) fn count_full_records(api: &ApiContext) -> Vec<AlertCount> {
-    // Earlier releases would describe the alert as one about a journey.
-    if api.require_feature(Feature::HookProfiles).is_err() {
-        return Vec::new();
-    }
-
     let state = api.catalog.state();
     let hooks = state.hook_data.all();
     hooks

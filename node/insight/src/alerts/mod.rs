@@ -30,7 +30,6 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::jobs::OwnerLoop;
@@ -70,7 +69,6 @@ fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
 
 /// Checks for alerts until the node stops.
 async fn run_alert_checks((api, checks): (Arc<ApiContext>, Arc<metrics::CheckCounters>)) {
-    api.catalog.level().wait_for(Feature::Alerts).await;
     let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL);
     let mut checker = AlertChecker::default();
     let mut last: Option<Instant> = None;

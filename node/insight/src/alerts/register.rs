@@ -11,9 +11,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     rpcs!(registry, AlertsService::from(api.clone()) => alerts {
         List => AlertsService::list, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
-        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, needs Alerts, limit MAX_SMALL_MESSAGE_BYTES;
-        PutSettings => AlertsService::put_settings, CatalogOwner, JourneysPublish, needs Alerts;
-        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, needs Alerts, limit MAX_SMALL_MESSAGE_BYTES;
+        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        PutSettings => AlertsService::put_settings, CatalogOwner, JourneysPublish;
+        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, limit MAX_SMALL_MESSAGE_BYTES;
         GetShardCounts => AlertsService::get_shard_counts, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.subscriptions.add(recipients::subscriptions);

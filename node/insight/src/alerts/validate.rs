@@ -7,7 +7,6 @@ use crate::limits;
 use crate::notify;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
@@ -52,9 +51,6 @@ pub(super) fn normalize_settings(
         let is_same = |other: &AlertRule| other.kind == rule.kind && other.subject == rule.subject;
         if new.rules[..i].iter().any(is_same) {
             return Err(invalid("another rule has the same kind and subject".into()));
-        }
-        if matches!(rule.kind(), AlertKind::Ceiling | AlertKind::Late) {
-            api.require_feature(Feature::Audiences)?;
         }
         check_numbers(rule).map_err(|why| invalid(why.to_owned()))?;
         if !rule.subject.is_empty() && !old.rules.iter().any(is_same) {

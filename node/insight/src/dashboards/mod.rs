@@ -14,7 +14,6 @@ pub(crate) mod definition;
 pub(crate) mod delivery;
 mod email;
 mod emails;
-mod features;
 mod filters;
 mod formula;
 mod last_results;

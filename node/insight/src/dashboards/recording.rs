@@ -5,7 +5,6 @@ use super::definition::{Card, Dashboard, Kind};
 use super::plan::CardPlan;
 use crate::paths;
 use serde::Deserialize;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_paths::definition::matches_pattern;
@@ -57,9 +56,6 @@ pub(super) async fn backfill_signal_types(service: paths::PathsService) {
     let mut done = 0;
     loop {
         owner.next_turn().await;
-        if !api.catalog.level().has(Feature::Recording) {
-            continue;
-        }
 
         let mut pending = Vec::from_iter(
             api.catalog

@@ -25,11 +25,11 @@ pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     registry.add_job(Job::restartable("dashboard_types", &paths, recording::backfill_signal_types));
     registry.subscriptions.add(recipients::subscriptions);
     rpcs!(registry, service => dashboards {
-        Put => DashboardsService::put, CatalogOwner, ReportsWrite, needs Dashboards;
+        Put => DashboardsService::put, CatalogOwner, ReportsWrite;
         List => DashboardsService::list, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
-        Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, limit MAX_SMALL_MESSAGE_BYTES;
         Run => DashboardsService::run, Receiver, PathsRead;
-        Send => DashboardsService::send, Receiver, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
-        Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, needs Dashboards, limit MAX_SMALL_MESSAGE_BYTES;
+        Send => DashboardsService::send, Receiver, ReportsWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -4,7 +4,7 @@
 use crate::dashboards::definition::Dashboard;
 use crate::dashboards::last_results::{LastResultCache, LastResultKey};
 use crate::dashboards::schedule::{Schedule, Timing};
-use crate::dashboards::{self, RunOverrides, delivery, features, recipients, recording};
+use crate::dashboards::{self, RunOverrides, delivery, recipients, recording};
 use crate::limits;
 use crate::notify;
 use crate::paths::{PathsService, authorize_audience, run_resumable};
@@ -12,7 +12,6 @@ use futures::future::join_all;
 use prost::Message as _;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, SavedTexts, TextKind};
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::errors;
@@ -75,25 +74,13 @@ impl DashboardsService {
         let space = validate_workspace(&request.workspace)?;
         let by = validate_actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        let text = request.text.clone();
-        let (features, dashboard) = run_blocking_read(move || {
-            Ok((features::required_features(&dashboard, &text), dashboard))
-        })
-        .await?;
-        for feature in features {
-            self.api.require_feature(feature)?;
-        }
 
         let name = dashboard.dashboard.clone();
         let draft = SavedText {
             workspace: space.to_owned(),
             name: name.clone(),
             text: request.text.clone(),
-            signal_types: if self.api.catalog.level().has(Feature::Recording) {
-                recording::signal_types(&dashboard)
-            } else {
-                Vec::new()
-            },
+            signal_types: recording::signal_types(&dashboard),
             actor: by.to_owned(),
             ..Default::default()
         };

@@ -14,7 +14,6 @@ use sojourn_formats::{
     ImportConsentReader, LogUpload, Reader, Row, Spool, SpooledRows, TypeNames, import_definition,
     read_until,
 };
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::lists::sources::import_sources;
 use sojourn_node_runtime::errors;
@@ -105,15 +104,13 @@ impl EventLogsService {
         let published = definitions::get(api, space, &request.definition).ok();
         let mut shops = import_sources(api, space);
         shops.retain(|source| !source.orders_help.is_empty());
-        let propose_orders =
-            request.propose_orders && api.require_feature(Feature::Backfill).is_ok();
 
         let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
         let Ok(Ok(turn)) = turn else {
             return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
         };
         Ok(ConversionJob {
-            request: v1::EventLogRequest { propose_orders, ..request },
+            request,
             type_names,
             shops,
             published: published.map(|definition| definition.text),

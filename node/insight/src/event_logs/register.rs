@@ -7,6 +7,6 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, EventLogsService::from(registry.api.clone()) => eventlogs {
         Preview => EventLogsService::preview, Receiver, PathsPublish;
-        Convert => EventLogsService::convert, Receiver, PathsPublish, needs HistoryImport;
+        Convert => EventLogsService::convert, Receiver, PathsPublish;
     });
 }

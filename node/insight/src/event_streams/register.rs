@@ -9,11 +9,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     rpcs!(registry, StreamsService::from(api.clone()) => eventstreams {
         List => StreamsService::list, Receiver, EndpointsRead, limit MAX_SMALL_MESSAGE_BYTES;
-        Put => StreamsService::put, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
-        Delete => StreamsService::delete, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
-        Pause => StreamsService::pause, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
-        Resume => StreamsService::resume, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
-        Rewind => StreamsService::rewind, CatalogOwner, EndpointsWrite, needs EventStreams, limit MAX_SMALL_MESSAGE_BYTES;
+        Put => StreamsService::put, CatalogOwner, EndpointsWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => StreamsService::delete, CatalogOwner, EndpointsWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Pause => StreamsService::pause, CatalogOwner, EndpointsWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Resume => StreamsService::resume, CatalogOwner, EndpointsWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Rewind => StreamsService::rewind, CatalogOwner, EndpointsWrite, limit MAX_SMALL_MESSAGE_BYTES;
         GetShardPosition => shard::read_position, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
         ListShardEvents => shard::list_events, Receiver, NodesOnly;
         ListShardMerges => shard::list_merges, Receiver, NodesOnly;

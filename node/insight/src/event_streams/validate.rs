@@ -2,8 +2,7 @@
 
 use crate::{limits, notify};
 use sojourn_engine::actions::Notice;
-use sojourn_engine::event_stream::{DEFAULT_EVENT_TYPES, MESSAGE_TYPES, has_message_types};
-use sojourn_journey::feature::Feature;
+use sojourn_engine::event_stream::{DEFAULT_EVENT_TYPES, MESSAGE_TYPES};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::fields;
@@ -28,12 +27,6 @@ pub(super) fn normalize_settings(
     for names in [&mut stream.journeys, &mut stream.types] {
         names.sort();
         names.dedup();
-    }
-    if has_message_types(&stream) {
-        api.require_feature(Feature::MessageRecords)?;
-    }
-    if stream.types.iter().any(|kind| kind == "message.replied") {
-        api.require_feature(Feature::Replies)?;
     }
     let types = [&DEFAULT_EVENT_TYPES[..], &MESSAGE_TYPES].concat();
     if let Some(kind) = stream.types.iter().find(|t| !types.contains(&t.as_str())) {

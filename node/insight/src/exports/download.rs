@@ -90,7 +90,7 @@ impl Download {
     fn write_file(&self, cursor: Cursor, format: TableFormat) -> Result<Vec<String>, Status> {
         let to_error = |error: io::Error| Status::aborted(format!("the download failed: {error}"));
         let table = cursor.end.selection.clone().unwrap_or_default().table();
-        let schema = columns(table, cursor.level);
+        let schema = columns(table);
         let columns = schema.iter().map(Column::from).collect();
         let out = BufWriter::with_capacity(CHUNK_BYTES, self);
         let mut writer = TableWriter::new(format, columns, out).map_err(to_error)?;

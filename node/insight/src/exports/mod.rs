@@ -11,7 +11,6 @@ pub(crate) use register::register;
 
 use crate::limits;
 use sojourn_engine::{clock, export};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -57,7 +56,7 @@ impl ExportsService {
 
         let level = api.catalog.level().get();
         Ok(v1::StartExportResponse {
-            columns: export::columns(selection.table(), level),
+            columns: export::columns(selection.table()),
             exported_at: position.exported_at,
             last_erasure_at: last_erasure_time(api, workspace),
             position: position.encode(),
@@ -108,9 +107,8 @@ fn normalize_selection(
     if table == ExportTable::Unspecified {
         return invalid("table", "expected signals, visits, executions, merges or messages");
     }
-    if table == ExportTable::Messages {
-        api.require_feature(Feature::MessageRecords)?;
-    } else if table != ExportTable::Signals && !selection.types.is_empty() {
+    if !matches!(table, ExportTable::Signals | ExportTable::Messages) && !selection.types.is_empty()
+    {
         return invalid("types", "only signals and messages can be filtered by type");
     }
     if table == ExportTable::Merges && !selection.journeys.is_empty() {

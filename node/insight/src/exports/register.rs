@@ -13,9 +13,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         downloads: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_EXPORT_DOWNLOADS)),
     };
     rpcs!(registry, service => exports {
-        Start => ExportsService::start, Receiver, ExecutionsRead, needs Audit, limit MAX_SMALL_MESSAGE_BYTES;
-        Read => ExportsService::read, Receiver, ExecutionsRead, needs Audit, limit MAX_SMALL_MESSAGE_BYTES;
-        Download => ExportsService::download, Receiver, ExecutionsRead, needs Audit, limit MAX_SMALL_MESSAGE_BYTES;
+        Start => ExportsService::start, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Read => ExportsService::read, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Download => ExportsService::download, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
         GetShardIndex => shard::last_log_index, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
         ListShardRows => shard::list_rows, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
         ListAdoptions => shard::list_adoptions, Receiver, NodesOnly;

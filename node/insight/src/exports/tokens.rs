@@ -39,8 +39,7 @@ pub(super) struct Cursor {
     settled: Vec<u64>,
     #[prost(message, required, tag = "4")]
     pub place: v1::ExportPlace,
-    /// The feature level at the start, which fixes the columns even if an upgrade finishes before
-    /// the export does.
+    /// The feature level at the start. Nodes that run 0.6.0 choose the columns by it.
     #[prost(uint32, tag = "5")]
     pub level: u32,
 }

@@ -42,8 +42,6 @@ pub struct PathCache {
     pub(super) spill_directory: SpillDirectory,
     /// `reports.memory_bytes`.
     pub(super) memory_bytes: usize,
-    /// When a node last turned out to be unable to send rows.
-    pub(super) no_rows_at: Mutex<Option<Instant>>,
 }
 
 impl PathCache {
@@ -61,7 +59,6 @@ impl PathCache {
             without_extras: Mutex::default(),
             permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_REPORTS)),
             memory_bytes: usize::try_from(memory_bytes).unwrap_or(usize::MAX),
-            no_rows_at: Mutex::default(),
         }
     }
 
@@ -103,7 +100,7 @@ impl PathCache {
                     !is_taken_over || other.is_loaded()
                 });
                 let has_room = !narrow && !self.without_extras.lock().contains(&key.workspace);
-                if has_room && key.fallback.is_none() && needs.goal.is_none() {
+                if has_room && needs.goal.is_none() {
                     has_extras |=
                         extras::add_extra_columns(&mut needs, &catalogue.types(&key.workspace));
                 }
@@ -163,7 +160,7 @@ impl PathCache {
             let is_covered = if other.key == table.key {
                 table.needs.covers(&other.needs)
             } else {
-                other.key.workspace == table.key.workspace && table.key.fallback.is_none()
+                other.key.workspace == table.key.workspace
             };
             let is_faster = (table.is_spilled() && !other.is_spilled())
                 || table.reads_excess_history_for(&other.needs);

@@ -2,7 +2,6 @@
 //! owner.
 
 use crate::limits::MAX_PATH_DEFINITIONS;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -25,9 +24,6 @@ pub(crate) async fn publish(
 ) -> Result<v1::PublishDefinitionResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     let definition = super::parse_definition(&request.text, "text").await?;
-    if definition.order.is_some() {
-        api.require_feature(Feature::StepOrder)?;
-    }
     let name = definition.paths;
 
     let mut unchanged = false;

@@ -8,15 +8,12 @@ use super::snapshot::{Snapshot, ViewSpec};
 use super::table::{Column, LoadedLog, LogRequest, LogSource, RefreshedLog, SignalSource};
 use super::{loading, parse_query, report_error_status, signal_keys, validate_variables};
 use sojourn_engine::catalog::JourneyView;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::reports::conformance;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::draft::{
-    Draft, DraftError, DraftSource, PathSelection, SignalOrder, SlicedDraft,
-};
+use sojourn_paths::draft::{Draft, DraftError, DraftSource, PathSelection, SlicedDraft};
 use sojourn_paths::report::Warning;
 use sojourn_paths::{Definition, Log, Model, Query, SeenSignalTypes};
 use sojourn_proto::v1;
@@ -36,11 +33,10 @@ pub(crate) async fn draft(
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let mut nudges = NudgeContext::default();
-    if request.nudge.is_some() {
-        api.require_feature(Feature::EventOrder)?;
-        nudges = NudgeContext::read(&api.api, space).await?;
-    }
+    let nudges = match request.nudge {
+        Some(_) => NudgeContext::read(&api.api, space).await?,
+        None => NudgeContext::default(),
+    };
 
     let mut query = parse_query(&request.config)?;
     if query.purchase.is_some() {
@@ -74,11 +70,9 @@ pub(crate) async fn draft(
         exclude: ViewSpec::exclusion_conditions(&query, &columns),
         definition: None,
     };
-    let can_reorder = api.catalog.level().has(Feature::EventOrder);
-    let order = if can_reorder { SignalOrder::EventTime } else { SignalOrder::Arrival };
 
     let used_definition = definition.is_some();
-    let spec = Box::new(DraftSpec { request, definition, query, view, columns, order, nudges });
+    let spec = Box::new(DraftSpec { request, definition, query, view, columns, nudges });
     let generated = match log {
         LoadedLog::InMemory(snapshot) => {
             api.compute_with_permit(call, move || spec.generate_in_memory(&snapshot)).await?
@@ -100,7 +94,6 @@ struct DraftSpec {
     query: Query,
     view: ViewSpec,
     columns: Vec<(String, Column)>,
-    order: SignalOrder,
     nudges: NudgeContext,
 }
 
@@ -110,7 +103,7 @@ impl DraftSpec {
         let name = if request.journey.is_empty() { "draft" } else { request.journey.as_str() };
         match &request.nudge {
             Some(options) => self.nudges.generate(source, name, options),
-            None => generate_draft(source, name, request, self.order),
+            None => generate_draft(source, name, request),
         }
     }
 
@@ -199,7 +192,6 @@ fn generate_draft(
     source: DraftSource<'_>,
     name: &str,
     request: &v1::PathDraftRequest,
-    order: SignalOrder,
 ) -> Result<v1::PathDraftResponse, DraftError> {
     let along = match (&request.paths[..], request.top) {
         ([], 0) => PathSelection::Top(DEFAULT_DRAFT_PATHS),
@@ -208,7 +200,7 @@ fn generate_draft(
             PathSelection::Listed(paths.iter().map(|path| path.activities.clone()).collect())
         }
     };
-    let draft = Draft::new(source, name, &along, order)?;
+    let draft = Draft::new(source, name, &along)?;
     let proof = draft.replay;
 
     Ok(v1::PathDraftResponse {

@@ -5,11 +5,9 @@ use super::passes::fold_slices;
 use super::snapshot::column_indexes;
 use super::table::{
     AssignmentSource, Column, GoalSource, LoadedLog, LogRequest, LogSource, RefreshError,
-    RefreshedLog, Table, TableKey, TableRequirements, TraceFallback, is_permanent_error,
+    RefreshedLog, Table, TableKey, TableRequirements, is_permanent_error,
 };
-use crate::limits;
 use futures::future::try_join_all;
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::linking::is_linking_enabled;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::Log;
@@ -38,19 +36,11 @@ pub(super) async fn load_logs(
 ) -> Result<Vec<RefreshedLog>, Status> {
     // A table covers all shards, whatever the caller's metadata says.
     let call = &CallContext { shard: None, ..*call };
-    let no_rows_at = *api.cache.no_rows_at.lock();
-    let use_traces =
-        no_rows_at.is_some_and(|at| at.elapsed() < limits::MAX_FAILED_TABLE_RETRY_DELAY);
-    let mut found = load(api, call, space, wanted, use_traces).await;
+    let mut found = load(api, call, space, wanted).await;
     if let Err(RefreshError::NoRoomForExtras) = found {
-        found = load(api, call, space, wanted, use_traces).await;
-    }
-    if let Err(RefreshError::NoRows) = found {
-        *api.cache.no_rows_at.lock() = Some(Instant::now());
-        found = load(api, call, space, wanted, true).await;
+        found = load(api, call, space, wanted).await;
     }
     found.map_err(|failure| match failure {
-        RefreshError::NoRows => super::table::upgrading_error(),
         RefreshError::NoRoomForExtras => Status::internal("a table kept its extra columns"),
         RefreshError::Other(status) => status,
     })
@@ -74,17 +64,12 @@ async fn load(
     call: &CallContext,
     space: &str,
     wanted: &[&LogRequest],
-    use_traces: bool,
 ) -> Result<Vec<RefreshedLog>, RefreshError> {
     let mut groups: Vec<TableGroup> = Vec::new();
     let mut places = Vec::new();
     for &one in wanted {
         let needs = one.requirements();
-        let key = TableKey {
-            workspace: space.to_owned(),
-            links: is_linking_enabled(api, space),
-            fallback: use_traces.then(|| TraceFallback::for_source(&one.source)),
-        };
+        let key = TableKey { workspace: space.to_owned(), links: is_linking_enabled(api, space) };
         let at = groups
             .iter_mut()
             .position(|group| group.key == key && group.needs.try_merge(&needs))
@@ -112,10 +97,6 @@ async fn refresh(
     call: &CallContext,
     group: TableGroup,
 ) -> Result<Vec<RefreshedLog>, RefreshError> {
-    if let Some(fallback) = &group.key.fallback {
-        // Columns that traces cannot provide must not get into a table that other reports share.
-        fallback.request(&group.needs)?;
-    }
     let catalogue = &api.shards.signal_types;
     let table = api.cache.get_or_create_table(&group.key, &group.needs, catalogue)?;
     let found = table.refresh(api, call, group.wanted.clone()).await;
@@ -210,10 +191,9 @@ pub(crate) async fn load_assignments(
         .map(|text| (text.clone(), Column::for_expression(text)))
         .chain([("group".to_owned(), Column::CountedGroup)])
         .collect();
-    let owners_have_goal_tables = api.catalog.level().has(Feature::SignalGoals);
     let wanted = LogRequest {
         source: LogSource::Assigned(source),
-        since: owners_have_goal_tables.then_some(since),
+        since: Some(since),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
     let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;

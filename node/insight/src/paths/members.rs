@@ -9,7 +9,6 @@ use crate::limits;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::audiences::{member_hashes, revision_of};
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -34,7 +33,6 @@ pub(super) async fn load(
     space: &str,
     audience: &str,
 ) -> Result<Members, Status> {
-    api.require_feature(Feature::Audiences)?;
     let reading = start_loading(api, space, audience)?;
     api.progress.timeout_unless_long_running(call.until, reading).await.unwrap_or_else(|| {
         let text = format!("the members of {audience} are still being read; try again shortly");

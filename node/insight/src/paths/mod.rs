@@ -102,7 +102,6 @@ pub(crate) async fn validate_variables(
 }
 
 fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
-    // Earlier releases must be able to read what is saved.
     if let Some((name, _)) = variables.iter().find(|(_, text)| text.starts_with("event.")) {
         return Err(format!(
             "variables: {name}: write signal.data.FIELD here; event.FIELD needs no variable"

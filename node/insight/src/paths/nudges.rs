@@ -19,12 +19,10 @@ const EARNING_MEANINGS: [(&str, &str); 3] =
 pub(super) struct NudgeContext {
     website: Option<String>,
     revenue_rules: Vec<RevenueRule>,
-    level: u32,
 }
 
 impl NudgeContext {
     pub async fn read(api: &Arc<ApiContext>, workspace: &str) -> Result<NudgeContext, Status> {
-        let level = api.catalog.level().get();
         let settings = api.catalog.state().workspaces.get(workspace).cloned();
         let company = settings.and_then(|settings| settings.company).unwrap_or_default();
         let website = Some(company.website).filter(|website| Nudge::is_valid_link(website));
@@ -33,7 +31,7 @@ impl NudgeContext {
         let workspace = workspace.to_owned();
         let listed = run_blocking_read(move || Ok(meanings::list(&api, &workspace))).await?;
         let revenue_rules = listed.events.iter().filter_map(revenue_rule).collect();
-        Ok(NudgeContext { website, revenue_rules, level })
+        Ok(NudgeContext { website, revenue_rules })
     }
 
     pub fn generate(
@@ -47,7 +45,6 @@ impl NudgeContext {
             link: unless_empty(&asked.link).or(self.website.as_deref()),
             amount: unless_empty(&asked.amount),
             revenue_rules: &self.revenue_rules,
-            level: self.level,
         };
         let nudge = Nudge::with_options(source, name, &asked.step, options)?;
 

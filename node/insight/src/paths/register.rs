@@ -19,11 +19,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         Reports => PathsService::reports, Receiver, PathsRead;
         Traces => PathsService::traces, Receiver, ExecutionsRead;
         Draft => PathsService::draft, Receiver, PathsDraft;
-        PublishDefinition => definitions::publish, CatalogOwner, PathsPublish, needs PathDefinitions;
+        PublishDefinition => definitions::publish, CatalogOwner, PathsPublish;
         ListDefinitions => PathsService::list_definitions, Receiver, PathsRead;
         GetDefinition => PathsService::get_definition, Receiver, PathsRead;
-        ChangeDefinition => definitions::change, CatalogOwner, PathsPublish, needs PathDefinitions;
-        PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft, needs PathDefinitions;
+        ChangeDefinition => definitions::change, CatalogOwner, PathsPublish;
+        PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft;
         ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
     });
     registry.add_job(Job::restartable("report_files", &service, loading::maintain_tables));

@@ -6,7 +6,7 @@ use super::sliced_reports::compute_sliced_reports;
 use super::snapshot::{ReportSpec, Snapshot, ViewSpec};
 use super::table::{
     Column, EMAIL_TYPES, LoadedLog, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
-    drop_redundant_bounds, upgrading_error,
+    drop_redundant_bounds,
 };
 use super::{
     definitions, generate, loading, members, parse_definition, parse_query, signal_keys,
@@ -20,7 +20,6 @@ use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, Ret
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::access::rule::record_refusal;
@@ -104,7 +103,7 @@ pub(crate) async fn reports(
         all.push(prepare(api, space, one).await);
     }
     if !lower_bounds.is_empty() && !has_ambiguous_title(api, space) {
-        set_lower_bounds(api, &mut all, lower_bounds);
+        set_lower_bounds(&mut all, lower_bounds);
     }
 
     let mut results = Vec::new();
@@ -236,13 +235,10 @@ async fn attach_log(
     PreparedReport { wanted, mut question, audience }: PreparedReport,
     RefreshedLog { mut log, coverage }: RefreshedLog,
 ) -> Result<LoadedReport, Status> {
-    let (journey, names_events) = match wanted.source {
-        LogSource::Stages(stages) => (stages.journey, false),
-        source => (String::new(), source != LogSource::Signals(SignalSource::default())),
+    let journey = match wanted.source {
+        LogSource::Stages(stages) => stages.journey,
+        _ => String::new(),
     };
-    if !coverage.has_event_values && (names_events || question.query.measure.is_some()) {
-        return Err(upgrading_error());
-    }
 
     // A person can stop an execution as converted, whatever its journey says.
     let query = &mut question.query;
@@ -282,7 +278,7 @@ async fn prepare(
         query = definition.apply_defaults(query);
     }
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
-    validate_items(api, &query).await?;
+    validate_items(&query).await?;
 
     let is_stages = !request.journey.is_empty();
     if is_stages && (definition.is_some() || request.messages) {
@@ -395,13 +391,12 @@ async fn prepare(
     Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
 }
 
-/// Checks that every shard can read a query's items, and that their list is valid.
-async fn validate_items(api: &PathsService, query: &Query) -> Result<(), Status> {
+/// Checks a query's properties, and its list of items if it reads any.
+async fn validate_items(query: &Query) -> Result<(), Status> {
     query.validate_properties().map_err(|why| errors::invalid_field("config", why))?;
     if !query.properties().iter().any(Property::is_item_property) {
         return Ok(());
     }
-    api.require_feature(Feature::ItemReports)?;
     let query = query.clone();
     super::run_blocking_read(move || {
         query.validate_item_list().map_err(|why| errors::invalid_field("config", why))
@@ -425,17 +420,9 @@ async fn purchase_goal(query: &Query, has_stages: bool) -> Result<Option<Arc<Sig
     .await
 }
 
-fn set_lower_bounds(
-    api: &PathsService,
-    all: &mut [Result<PreparedReport, Status>],
-    lower_bounds: &[Option<i64>],
-) {
-    // An owner of an earlier release would leave out the signals that later ones repeat.
-    let owners_send_earlier_signals = api.catalog.level().has(Feature::SignalGoals);
+fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {
     for (prepared, since) in all.iter_mut().zip(lower_bounds) {
-        if let Ok(prepared) = prepared
-            && (owners_send_earlier_signals || prepared.wanted.source.repeatable_types().is_empty())
-        {
+        if let Ok(prepared) = prepared {
             prepared.wanted.since = *since;
         }
     }

@@ -72,19 +72,6 @@ pub(super) async fn read_pages(
         return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
     }
 
-    let is_marked = !request.definition_text.is_empty();
-    let understood = |part: &v1::TracesResponse| {
-        part.journey == request.journey
-            && part.marked == is_marked
-            && part.keys == request.keys
-            && part.details == request.details
-    };
-    if !parts.iter().all(understood) {
-        let text = "a node runs an earlier version, which cannot report on journey stages or signal data; try again \
-                    after the upgrade";
-        return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
-    }
-
     let mut shards: Vec<_> = parts.into_iter().flat_map(|part| part.shards).collect();
     shards.sort_by_key(|shard| shard.position.map(|position| position.shard));
     Ok((shards, missing))
@@ -105,8 +92,7 @@ fn read_page(
         None => traces_from_rows(&request, read)?,
     }];
 
-    // Nodes of earlier releases expect values rather than their changes, and clients need no more
-    // unless traces are joined.
+    // The changes of values are needed only to join traces.
     if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {
         values::resolve_newest_values(&mut shards, variables(&request).len());
     }

@@ -8,7 +8,6 @@
 mod assignments;
 mod customers;
 mod early_signals;
-mod fallback;
 mod goal;
 mod logs;
 mod messages;
@@ -23,7 +22,6 @@ mod traces;
 mod writer;
 
 pub(crate) use assignments::AssignmentSource;
-pub(super) use fallback::{TraceFallback, upgrading_error};
 pub(crate) use goal::{GoalSource, GoalSubject, Purchase, for_each_goal_case};
 pub(crate) use messages::REQUIRED_EMAIL_FIELD;
 pub(super) use messages::{EMAIL_FIELDS, EMAIL_TYPES};
@@ -63,7 +61,6 @@ pub(super) struct TableKey {
     pub workspace: String,
     /// Whether merged customers are joined.
     pub links: bool,
-    pub fallback: Option<TraceFallback>,
 }
 
 pub(super) struct Table {
@@ -116,15 +113,11 @@ pub(super) struct RefreshCoverage {
     pub positions: Vec<v1::Position>,
     pub missing_shards: Vec<u32>,
     pub dropped: u64,
-    /// Whether all owners sent the values of each event. The first releases sent only the newest.
-    pub has_event_values: bool,
 }
 
 /// Why a refresh failed.
 #[derive(Clone)]
 pub(super) enum RefreshError {
-    /// A node sent traces instead of rows.
-    NoRows,
     /// With its extra columns, it would leave too little memory for logs and other tables.
     NoRoomForExtras,
     Other(Status),
@@ -230,7 +223,6 @@ impl Table {
     /// own.
     fn evict_after_failure(self: &Arc<Self>, api: &PathsService, failure: &RefreshError) {
         match failure {
-            RefreshError::NoRows => api.cache.remove(self),
             RefreshError::NoRoomForExtras => {
                 api.cache.evict_tables_with_extra_columns(&self.key.workspace)
             }
@@ -289,13 +281,12 @@ impl Table {
         is_wanted: impl Fn() -> bool,
     ) -> Result<(OwnedMutexGuard<TableState>, RefreshCoverage), RefreshError> {
         let count = api.shards.count();
-        let mut request = match &self.key.fallback {
-            Some(fallback) => fallback.request(&self.needs)?,
-            None => v1::TracesRequest { table: Some(self.needs.to_wire()), ..Default::default() },
+        let mut request = v1::TracesRequest {
+            workspace: self.key.workspace.clone(),
+            table: Some(self.needs.to_wire()),
+            ..Default::default()
         };
-        request.workspace.clone_from(&self.key.workspace);
-        // Without links, traces leave out repeated values.
-        state.paging.links = self.key.links || self.key.fallback.is_some();
+        state.paging.links = self.key.links;
         let memory_limit = api.cache.memory_bytes;
         state.paging.page_bytes = page_bytes(memory_limit, count);
 
@@ -307,9 +298,6 @@ impl Table {
             let mut paging = state.paging.clone();
             request.paging = Some(paging.clone());
             let (pages, missing_shards) = scan::read_pages(api, &call, &request).await?;
-            if request.table.is_some() && pages.iter().any(|shard| shard.table.is_none()) {
-                return Err(RefreshError::NoRows);
-            }
 
             let is_exact =
                 pages.iter().all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
@@ -317,7 +305,6 @@ impl Table {
                 positions: pages.iter().filter_map(|shard| shard.position).collect(),
                 missing_shards,
                 dropped: pages.iter().map(|shard| shard.dropped).sum(),
-                has_event_values: pages.iter().all(|shard| shard.page.is_some()),
             };
             for shard in &pages {
                 match shard.page.as_ref().and_then(|page| page.cursor) {
@@ -412,10 +399,7 @@ impl Table {
         for hash in &changed {
             records.remove(*hash)?;
         }
-        for mut shard in pages {
-            if let Some(fallback) = &self.key.fallback {
-                fallback.convert_traces_to_rows(&mut shard, self.key.links);
-            }
+        for shard in pages {
             let page = shard.table.unwrap_or_default();
             changed.extend(&page.hashes);
             records.add(shard.types, page)?;
@@ -519,7 +503,7 @@ fn shard_number(shard: &v1::ShardTraces) -> u32 {
     shard.position.unwrap_or_default().shard
 }
 
-/// Whether a page supersedes everything from its shard. The first releases always send all traces.
+/// Whether a page supersedes everything from its shard.
 fn is_first_page(shard: &v1::ShardTraces) -> bool {
     shard.page.as_ref().is_none_or(|page| page.first)
 }
@@ -528,7 +512,6 @@ fn has_changes(shard: &v1::ShardTraces) -> bool {
     is_first_page(shard)
         || shard.page.as_ref().is_some_and(|page| !page.replaced.is_empty())
         || shard.table.as_ref().is_some_and(|page| !page.hashes.is_empty())
-        || !(shard.customers.is_empty() && shard.linked.is_empty())
 }
 
 fn percent_read(paging: &v1::TracePaging, count: u16) -> u64 {

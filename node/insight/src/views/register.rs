@@ -6,8 +6,8 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, ViewsService::from(registry.api.clone()) => views {
-        Put => ViewsService::save, CatalogOwner, ReportsWrite, needs SavedViews;
+        Put => ViewsService::save, CatalogOwner, ReportsWrite;
         List => ViewsService::list, Receiver, ReportsRead;
-        Delete => ViewsService::remove, CatalogOwner, ReportsWrite, needs SavedViews;
+        Delete => ViewsService::remove, CatalogOwner, ReportsWrite;
     });
 }

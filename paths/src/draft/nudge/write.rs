@@ -12,7 +12,6 @@ use crate::draft::triggers::{StepTriggers, Trigger, any_happened_condition, merg
 use crate::draft::yaml::{DAY_MICROS, TIMEOUT_STAGE, quote, quote_if_needed};
 use sojourn_journey::data::signal::NUDGE_CLAIMED;
 use sojourn_journey::data::time::Span;
-use sojourn_journey::feature::Feature;
 use std::collections::BTreeSet;
 
 /// The stage that those who have stalled pass, on their way to the email or the holdout.
@@ -122,16 +121,11 @@ impl<'a> NudgeWriter<'a> {
         }
         if self.options.amount.is_some() && self.revenue().is_none() {
             let text = "the journey measures no revenue, which needs a goal that a single signal \
-                        reaches, and feature level 12";
+                        reaches";
             warnings.push(text.to_owned());
         }
         if self.options.template.is_none() && self.options.link.is_none() {
             warnings.push("the email has no link back to your website; add one to it".to_owned());
-        }
-        if !self.can_ignore_history() {
-            let text = "until the cluster reaches feature level 12, imported history enters the \
-                        journey and gets no email, so import it before you publish";
-            warnings.push(text.to_owned());
         }
         warnings
     }
@@ -150,15 +144,10 @@ impl<'a> NudgeWriter<'a> {
         !self.shared_types.is_empty()
     }
 
-    fn can_ignore_history(&self) -> bool {
-        Feature::LiveEntries.is_available_at(self.options.level)
-    }
-
     /// The goal's trigger, if it depends on nothing but the signal.
     fn signal_goal(&self) -> Option<&Trigger> {
-        let is_available = Feature::SignalGoals.is_available_at(self.options.level);
         match &self.goals[..] {
-            [goal] if is_available && goal.when.is_empty() => Some(goal),
+            [goal] if goal.when.is_empty() => Some(goal),
             _ => None,
         }
     }
@@ -195,13 +184,12 @@ impl<'a> NudgeWriter<'a> {
 
     fn entry_rule(&self, trigger: &Trigger, other_keys: &str) -> String {
         let age = Span(MAX_ENTRY_SIGNAL_AGE_MICROS);
-        let history = if self.can_ignore_history() { ", history: false" } else { "" };
 
         // The builder shows a condition of this form as "in the last 2 days".
         let time = "timestamp(signal.time)";
         let mut entry = trigger.clone();
         entry.when.push(format!("({time} + duration(\"{age}\") > now && {time} <= now)"));
-        format!("  - {{ {}{history}{other_keys} }}", entry.to_yaml())
+        format!("  - {{ {}, history: false{other_keys} }}", entry.to_yaml())
     }
 
     fn waiting_stage(&self) -> Vec<String> {

@@ -129,8 +129,7 @@ pub struct PivotCell {
     /// The number of events.
     pub times: u64,
     pub cases: u64,
-    /// The number of distinct customers, or 0 from an older server that doesn't count them.
-    #[serde(default)]
+    /// The number of distinct customers.
     pub customers: u64,
     /// The number of cases whose last event is in this cell.
     pub ended: u64,

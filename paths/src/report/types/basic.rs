@@ -264,8 +264,7 @@ pub struct Intervals {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Cases {
     pub total: u64,
-    /// The number of distinct customers, or 0 from an older server that doesn't count them.
-    #[serde(default)]
+    /// The number of distinct customers.
     pub customers: u64,
     /// The most recently active cases.
     pub cases: Vec<Case>,

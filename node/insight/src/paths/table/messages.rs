@@ -106,8 +106,8 @@ pub(super) fn to_email_rows(
     rows
 }
 
-/// At feature level 10, which recorded each email's class but kept no copies, only a whole
-/// broadcast says whether it was tracked.
+/// Records written at level 10 have each email's class but no copies, so only a whole broadcast
+/// says whether it was tracked.
 fn was_untracked_at_level_10(event: &v1::MessageEvent, workspace: &WorkspaceView) -> bool {
     let name = broadcast::broadcast_of_journey(&event.journey);
     let record = name.and_then(|name| workspace.broadcasts.get(name));

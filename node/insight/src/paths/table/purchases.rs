@@ -33,7 +33,7 @@ impl<'a> PurchaseFinder<'a> {
     pub fn find(&self, signals: &[Signal<'_>]) -> Vec<GoalSignal> {
         let mut found = Vec::new();
         for (position, &(time, name, values)) in (0..).zip(signals) {
-            if !name.is_some_and(|name| self.is_goal_type[name]) {
+            if !self.is_goal_type[name] {
                 continue;
             }
             let at = Occurrence { time: Time(time), arrival: position };

@@ -13,8 +13,8 @@ use sojourn_paths::{Activity, Step};
 use sojourn_proto::v1;
 use std::borrow::Cow;
 
-/// A signal's time, its index among the table's names unless it is omitted, and its values.
-pub(super) type Signal<'a> = (i64, Option<usize>, Values<'a>);
+/// A signal's time, its index among the table's names, and its values.
+pub(super) type Signal<'a> = (i64, usize, Values<'a>);
 
 /// Collects the signals of all of a customer's records, in time order.
 fn collect_signals<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
@@ -23,9 +23,8 @@ fn collect_signals<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>
         for row in member.rows() {
             match row {
                 Row::Signal { name, time, values } => {
-                    signals.push((time, Some(member.name_index(name)), values));
+                    signals.push((time, member.name_index(name), values));
                 }
-                Row::Omitted { time, values } => signals.push((time, None, values)),
                 Row::Message(_) | Row::Execution { .. } => break,
                 _ => {}
             }
@@ -69,14 +68,13 @@ pub(super) fn write_customer_cases(
                 add_email(writer, email);
             }
             let purchase = purchases.next_if(|purchase| purchase.at.arrival == position);
-            if name.is_some_and(|name| replaced[name]) {
+            if replaced[name] {
                 continue;
             }
             writer.set_signal_values(values);
             if let Some(purchase) = purchase {
                 add_purchase(writer, purchase);
-            } else if let Some(step) = name.and_then(|name| naming.step(writer, name, time, values))
-            {
+            } else if let Some(step) = naming.step(writer, name, time, values) {
                 writer.rows.add(step);
             }
             writer.rows.end_signal();

@@ -48,8 +48,8 @@ impl Column {
         }
     }
 
-    /// The column that marks records whose history has partly expired. It is requested as an
-    /// attribute, which an owner of an earlier release leaves empty instead of refusing it.
+    /// The column that marks records whose history has partly expired. Owners know it as a
+    /// reserved attribute.
     pub fn expired_history() -> Column {
         Column::Attribute(sojourn_paths::EXPIRED_HISTORY_PROPERTY.to_owned())
     }

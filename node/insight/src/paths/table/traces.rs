@@ -1,5 +1,4 @@
-//! Converts a shard's rows to traces, for `Paths.Traces` and for nodes of releases that cannot read
-//! rows.
+//! Converts a shard's rows to traces, for `Paths.Traces`.
 
 use super::customers::split_by_key;
 use super::signals::{EventNamer, step};
