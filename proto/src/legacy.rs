@@ -1,9 +1,8 @@
-//! Decodes the errors and responses that earlier releases send or store without a code.
+//! Decodes the errors that have a text but no code: those that history keeps of failed emails, and
+//! those that nodes of 0.6.0 send and expect during a rolling upgrade.
 //!
-//! Those releases also read the constants here, so they must never change. Anything new gets a code
+//! The constants are part of those formats, so they must not change. Anything new gets a code
 //! beside its text.
-
-use crate::v1;
 
 /// Part of the text of [`PeerError::Removed`].
 pub const REMOVED: &str = "was removed from the cluster; to rejoin under a new id";
@@ -66,72 +65,5 @@ impl RelayRefusal<'_> {
         };
         let (code, reply) = reply.split_once(' ')?;
         Some(RelayRefusal { of_recipient, code: code.parse().ok()?, reply })
-    }
-}
-
-/// Whether a journey names a template that does not exist. Up to 0.3.0, problems have no code.
-pub fn is_missing_template(problem: &v1::Problem) -> bool {
-    match problem.code() {
-        v1::problem::Code::Unspecified => problem.message.starts_with("there is no template"),
-        code => code == v1::problem::Code::MissingTemplate,
-    }
-}
-
-/// Whether a missing value arrived before the execution started. Up to 0.3.0, only the text says
-/// so.
-pub fn came_too_early(way: &v1::Way, path: &str) -> bool {
-    match way.state() {
-        v1::way::State::Unspecified => way.text.contains(&format!("{path} came too early")),
-        _ => way.too_early.iter().any(|early| early == path),
-    }
-}
-
-/// Whether an error comes from a release that does not have this path report.
-pub fn lacks_report(error: &str, report: &str) -> bool {
-    error.contains(&format!("no report {report:?}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_errors_of_released_nodes_are_recognised() {
-        for (text, expected) in [
-            (
-                "a:7412 refused: node 3 was removed from the cluster; to rejoin under a new id, start it",
-                Some(PeerError::Removed),
-            ),
-            ("transfer to 2: messages are still being sent", Some(PeerError::StillSending)),
-            (
-                "shard 4 is still indexing its executions; try again, or allow more time",
-                Some(PeerError::Indexing),
-            ),
-            ("there is no node 3", None),
-        ] {
-            assert_eq!(PeerError::parse(text), expected, "{text}");
-        }
-        let bounce = RelayRefusal::parse("smtp://mail:25: RCPT TO was refused: 550 no such user")
-            .map(|found| (found.of_recipient, found.code, found.reply));
-        assert_eq!(bounce, Some((true, 550, "no such user")));
-        assert_eq!(RelayRefusal::parse("MAIL FROM was refused: 550 no"), None);
-    }
-
-    #[test]
-    fn legacy_message_text_is_matched_only_when_there_is_no_code() {
-        let mut problem =
-            v1::Problem { message: "there is no template `a`".to_owned(), ..Default::default() };
-        assert!(is_missing_template(&problem));
-        problem.message = "reworded".to_owned();
-        assert!(!is_missing_template(&problem));
-        problem.set_code(v1::problem::Code::MissingTemplate);
-        assert!(is_missing_template(&problem));
-
-        let mut way =
-            v1::Way { text: "a.b.c came too early, at noon".to_owned(), ..Default::default() };
-        assert!(came_too_early(&way, "a.b.c"));
-        way.set_state(v1::way::State::Open);
-        way.too_early.push("a.b.d".to_owned());
-        assert!(came_too_early(&way, "a.b.d") && !came_too_early(&way, "a.b.c"));
     }
 }

@@ -149,7 +149,7 @@ impl StoredAs<Option<Company>> for Company {
     }
 }
 
-/// An empty brand is not stored, so that earlier releases have the same record.
+/// An empty brand is not stored, so a workspace without a brand has only one form.
 impl StoredAs<Option<Brand>> for Brand {
     fn from_stored(stored: &Option<Brand>) -> Brand {
         stored.clone().unwrap_or_default()
@@ -157,24 +157,6 @@ impl StoredAs<Option<Brand>> for Brand {
 
     fn to_stored(&self) -> Option<Brand> {
         (*self != Brand::default()).then(|| self.clone())
-    }
-}
-
-impl WorkspaceSettings {
-    /// Whether the settings have a brand that is not empty.
-    pub fn sets_brand(&self) -> bool {
-        let cleared = Brand { privacy_url: Some(String::new()), ..Brand::default() };
-        self.brand.as_ref().is_some_and(|brand| *brand != Brand::default() && *brand != cleared)
-    }
-
-    /// Whether the settings list any attachment hosts.
-    pub fn sets_attachment_hosts(&self) -> bool {
-        self.attachment_hosts.as_ref().is_some_and(|hosts| !hosts.entries.is_empty())
-    }
-
-    /// Whether the update gives the brand a privacy link, which needs a later feature level.
-    pub fn sets_privacy_url(&self) -> bool {
-        self.brand.as_ref().is_some_and(|brand| !brand.privacy_url().trim().is_empty())
     }
 }
 
