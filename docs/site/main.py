@@ -34,8 +34,6 @@ def build(work: Path) -> list[str]:
     with (work / "book.toml").open("a") as config:
         config.write("\n[output.html.search.chapter]\n")
         config.writelines(f"{json.dumps(page)} = {{ enable = false }}\n" for page in book.unsearched)
-        config.write("\n[output.html.redirect]\n")
-        config.writelines(f"{json.dumps(old)} = {json.dumps(new)}\n" for old, new in book.redirects.items())
 
     # mdBook only warns about faults such as an unclosed HTML tag, so any output counts as a problem.
     mdbook = subprocess.run(["mdbook", "build", work], env=os.environ | {"MDBOOK_LOG": "warn"}, capture_output=True, text=True)

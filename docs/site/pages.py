@@ -15,7 +15,6 @@ from urllib.parse import quote, unquote, urlsplit
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 SUMMARY = DOCS / "SUMMARY.md"
-MOVED = DOCS / "moved.md"
 
 IMAGES = {".png", ".jpg", ".svg", ".gif", ".webp"}
 LANGUAGES = {".yml": "yaml", ".md": "markdown", ".py": "python", ".rs": "rust", ".ts": "typescript", ".proto": "text"}
@@ -24,7 +23,6 @@ MAX_SHOWN_BYTES = 200_000
 MAX_DIRECTORY_FILES = 200
 
 ENTRY = re.compile(r"(?P<prefix> *(?:- )?)\[(?P<title>.+)\]\((?P<target>.+)\)")
-MOVED_ROW = re.compile(r"^\| `docs/(?P<old>.+)\.md` \| \[.+\]\((?P<new>.+)\.md\) \|$", re.MULTILINE)
 # Code is matched too, so that a link inside it is left alone.
 CODE_OR_LINK = re.compile(
     r"^ *(?P<fence>`{3,}).*?^ *(?P=fence)$|(?P<ticks>`+).+?(?P=ticks)|\]\((?P<target>[^()\s]+)\)", re.MULTILINE | re.DOTALL
@@ -67,17 +65,11 @@ def title(page: Path) -> str:
     return page.read_text("utf-8").partition("\n")[0].removeprefix("# ")
 
 
-def read_redirects() -> dict[str, str]:
-    """The old and new addresses in the table of moved pages."""
-    return {f"/{row['old']}.html": f"{row['new']}.html" for row in MOVED_ROW.finditer(MOVED.read_text("utf-8"))}
-
-
 class Book:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
         self.problems: list[str] = []
         self.unsearched: list[str] = []
-        self.redirects = read_redirects()
         # The manual's pages and directories of pages, with their places in the site.
         self.pages: dict[Path, str] = {}
         # The other files and directories that they link to.

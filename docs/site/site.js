@@ -18,7 +18,7 @@ document.getElementById("mdbook-searchbar").placeholder = "Search the manual";
   ];
   // These titles are from docs/SUMMARY.md.
   const outsideManual =
-    /^(Upgrading to 0\.[234]\.0|Making common changes|Invariants and their tests|Contributing|Architecture|Testing|The documentation site|Decision records) »/;
+    /^(Making common changes|Invariants and their tests|Contributing|Architecture|Testing|The documentation site|Decision records) »/;
 
   // Without a penalty, a very long section ranks high for almost any word.
   const weight = ({ breadcrumbs, body }) => (outsideManual.test(breadcrumbs) ? 0.3 : 1) / (1 + body.length / 8000);

@@ -10,12 +10,11 @@ from pathlib import Path
 from pages import ROOT
 
 MANUAL = {
-    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](admin/access.md)\n- [Moved](moved.md)\n"
+    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](admin/access.md)\n"
     "- [Permissions](reference/permissions.md)\n"
     "- [API](reference/api-reference.md)\n- [API guide](reference/api.md)\n- [Workspaces](admin/workspaces.md)\n",
     "docs/README.md": "# Overview\n\n[Example](../examples/a.yaml), [access](admin/access.md#permissions), "
     "`[code](gone.md)`, --flag\n",
-    "docs/moved.md": "# Moved\n\n| Old | New |\n| --- | --- |\n| `docs/access.md` | [Access](admin/access.md) |\n",
     "docs/admin/access.md": "# Access\n\n## Permissions\n\n## Who made a change\n",
     "docs/reference/api.md": "# API guide\n\n## Paging\n",
     "docs/reference/permissions.md": "# Permissions\n",
@@ -50,7 +49,6 @@ class Build(unittest.TestCase):
             self.assertIn(text, index)
         self.assertIn("journey: welcome", (self.site / "repository/examples/a.yaml.html").read_text())
         self.assertIn('href="admin/access.html#permissions"', index)
-        self.assertIn("URL=admin/access.html", (self.site / "access.html").read_text())
 
         signals = (self.site / "api/signals.html").read_text()
         for text in ["POST /api/v1/signals/send-batch", "signals.send", "<strong>Required.</strong>", "#sojourn.v1.Receipt"]:
