@@ -20,6 +20,7 @@ mod ready_journeys;
 mod spare_cores;
 pub mod tasks;
 mod tracking;
+pub mod uploads;
 mod walk;
 mod workers;
 

@@ -83,8 +83,8 @@ pub(crate) fn has_html_part(email: &Action) -> bool {
     matches!(&email.body, Body::Map(keys) if keys.contains_key("template") || keys.contains_key("html"))
 }
 
-/// Whether a broadcast is known to have started without tracking. Records say so only from feature
-/// level 10, which is also when `corrected` was set.
+/// Whether a broadcast is known to have started without tracking. Records written before level 10,
+/// which is when `corrected` was set, do not say.
 pub(crate) fn broadcast_started_without_tracking(
     state: &CatalogState,
     broadcast: &CatalogBroadcast,

@@ -194,7 +194,7 @@ fn broadcast_objection(
     customer: &Customer,
 ) -> Option<ConsentObjection> {
     let policy = topics::policy(api, workspace);
-    api.catalog.state().broadcast_objection(workspace, &policy, customer, api.catalog.level().get())
+    api.catalog.state().broadcast_objection(workspace, &policy, customer)
 }
 
 /// The optional topics that a visitor left unticked, but on which completing their sign-up would

@@ -1,9 +1,6 @@
 //! Service accounts.
 
-use super::{
-    refusal_status, require_cluster_support, validate_line, validate_names, validate_slug,
-    workspace_or_wildcard,
-};
+use super::{refusal_status, validate_line, validate_names, validate_slug, workspace_or_wildcard};
 use crate::limits;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL, credential_expires_at};
 use sojourn_engine::clock;
@@ -117,7 +114,6 @@ pub(crate) async fn put(
         call.caller.check_may_grant(state, &grants)?;
         let is_new = |grant: &&v1::Grant| old.is_none_or(|old| !old.grants.contains(grant));
         for grant in grants.iter().filter(is_new) {
-            require_cluster_support(api, state.granted_permissions(grant))?;
             if grant.workspace != ALL_WORKSPACES {
                 sojourn_node_runtime::workspaces::require_open(api, &grant.workspace)?;
             }

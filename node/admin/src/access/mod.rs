@@ -11,8 +11,6 @@ pub(crate) use register::register;
 
 use crate::limits;
 use sojourn_engine::access::{ALL_WORKSPACES, Permission, Permissions};
-use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -79,22 +77,6 @@ fn validate_names(field: &str, names: &[String]) -> Result<(), Status> {
         return Err(errors::invalid_field(field, text));
     }
     names.iter().try_for_each(|name| validate_line(field, name))
-}
-
-/// Checks that every node would grant these permissions. Earlier releases know `journeys.propose`
-/// only as a part of `journeys.draft`, and do not know `messages.send`.
-fn require_cluster_support(api: &ApiContext, permissions: Permissions) -> Result<(), Status> {
-    if permissions.contains(Permission::JourneysPropose)
-        && !permissions.contains(Permission::JourneysDraft)
-    {
-        api.require_feature(Feature::AssistantProfile)?;
-    }
-    if permissions.contains(Permission::MessagesSend)
-        && !permissions.contains(Permission::JourneysPublish)
-    {
-        api.require_feature(Feature::TransactionalMessages)?;
-    }
-    Ok(())
 }
 
 /// Parses a list of permission names.

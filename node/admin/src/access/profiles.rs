@@ -1,15 +1,13 @@
 //! Built-in and custom profiles. A custom profile of `*` can be granted in every workspace.
 
 use super::{
-    parse_permissions, refusal_status, require_cluster_support, validate_line, validate_slug,
-    workspace_or_wildcard,
+    parse_permissions, refusal_status, validate_line, validate_slug, workspace_or_wildcard,
 };
 use crate::limits;
 use sojourn_engine::access::{
     ALL_WORKSPACES, ASSISTANT, AccessState, BUILT_IN_PROFILES, Permission, Permissions,
     built_in_permissions,
 };
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -27,8 +25,7 @@ pub(crate) async fn list(
     let state = api.catalog.access();
     let space = workspace_or_wildcard(&request.workspace)?;
 
-    let offers_assistant = api.catalog.level().has(Feature::AssistantProfile)
-        && state.is_built_in_assistant(space, ASSISTANT);
+    let offers_assistant = state.is_built_in_assistant(space, ASSISTANT);
     let offered =
         BUILT_IN_PROFILES.iter().filter(|profile| profile.name != ASSISTANT || offers_assistant);
     let built_in = offered.map(|profile| v1::Profile {
@@ -113,7 +110,6 @@ pub(crate) async fn put(
     validate_slug("profile.name", &given.name)?;
     validate_line("profile.description", &given.description)?;
     let wanted = parse_permissions("profile.permissions", &given.permissions)?;
-    require_cluster_support(api, wanted)?;
     if let Some(cluster) = wanted.without(Permissions::grantable_in(space)).iter().next() {
         let text =
             format!("{cluster} concerns the cluster, so only a cluster-wide profile can have it");

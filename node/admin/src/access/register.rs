@@ -11,18 +11,18 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, AccessService::from(api.clone()) => access {
         WhoAmI => state::who_am_i, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
         GetState => state::get, Receiver, ClusterRead, limit MAX_SMALL_MESSAGE_BYTES;
-        Enable => state::enable, CatalogOwner, ClusterAccess, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        Enable => state::enable, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
         ListAccounts => accounts::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
-        PutAccount => accounts::put, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
-        DeleteAccount => accounts::delete, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        PutAccount => accounts::put, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteAccount => accounts::delete, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
         ListTokens => tokens::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
-        CreateToken => tokens::create, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
-        RotateToken => tokens::rotate, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
-        RevokeToken => tokens::revoke, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
+        CreateToken => tokens::create, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        RotateToken => tokens::rotate, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        RevokeToken => tokens::revoke, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
         ListProfiles => profiles::list, Receiver, MembersRead, limit MAX_SMALL_MESSAGE_BYTES;
-        PutProfile => profiles::put, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
-        DeleteProfile => profiles::delete, CatalogOwner, MembersWrite, needs AccessControl, limit MAX_SMALL_MESSAGE_BYTES;
-        RecordUse => usage::record, CatalogOwner, NodesOnly, needs AccessControl;
+        PutProfile => profiles::put, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteProfile => profiles::delete, CatalogOwner, MembersWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        RecordUse => usage::record, CatalogOwner, NodesOnly;
         GetNodeState => AccessService::node_state, Receiver, NodesOnly, limit MAX_SMALL_MESSAGE_BYTES;
     });
     if registry.config.access.enabled {

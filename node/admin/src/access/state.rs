@@ -4,7 +4,6 @@ use super::refusal_status;
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::{self, AuthMethod};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::validate_actor;
@@ -77,10 +76,6 @@ async fn build_access_report(api: &ApiContext, call: &CallContext) -> v1::Access
         return report;
     }
 
-    if let Err(status) = api.require_feature(Feature::AccessControl) {
-        report.obstacles.push(status.message().to_owned());
-    }
-
     let request = v1::GetNodeAccessRequest { position: 0, details: true };
     let mut seen = api.observed.anonymous.recent();
     let own = api.membership.listeners.security_problems().iter();
@@ -94,10 +89,9 @@ async fn build_access_report(api: &ApiContext, call: &CallContext) -> v1::Access
                 let theirs = response.obstacles.iter();
                 report.obstacles.extend(theirs.map(|obstacle| on_node(node, obstacle)));
             }
-            None => report.obstacles.push(format!(
-                "{} is unreachable or runs an earlier version; start, upgrade or remove it",
-                names.node(node)
-            )),
+            None => report
+                .obstacles
+                .push(format!("{} is unreachable; start or remove it", names.node(node))),
         }
     }
 

@@ -2,14 +2,12 @@
 //! permissions.
 
 use super::{
-    parse_permissions, refusal_status, require_cluster_support, validate_line, validate_names,
-    workspace_or_wildcard,
+    parse_permissions, refusal_status, validate_line, validate_names, workspace_or_wildcard,
 };
 use crate::limits;
 use sojourn_engine::access::token::{self, CredentialId, TokenKind};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permissions, credential_expires_at};
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -92,11 +90,6 @@ fn requested_lifetime_micros(
             Err(errors::invalid_field("never_expires", "it cannot be combined with a lifetime"))
         }
     }
-}
-
-/// The person who is responsible for a new token, if the cluster can store that.
-fn issuer_id(api: &ApiContext, call: &CallContext, state: &AccessState) -> u64 {
-    if api.catalog.level().has(Feature::Offboarding) { call.caller.issuer(state) } else { 0 }
 }
 
 /// Creates the record of the token `secret`.
@@ -206,11 +199,10 @@ pub(crate) async fn create(
         let account = require_account(state, space, &request.account)?;
         call.caller.check_may_grant(state, &account.grants)?;
         check_scope(state, account, &scope)?;
-        require_cluster_support(api, Permissions::from_names(&scope.permissions))?;
 
         let token = Credential {
             name: request.name.clone(),
-            issuer: issuer_id(api, call, state),
+            issuer: call.caller.issuer(state),
             scope: Some(scope).filter(|scope| *scope != v1::TokenScope::default()),
             ..issue(state, &secret, account, lifetime, by)?
         };
@@ -256,7 +248,7 @@ pub(crate) async fn rotate(
             requested_lifetime_micros(request.lifetime_seconds, request.never_expires, inherited)?;
         let new = Credential {
             name: old.name.clone(),
-            issuer: issuer_id(api, call, state),
+            issuer: call.caller.issuer(state),
             scope: old.scope.clone(),
             ..issue(state, &secret, account, lifetime, by)?
         };

@@ -9,8 +9,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let api = registry.api.clone();
     registry.add_job(Job::restartable("audit_names", &api, super::names::forget_expired_names));
     rpcs!(registry, AuditService::from(registry.api.clone()) => audit {
-        List => AuditService::list, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
-        Watch => AuditService::watch, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
-        Export => AuditService::export, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
+        List => AuditService::list, Receiver, AuditRead, limit AUDIT_QUERY_BYTES;
+        Watch => AuditService::watch, Receiver, AuditRead, limit AUDIT_QUERY_BYTES;
+        Export => AuditService::export, Receiver, AuditRead, limit AUDIT_QUERY_BYTES;
     });
 }

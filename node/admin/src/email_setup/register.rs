@@ -8,12 +8,12 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     // The relay carries password resets, so whoever chooses it controls access.
     rpcs!(registry, EmailSetupService::from(registry.api.clone()) => emailsetup {
         Get => EmailSetupService::get, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
-        Put => EmailSetupService::put, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
-        Delete => EmailSetupService::delete, CatalogOwner, ClusterAccess, needs EmailSetup, limit MAX_SMALL_MESSAGE_BYTES;
+        Put => EmailSetupService::put, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => EmailSetupService::delete, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
         SendTest => EmailSetupService::send_test, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
-        PutRelay => EmailSetupService::put_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
-        DeleteRelay => EmailSetupService::delete_relay, CatalogOwner, ClusterAccess, needs NamedRelays, limit MAX_SMALL_MESSAGE_BYTES;
-        PutBroadcastLimit => EmailSetupService::put_broadcast_limit, CatalogOwner, ClusterAccess, needs LongBroadcasts, limit MAX_SMALL_MESSAGE_BYTES;
+        PutRelay => EmailSetupService::put_relay, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteRelay => EmailSetupService::delete_relay, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        PutBroadcastLimit => EmailSetupService::put_broadcast_limit, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
         TestRelay => EmailSetupService::test_relay, Receiver, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -4,9 +4,7 @@ use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, login, refusal_status, sessions};
 use crate::people::codes;
 use sojourn_engine::access::token::TokenKind;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::cookie;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
@@ -144,6 +142,5 @@ pub(crate) async fn logout(
     };
     // The browser forgets the session even if the cluster cannot end it now.
     cookie::clear();
-    let needs = Some(Feature::AccessControl);
-    at_catalog_owner(api, call, rpc::people::Logout, needs, &request, here).await
+    api.owners.at_catalog_owner(call, &request, here, rpc::people::Logout).await
 }

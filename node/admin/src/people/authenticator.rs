@@ -9,7 +9,6 @@ use super::{PeopleService, commit, fields, login, qr, refusal_status, sessions, 
 use sojourn_engine::access::AccessState;
 use sojourn_engine::clock;
 use sojourn_engine::secrets::Keyring;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -53,7 +52,6 @@ pub(super) fn check_second_factor(
     }
 
     if !proof.new_key.is_empty() {
-        service.require_feature(Feature::LoginSecurity)?;
         return set_key(service, record, "authenticator_key", proof)?.ok_or_else(wrong);
     }
     if state.login_policy().require_codes {

@@ -8,7 +8,6 @@ use crate::people::codes::{self, HOUR_MICROS};
 use crate::people::first_administrator;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, Permission, SUPER_ADMIN};
 use sojourn_engine::actions::email::{Relay, preview};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
@@ -81,10 +80,8 @@ impl<'a> InvitationLink<'a> {
         } else {
             INVITATION_LIFETIME_HOURS
         };
-        let keeps_issuer = self.api.catalog.level().has(Feature::Offboarding);
         record.person.invitation = Some(OneTimeCode {
-            issuer: keeps_issuer
-                .then(|| issued::invitation_issuer_id(state, caller, &record.principal.grants)),
+            issuer: Some(issued::invitation_issuer_id(state, caller, &record.principal.grants)),
             confirms: self.by_email || is_cluster_administrator(state, caller),
             ..codes::new_record(&self.code, hours * HOUR_MICROS)
         });

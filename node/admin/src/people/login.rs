@@ -5,12 +5,10 @@ use super::authenticator::{self, SecondFactor};
 use super::record::PersonRecord;
 use super::sessions::{self, Device};
 use super::{PeopleService, commit, fields, invitations, policy, providers, reset};
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 
 use crate::people::codes;
 use futures::future::BoxFuture;
 use sojourn_engine::access::AccessState;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::cookie;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -67,8 +65,7 @@ async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
         let why = "only the console's own pages can use the cookie; leave this off to get a token";
         return Err(errors::invalid_field("cookie", why));
     }
-    let mut response =
-        run_on_catalog_owner(api, call, (method, Feature::AccessControl), request, here).await?;
+    let mut response = run_on_catalog_owner(api, call, method, request, here).await?;
     if sets_cookie {
         let seconds = api.catalog.access().login_policy().session_seconds;
         cookie::set(&std::mem::take(&mut response.token), seconds.into());
@@ -80,7 +77,7 @@ async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
 pub(super) async fn run_on_catalog_owner<R, F>(
     api: &PeopleService,
     call: &CallContext,
-    (method, needs): (R, Feature),
+    method: R,
     request: &R::Request,
     here: impl Fn() -> F + Sync,
 ) -> Result<R::Response, Status>
@@ -88,7 +85,7 @@ where
     R: Rpc<Shape = Unary>,
     F: Future<Output = Result<R::Response, Status>> + Send,
 {
-    at_catalog_owner(api, call, method, Some(needs), request, here).await.map_err(|status| {
+    api.owners.at_catalog_owner(call, request, here, method).await.map_err(|status| {
         if call.forwarded || !errors::is_not_owner(&status) {
             return status;
         }

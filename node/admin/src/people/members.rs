@@ -4,7 +4,6 @@ use super::invitations::{InvitationLink, is_cluster_administrator};
 use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, joining, refusal_status, sessions};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, EXTERNAL};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -154,7 +153,6 @@ pub(crate) async fn invite(
     let email = fields::validate_email(&request.email)?;
     let name = fields::validate_line("name", &request.name, fields::MAX_NAME_BYTES)?;
     let link = InvitationLink::new(&service.api, call, request.link_only);
-    let can_ask = service.api.catalog.level().has(Feature::Offboarding);
 
     let invited = commit(&service.api, call, |state, change| {
         let by = call.caller.name(state).unwrap_or_default();
@@ -178,7 +176,7 @@ pub(crate) async fn invite(
             && record.require_managed_by(state, &call.caller).is_err();
 
         let mut offer = None;
-        if can_ask && is_stranger {
+        if is_stranger {
             check_grant(state, &call.caller, &record, &grant)?;
             offer = Some(joining::add_offer(state, &call.caller, &mut record, grant));
         } else {

@@ -66,7 +66,7 @@ async fn commit<T>(
     let changed = access::commit_access_change(api, call, &actor, |state| {
         let mut change = AccessChange::default();
         result = Some(prepare(state, &mut change)?);
-        policy::persist_default_policy(api, state, &mut change);
+        policy::persist_default_policy(state, &mut change);
         if let Some(logins) = &change.logins {
             policy::check_settings(logins)?;
         }

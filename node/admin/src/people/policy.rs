@@ -3,8 +3,6 @@
 use super::record::PersonRecord;
 use super::{PeopleService, commit, refusal_status, sessions};
 use sojourn_engine::access::AccessState;
-use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Credential, LoginSettings, Person};
@@ -27,17 +25,9 @@ pub(super) fn require_passwords(state: &AccessState) -> Result<(), Status> {
 
 /// Saves the default policy along with a cluster's first person, whose arrival would otherwise
 /// change it.
-pub(super) fn persist_default_policy(
-    api: &ApiContext,
-    state: &AccessState,
-    change: &mut AccessChange,
-) {
+pub(super) fn persist_default_policy(state: &AccessState, change: &mut AccessChange) {
     let policy = state.login_policy();
-    if state.logins.policy.is_none()
-        && policy.email_reset
-        && !change.put_principals.is_empty()
-        && api.catalog.level().has(Feature::LoginSecurity)
-    {
+    if state.logins.policy.is_none() && policy.email_reset && !change.put_principals.is_empty() {
         let logins = change.logins.get_or_insert_with(|| state.logins.clone());
         logins.policy = Some(policy);
     }

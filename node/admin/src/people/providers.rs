@@ -11,7 +11,6 @@ use super::{PeopleService, commit, oidc, refusal_status, sessions};
 use crate::limits::MAX_LOGIN_PROVIDERS;
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, built_in_permissions};
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::validate_workspace;
@@ -178,20 +177,6 @@ fn disconnect_people(
         }
     }
     Ok(())
-}
-
-/// Runs before the request is forwarded, because an older owner would drop these settings.
-pub(crate) async fn check_level(
-    service: &PeopleService,
-    _: &CallContext,
-    request: &v1::PutProviderRequest,
-) -> Result<(), Status> {
-    match &request.provider {
-        Some(given) if !given.trusted_audiences.is_empty() || !given.email_claim.is_empty() => {
-            service.api.require_feature(Feature::ProviderClaims)
-        }
-        _ => Ok(()),
-    }
 }
 
 pub(crate) async fn put(

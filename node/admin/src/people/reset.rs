@@ -5,7 +5,6 @@ use super::record::PersonRecord;
 use super::{PeopleService, commit, fields, invitations, login, refusal_status};
 use sojourn_engine::access::AccessState;
 use sojourn_engine::{audit, clock};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::OneTimeCode;
@@ -25,9 +24,7 @@ pub(super) fn is_allowed(state: &AccessState) -> bool {
 
 /// Whether people can ask for a link.
 pub(super) fn is_available(api: &ApiContext) -> bool {
-    api.catalog.level().has(Feature::LoginSecurity)
-        && invitations::account_email_relay(api).is_some()
-        && is_allowed(&api.catalog.access())
+    invitations::account_email_relay(api).is_some() && is_allowed(&api.catalog.access())
 }
 
 /// The person with this address, if they have a password and were not sent a link just now.
@@ -72,8 +69,7 @@ pub(crate) async fn request(
         Ok(v1::RequestPasswordResetResponse {})
     };
 
-    let method = (rpc::logins::RequestReset, Feature::LoginSecurity);
-    login::run_on_catalog_owner(service, call, method, &request, here).await
+    login::run_on_catalog_owner(service, call, rpc::logins::RequestReset, &request, here).await
 }
 
 async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), String> {

@@ -9,7 +9,6 @@ use futures::StreamExt;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::quotes;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
@@ -124,7 +123,7 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
         // A record's links must be in the catalog before the record is gone.
         let absorb = |stored: &mut Erasure, state: &CatalogState| {
             records::copy_into_erasure(stored, &found, state);
-            copies::record_search_terms(stored, &found, state);
+            copies::record_search_terms(stored, &found);
             if is_done && stored.removed_at == 0 {
                 stored.removed_at = clock::wall().0.max(stored.at);
             }
@@ -199,14 +198,12 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     redact_endpoint_responses(api, workspace).await?;
     let doubtful = copies::erase_events(api, batch.to_vec()).await?;
 
-    let links = api.catalog.state().identities.contains_key(workspace);
     let until = clock::wall().0;
-    let has_accounts = api.catalog.level().has(Feature::AccountMembers);
     let removed_at = batch.iter().map(|e| e.removed_at).max().unwrap_or(0);
-    let conflicts = ((links || has_accounts) && !is_whole).then(|| stored::ForgetConflicts {
+    let conflicts = (!is_whole).then(|| stored::ForgetConflicts {
         records: batch.iter().flat_map(|e| e.records.clone()).collect(),
         until,
-        memberships_until: if has_accounts { removed_at + IN_FLIGHT_GRACE_MICROS } else { 0 },
+        memberships_until: removed_at + IN_FLIGHT_GRACE_MICROS,
     });
 
     let mut positions = Vec::new();
@@ -235,10 +232,8 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         return Err(merging_status());
     }
 
-    let finish = |erasure: &mut Erasure, state: &CatalogState| {
-        if Feature::ErasureMatching.is_available_at(state.cluster.level) {
-            erasure.doubtful_events = doubtful.get(&erasure.id).copied().unwrap_or(0);
-        }
+    let finish = |erasure: &mut Erasure, _: &CatalogState| {
+        erasure.doubtful_events = doubtful.get(&erasure.id).copied().unwrap_or(0);
         if erasure.erased_at == 0 {
             erasure.erased_at = until;
             erasure.positions.clone_from(&positions);

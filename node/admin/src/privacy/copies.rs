@@ -6,8 +6,8 @@ use super::service::PrivacyService;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::erasure_cutoff;
+use sojourn_engine::erasure::hook_events::{plan_erasure, searchable_events};
 use sojourn_engine::erasure::matcher::{PersonMatcher, SearchableContent};
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_runtime::errors;
 use sojourn_proto::stored::{Erasure, HookDataChanges, catalog_change::Change};
@@ -16,39 +16,12 @@ use std::collections::BTreeMap;
 use tonic::Status;
 
 /// Adds to an erasure the hashes by which it recognises the person of these records.
-pub(super) fn record_search_terms(
-    erasure: &mut Erasure,
-    found: &InspectedRecords,
-    state: &CatalogState,
-) {
-    if Feature::ErasureMatching.is_available_at(state.cluster.level) {
-        add_search_terms(erasure, found);
-    }
-}
-
-fn add_search_terms(erasure: &mut Erasure, found: &InspectedRecords) {
+pub(super) fn record_search_terms(erasure: &mut Erasure, found: &InspectedRecords) {
     let mut person = PersonMatcher::from_erasure(erasure);
     for record in found.values().filter(|record| record.erased_at < erasure.at) {
         person.extend(&record.terms, &[]);
     }
     erasure.terms = person.terms();
-}
-
-/// Deletes a person's hook events during the request, if the feature level is too low to store
-/// their terms for later.
-pub(super) async fn erase_hook_events_during_request(
-    api: &PrivacyService,
-    erasure: &Erasure,
-    found: &InspectedRecords,
-) {
-    if erasure.terms.is_empty() {
-        let mut erasure = erasure.clone();
-        add_search_terms(&mut erasure, found);
-        // The erasure has started, so the request must not fail. Verification reports what remains.
-        if let Err(error) = erase_events(api, vec![erasure]).await {
-            tracing::warn!(%error, "an erased customer's waiting hook events could not be deleted");
-        }
-    }
 }
 
 /// Deletes the hook events of erased people. Returns how many doubtful events each erasure has
@@ -59,7 +32,7 @@ pub(super) async fn erase_events(
 ) -> Result<BTreeMap<String, u32>, Status> {
     let state = api.catalog.state();
     let (changes, doubtful) =
-        run_blocking_read(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
+        run_blocking_read(move || Ok(plan_erasure(&state.hook_data, &erasures))).await?;
     if !changes.is_empty() {
         let prepare = |_: &CatalogState| Ok(Some(Change::HookData(HookDataChanges { changes })));
         api.catalog
@@ -114,7 +87,7 @@ pub(super) fn find_remaining_copies(
     let workspace = erasure.workspace.as_str();
     let until = erasure_cutoff(erasure);
     let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
-    for kept in state.hook_data.events(workspace) {
+    for kept in searchable_events(&state.hook_data, workspace) {
         if let Some(how) = kept.match_strength(person) {
             *counts.entry((kept.hook, how.is_certain() && kept.event.at <= until)).or_default() +=
                 1;

@@ -14,7 +14,6 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::erasure::matcher::PersonMatcher;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::linking::{customer_or_empty, is_linking_enabled};
 use sojourn_node_runtime::errors::with_reason;
@@ -81,20 +80,9 @@ async fn first_page(
 ) -> Result<v1::ExportCustomerResponse, Status> {
     let catalog = &subject.api.catalog;
     let mut scan = subject.scan(token)?;
-    let selection = match subject.search(call, &mut scan).await {
-        Ok(Some(selection)) => selection,
-        Ok(None) => {
-            let next_page_token = format!("{SCAN_TOKEN_PREFIX}{}", scan.into_token());
-            return Ok(v1::ExportCustomerResponse { next_page_token, ..Default::default() });
-        }
-        // During an upgrade, a shard's owner may not know how to scan.
-        Err(status)
-            if status.code() == Code::InvalidArgument
-                && !catalog.level().has(Feature::ErasureReview) =>
-        {
-            subject.select_without_search(call).await?
-        }
-        Err(status) => return Err(status),
+    let Some(selection) = subject.search(call, &mut scan).await? else {
+        let next_page_token = format!("{SCAN_TOKEN_PREFIX}{}", scan.into_token());
+        return Ok(v1::ExportCustomerResponse { next_page_token, ..Default::default() });
     };
     if !subject.is_known(&selection)? {
         return Err(with_reason(
@@ -157,6 +145,7 @@ async fn next_page(
 
     let key =
         Some(identifier_to_proto(keys.get(number).ok_or_else(page_token::invalid_token_error)?));
+    // Without the flag, an owner that runs 0.6.0 would add the suppressions a second time.
     let step = Step::Export(ExportRecord { key, cursor, without_suppressions: true });
     let page = peer::run_step(api, call, space, step).await?.page.unwrap_or_default();
 

@@ -6,7 +6,7 @@ use super::service::PrivacyService;
 use super::subject::{DataSubject, RecordSelection};
 use sojourn_engine::erasure::matcher::address_of;
 use sojourn_node_journeys::executions::run_blocking_read;
-use sojourn_node_runtime::errors;
+use sojourn_node_journeys::uploads::file_error_status;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::Erasure;
 use sojourn_proto::v1::{self, ErasureState, RowOutcome};
@@ -18,8 +18,7 @@ pub(super) async fn read(
     request: v1::ReadErasureListRequest,
 ) -> Result<v1::ErasureList, Status> {
     run_blocking_read(move || {
-        sojourn_formats::read_identifiers(&request)
-            .map_err(|why| errors::invalid_field("file", why))
+        sojourn_formats::read_identifiers(&request).map_err(file_error_status)
     })
     .await
 }

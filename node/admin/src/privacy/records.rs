@@ -10,7 +10,6 @@ use sojourn_engine::catalog::erasures::find_unhashed_suppressions;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
 use sojourn_engine::linking::JitteredBackoff;
 use sojourn_engine::record_id::RecordId;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::merging_status;
 use sojourn_proto::cluster::{RecordInspection, erasure_request::Step};
@@ -139,9 +138,7 @@ pub(super) fn copy_into_erasure(
 
         // A merged record keeps its history, but consent is on the record that it points to.
         let customer = pointer_chain(found, id).pop().unwrap_or(record);
-        if Feature::LastingOptOuts.is_available_at(state.cluster.level) {
-            add_email_hashes(erasure, id, &customer.emails);
-        }
+        add_email_hashes(erasure, id, &customer.emails);
 
         let has_opted_out = customer.opted_out_at != 0 || !customer.opted_out.is_empty();
         let choice = if has_opted_out {
@@ -152,8 +149,8 @@ pub(super) fn copy_into_erasure(
         if let Some((id, (reason, at))) = RecordId::parse(id).zip(choice)
             && (has_opted_out
                 || state.must_preserve_consent(&erasure.workspace, id, &customer.emails))
-            && let Some(entry) = state.entry_outlasting_erasure(&erasure.workspace, id, reason, at)
         {
+            let entry = state.entry_outlasting_erasure(&erasure.workspace, id, reason, at);
             upsert_suppression(&mut erasure.suppressions, entry);
         }
 

@@ -22,29 +22,29 @@ pub(crate) fn register(
     rpcs!(registry, service.clone() => privacy {
         Export => export::export, Receiver, CustomersExport, limit MAX_SMALL_MESSAGE_BYTES;
         ListRecords => subject::list_records, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
-        Erase => request::erase, CatalogOwner, CustomersErase, needs Erasure, limit MAX_SMALL_MESSAGE_BYTES;
+        Erase => request::erase, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
         GetErasure => PrivacyService::get, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
         ListErasures => PrivacyService::list, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
-        ConfirmErasure => request::confirm, CatalogOwner, CustomersErase, needs Erasure, limit MAX_SMALL_MESSAGE_BYTES;
+        ConfirmErasure => request::confirm, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
     });
 
     rpcs!(registry, service.clone() => erasurelists {
         Read => lists::read, Receiver, CustomersErase;
-        Erase => lists::erase, CatalogOwner, CustomersErase, needs Erasure, limit MAX_SMALL_MESSAGE_BYTES;
+        Erase => lists::erase, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
     });
 
     rpcs!(registry, service.clone() => retention {
         Get => retention::get, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
-        Preview => retention::preview::preview, Receiver, CustomersErase, needs CustomerRetention, limit MAX_SMALL_MESSAGE_BYTES;
-        Set => retention::set, CatalogOwner, WorkspaceWrite, needs CustomerRetention, limit MAX_SMALL_MESSAGE_BYTES;
+        Preview => retention::preview::preview, Receiver, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
+        Set => retention::set, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
         GetHistory => retention::history::get, CatalogOwner, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
-        PreviewHistory => retention::history::preview, Receiver, CustomersErase, needs HistoryRetention, limit MAX_SMALL_MESSAGE_BYTES;
-        SetHistory => retention::history::set, CatalogOwner, WorkspaceWrite, needs HistoryRetention, limit MAX_SMALL_MESSAGE_BYTES;
+        PreviewHistory => retention::history::preview, Receiver, CustomersErase, limit MAX_SMALL_MESSAGE_BYTES;
+        SetHistory => retention::history::set, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
     });
 
     rpcs!(registry, service.clone() => downloads {
         GetSettings => downloads::get_settings, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
-        SetSettings => downloads::set_settings, CatalogOwner, WorkspaceWrite, needs RestrictedDownloads, limit MAX_SMALL_MESSAGE_BYTES;
+        SetSettings => downloads::set_settings, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
         Start => downloads::start, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
         StartPaths => downloads::start_paths_download, Receiver, PathsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });

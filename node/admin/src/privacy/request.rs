@@ -8,7 +8,6 @@ use sojourn_engine::audit::pseudonym_text;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::matcher::address_of;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::context::SUSPENDED_REPLY;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -79,13 +78,8 @@ pub(crate) async fn erase(
             let selection = select_records(&subject, call, request).await?;
             let found = subject.inspect(call, &selection).await?;
             let mut draft = draft.clone();
-            if api.catalog.level().has(Feature::ErasureReview) {
-                record_unselected_customers(&mut draft, &subject, &selection);
-            }
-            let started = start_erasure(api, call, draft.clone(), &found).await?;
-            if started.pseudonym == draft.pseudonym {
-                copies::erase_hook_events_during_request(api, &started, &found).await;
-            }
+            record_unselected_customers(&mut draft, &subject, &selection);
+            let started = start_erasure(api, call, draft, &found).await?;
             (started, Some(selection))
         }
     };
@@ -96,12 +90,8 @@ pub(crate) async fn erase(
 
     loop {
         let state = api.catalog.state();
-        let mut erasure = state.erasures.get(&started.id).unwrap_or_else(|| started.clone());
+        let erasure = state.erasures.get(&started.id).unwrap_or_else(|| started.clone());
         if erasure.removed_at > 0 || Instant::now() + POLL_INTERVAL >= call.until {
-            // At feature level 8, only this response reports them.
-            if let Some(selection) = &selection {
-                record_unselected_customers(&mut erasure, &subject, selection);
-            }
             return Ok(v1::Erasure {
                 records: selection.unwrap_or_default().records,
                 ..receipt::build(&api.privacy, &erasure, &state.cluster)
@@ -163,27 +153,19 @@ fn record_unselected_customers(
     subject: &DataSubject<'_>,
     selection: &RecordSelection,
 ) {
-    erasure.left_out = selection.unselected_customer_count() as u32;
-    if subject.api.catalog.level().has(Feature::ErasureMatching) {
-        // Separate people need no review, so the receipt only notes them.
-        let separate = selection.separate.len() as u32;
-        let mentions =
-            selection.records.iter().filter(|one| one.relation() == v1::RecordMatch::Mention);
-        erasure.left_out -= separate;
-        erasure.others = separate + mentions.count() as u32;
-        erasure.separate = selection.separate.concat();
-    }
+    // Separate people need no review, so the receipt only notes them.
+    let separate = selection.separate.len() as u32;
+    let mentions =
+        selection.records.iter().filter(|one| one.relation() == v1::RecordMatch::Mention);
+    erasure.left_out = selection.unselected_customer_count() as u32 - separate;
+    erasure.others = separate + mentions.count() as u32;
+    erasure.separate = selection.separate.concat();
     erasure.unsearched = selection.is_partial;
+
     // Erasing an ID by its key is about that record, but anything else is about a person, wherever
     // they are.
     let has_key = selection.covered.contains(&subject.id());
-    let is_about_person = !has_key || address_of(&subject.identifier).is_some();
-    // Level 9 cannot store who the separate people are. Verification recognises them by a count
-    // that needs no review.
-    let are_all_separate = erasure.left_out > 0
-        && selection.unselected_customer_count() == selection.separate.len()
-        && !selection.is_partial;
-    erasure.needs_review = is_about_person && !are_all_separate;
+    erasure.needs_review = !has_key || address_of(&subject.identifier).is_some();
 }
 
 fn unknown_customer_error(subject: &DataSubject<'_>, selection: &RecordSelection) -> Status {
@@ -204,14 +186,13 @@ fn unknown_customer_error(subject: &DataSubject<'_>, selection: &RecordSelection
 /// receipt if that has been done. Call it on the catalog's owner.
 ///
 /// # Errors
-/// The feature level is too low, or the catalog cannot be changed now.
+/// The catalog cannot be changed now.
 pub async fn erase_workspace(
     api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
     actor: &str,
 ) -> Result<v1::Erasure, Status> {
-    api.require_feature(Feature::Erasure)?;
     // A restore can reopen the workspace, which may then be deleted again.
     let state = api.catalog.state();
     let deleted_at = state.workspaces.get(workspace).and_then(|w| w.deleted_at);
@@ -277,7 +258,7 @@ async fn start_erasure(
             return Ok(None);
         }
         schedule(api, &mut erasure, state);
-        copies::record_search_terms(&mut erasure, found, state);
+        copies::record_search_terms(&mut erasure, found);
         records::copy_into_erasure(&mut erasure, found, state);
         let change = records::hash_suppressions_change(&mut erasure, state);
         Ok(Some(Change::Erasure(ErasureChange { request: Some(erasure.clone()), ..change })))

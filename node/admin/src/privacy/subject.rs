@@ -6,6 +6,7 @@ use super::scan::{IdentifierScan, MAX_MATCHING_RECORDS};
 use super::service::PrivacyService;
 use sojourn_engine::catalog::address::is_hashed;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
+use sojourn_engine::erasure::hook_events::searchable_events;
 use sojourn_engine::erasure::matcher::{
     HouseholdMember, MatchStrength, PersonMatcher, PersonalDetails, address_of, differs_from,
 };
@@ -220,7 +221,7 @@ impl<'a> DataSubject<'a> {
         let person = self.person_matcher();
         let workspace = self.workspace.to_owned();
         run_blocking_read(move || {
-            let mut events = state.hook_data.events(&workspace);
+            let mut events = searchable_events(&state.hook_data, &workspace);
             Ok(events
                 .any(|kept| kept.match_strength(&person).is_some_and(MatchStrength::is_certain)))
         })
@@ -351,7 +352,7 @@ impl RecordSelection {
         Vec::from_iter(self.is_partial.then(|| {
             format!(
                 "The search did not finish, so other records may carry this identifier. A search stops at {MAX_MATCHING_RECORDS} \
-                 records, and needs every node to be upgraded."
+                 records."
             )
         }))
     }

@@ -12,7 +12,6 @@ use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::actions::signature;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::{key_id_of, validate_name};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -64,10 +63,7 @@ impl SecretsService {
     }
 
     fn list_in_scope(&self, scope: &str) -> v1::ListSecretsResponse {
-        let unavailable = match self.api.require_feature(Feature::StoredSecrets) {
-            Ok(()) => self.api.catalog.secret_keys().load().err(),
-            Err(status) => Some(status.message().to_owned()),
-        };
+        let unavailable = self.api.catalog.secret_keys().load().err();
         v1::ListSecretsResponse {
             secrets: self.describe(scope),
             unavailable: unavailable.unwrap_or_default(),

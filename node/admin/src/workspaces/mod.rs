@@ -15,7 +15,6 @@ use sojourn_engine::catalog::workspaces::{DEFAULT, is_closed, with_defaults};
 use sojourn_engine::clock;
 use sojourn_engine::quota::Allowance;
 use sojourn_journey::data::time::Span;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -95,9 +94,6 @@ impl WorkspacesService {
 
         let mut new = with_defaults(name);
         new.sandbox = request.settings.as_ref().and_then(|s| s.sandbox) == Some(true);
-        if new.sandbox {
-            self.api.require_feature(Feature::Sandboxes)?;
-        }
         settings::apply(&mut new, request.settings.as_ref())?;
 
         let create = |state: &CatalogState| {
@@ -114,39 +110,6 @@ impl WorkspacesService {
             Ok(new)
         };
         self.put(call, &request.actor, Kind::Create, create).await
-    }
-
-    pub(super) async fn check_create(
-        &self,
-        _: &CallContext,
-        request: &v1::CreateWorkspaceRequest,
-    ) -> Result<(), Status> {
-        self.check_level(request.settings.as_ref())
-    }
-
-    pub(super) async fn check_update(
-        &self,
-        _: &CallContext,
-        request: &v1::UpdateWorkspaceRequest,
-    ) -> Result<(), Status> {
-        self.check_level(request.settings.as_ref())
-    }
-
-    /// An older owner would ignore a setting that it does not know.
-    fn check_level(&self, settings: Option<&v1::WorkspaceSettings>) -> Result<(), Status> {
-        if settings.is_some_and(v1::WorkspaceSettings::record_everything) {
-            self.api.require_feature(Feature::Recording)?;
-        }
-        if settings.is_some_and(v1::WorkspaceSettings::sets_brand) {
-            self.api.require_feature(Feature::Brand)?;
-        }
-        if settings.is_some_and(v1::WorkspaceSettings::sets_privacy_url) {
-            self.api.require_feature(Feature::FormChoices)?;
-        }
-        if settings.is_some_and(v1::WorkspaceSettings::sets_attachment_hosts) {
-            self.api.require_feature(Feature::EmailExtras)?;
-        }
-        Ok(())
     }
 
     pub(super) async fn update(

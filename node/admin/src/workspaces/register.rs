@@ -11,16 +11,16 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => workspaces {
         List => WorkspacesService::list, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
         Get => WorkspacesService::get, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
-        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, needs Workspaces, check WorkspacesService::check_create, limit MAX_SMALL_MESSAGE_BYTES;
-        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, needs Workspaces, check WorkspacesService::check_update, limit MAX_SMALL_MESSAGE_BYTES;
-        SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
-        Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
-        ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, needs Drift, limit MAX_SMALL_MESSAGE_BYTES;
-        RecordApplied => WorkspacesService::record_applied, CatalogOwner, JourneysRead, needs Drift;
-        Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit MAX_SMALL_MESSAGE_BYTES;
+        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
+        Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, limit MAX_SMALL_MESSAGE_BYTES;
+        ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        RecordApplied => WorkspacesService::record_applied, CatalogOwner, JourneysRead;
+        Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, limit MAX_SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => restrictions {
-        Set => WorkspacesService::restrict, CatalogOwner, ClusterAccess, needs Restrictions;
+        Set => WorkspacesService::restrict, CatalogOwner, ClusterAccess;
     });
     // This feature is registered last, so the others have added their RPCs.
     let api = registry.api.clone();

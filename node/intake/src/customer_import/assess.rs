@@ -1,7 +1,7 @@
 //! Works out, without changing anything, what importing one customer would do. The preview and the
 //! import both use it.
 
-use sojourn_engine::actions::gate::Forecast;
+use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::catalog::consent::consented_at;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::{ValidatedSignal, signal_from_stored, validate_signal};
@@ -357,5 +357,9 @@ fn broadcast_exclusion(forecast: &Forecast<'_>, result: &v1::ImportResult) -> &'
     if result.suppressed.iter().any(|entry| Some(&entry.address) == address.as_ref()) {
         return "suppressed";
     }
-    forecast.check_broadcast_consent(None).err().map_or("", |refusal| refusal.code)
+    match forecast.check_broadcast_consent(None).map_err(|refusal| refusal.code) {
+        // An unreadable policy delays broadcasts, but excludes nobody.
+        Ok(()) | Err(Refusal::UNREADABLE_POLICY) => "",
+        Err(code) => code,
+    }
 }

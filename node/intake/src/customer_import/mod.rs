@@ -16,7 +16,6 @@ use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::data::signal::IMPORT_SOURCE;
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::lists::keys::{RecordKeyLookup, RecordKeyResult};
 use sojourn_node_journeys::lists::topics::TopicChoiceWriter;
@@ -73,9 +72,6 @@ impl ImportService {
         )?;
         for row in rows {
             validate_row_list_items_and_topics(&self.api, space, &row.lists, &row.topics)?;
-        }
-        if rows.iter().any(|row| !row.member_of.is_empty()) {
-            self.api.require_feature(Feature::AccountMembers)?;
         }
 
         let started = clock::wall().0;
@@ -268,7 +264,7 @@ impl ImportService {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
                 let id = format!("{request_id:x}-{}", sent.len());
                 let overall = assess::overall_answer(row);
-                let listed = evidence::listed_answers(&self.api, overall, &row.topics);
+                let listed = evidence::listed_answers(overall, &row.topics);
                 let mut signal = assess::import_signal(&id, uploader, row, result, listed)
                     .map_err(Status::internal)?;
                 signal.unless_erased_since = Some(started);

@@ -6,6 +6,6 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, ImportService::from(registry.api.clone()) => customers {
-        Import => ImportService::import, Receiver, ExecutionsAct, needs CustomerImport;
+        Import => ImportService::import, Receiver, ExecutionsAct;
     });
 }

@@ -13,7 +13,6 @@ use super::results::{DeliveryResults, EventResult, shorten};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::{EventList, event_count_in};
 use sojourn_formats::hook::Request;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -53,9 +52,6 @@ impl HookIntake {
         let Some(first) = results.iter().find(|result| result.is_dropped()) else {
             return;
         };
-        if !self.api.catalog.level().has(Feature::HookData) {
-            return;
-        }
 
         let kept = if results.iter().any(EventResult::is_erased) {
             Err("the request also has data of an erased customer".to_owned())

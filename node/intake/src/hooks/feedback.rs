@@ -23,7 +23,6 @@ use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::data::signal::{FEEDBACK, FEEDBACK_SOURCE, Identifier};
 use sojourn_journey::data::time::Span;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_journeys::executions::read_error_status;
@@ -105,7 +104,6 @@ pub(super) fn start_recording(
     let mut reports = Vec::new();
     for (position, opt_out) in opt_outs {
         if let Some(report) = FeedbackReport::from_opt_out(opt_out)
-            && service.api.require_feature(report.required_feature()).is_ok()
             && !service.searched.is_reported(hook, opt_out)
         {
             service.searched.insert(hook, opt_out);
@@ -238,14 +236,6 @@ impl FeedbackReport {
             is_complaint: opt_out.reason == Reason::Complaint,
             opt_out: opt_out.clone(),
         })
-    }
-
-    fn required_feature(&self) -> Feature {
-        if self.opt_out.reason.suppresses() {
-            Feature::MessageRecords
-        } else {
-            Feature::DeliveryFailures
-        }
     }
 
     /// The reason that the message's record shows.

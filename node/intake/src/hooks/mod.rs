@@ -34,8 +34,6 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::customers::plan::Catalog;
-use sojourn_journey::feature::Feature;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -82,21 +80,11 @@ pub fn generated_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
 }
 
 /// Checks a hook without saving it.
-async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::Hook, Status> {
+async fn validate(hook: Option<v1::Hook>) -> Result<v1::Hook, Status> {
     let hook = hook.ok_or_else(|| errors::invalid_field("hook", "it is missing"))?;
-    let api = service.api.clone();
     run_blocking(move || {
         let definition = validate::check_mapping(&hook)?;
-        if let Some(form) = &hook.form {
-            api.require_feature(forms::validate::required_feature(form))?;
-        }
-        if validate::reads_accounts(&hook) {
-            api.require_feature(Feature::AccountMembers)?;
-        }
         validate::check_secret(&hook, definition.as_ref())?;
-        for feature in definition.iter().flat_map(|definition| &definition.features) {
-            api.require_feature(*feature)?;
-        }
         Ok(hook)
     })
     .await
@@ -165,21 +153,10 @@ impl HooksService {
         call: CallContext,
         request: v1::PutHookRequest,
     ) -> Result<v1::PutHookResponse, Status> {
-        // An owner that has not been upgraded would drop the fields that it does not know.
-        if request.hook.as_ref().is_some_and(validate::needs_general_hooks_feature) {
-            self.api.require_feature(Feature::GeneralHooks)?;
-        }
-        if let Some(form) = request.hook.as_ref().and_then(|hook| hook.form.as_ref()) {
-            self.api.require_feature(forms::validate::required_feature(form))?;
-        }
-        if request.hook.as_ref().is_some_and(validate::reads_accounts) {
-            self.api.require_feature(Feature::AccountMembers)?;
-        }
         self.authorize_form_effects(&call, &request)?;
         self.authorize_merges(&call, &request).await?;
         let here = || self.save(&call, &request);
-        let needs = Some(Feature::Hooks);
-        at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
+        self.api.owners.at_catalog_owner(&call, &request, here, rpc::hooks::Put).await
     }
 
     /// A form's email and its removal of sign-ups act on customers, so adding or changing either
@@ -194,20 +171,13 @@ impl HooksService {
         let state = self.api.catalog.state();
         let stored = state.hooks.get(space, &hook.name).map(|stored| hook_settings(stored));
 
-        let journey_of =
-            |hook: &v1::Hook| forms::journey::confirmation_journey_text(&self.api, hook);
+        let journey_of = forms::journey::confirmation_journey_text;
         let journey = journey_of(hook);
         let sets_email = journey.is_some() && journey != stored.as_ref().and_then(journey_of);
         if sets_email || forms::validate::sets_unconfirmed_removal_period(stored.as_ref(), hook) {
             call.caller.require(&state.access, Permission::JourneysPublish, space)?;
         }
         Ok(())
-    }
-
-    /// The [`HookChange::form_journey`] of a change to `hook`, after which it has this journey.
-    fn form_journey_change(&self, hook: &v1::Hook, journey: Option<String>) -> Option<String> {
-        let is_available = self.api.require_feature(Feature::CompleteForms).is_ok();
-        (hook.form.is_some() && is_available).then(|| journey.unwrap_or_default())
     }
 
     /// Commits a change to a hook. If it concerns a form's journey, also waits until the shards use
@@ -267,7 +237,7 @@ impl HooksService {
         request: &v1::PutHookRequest,
     ) -> Result<v1::Hook, Status> {
         let space = validate_workspace(&request.workspace)?;
-        let mut hook = validate(self, request.hook.clone()).await?;
+        let mut hook = validate(request.hook.clone()).await?;
         if let Some(form) = &hook.form {
             forms::validate::check_against_workspace(&self.api, space, form)
                 .map_err(|(field, why)| errors::invalid_field(field, why))?;
@@ -304,10 +274,6 @@ impl HooksService {
         let space = validate_workspace(&request.workspace)?;
         let by = validate_actor(&request.actor)?;
         let mut hook = self.check(call, request).await?;
-        let is_current = self.api.require_feature(Feature::GeneralHooks);
-        if validate::needs_general_hooks_feature(&hook) {
-            is_current.clone()?;
-        }
 
         let mut warnings = Vec::from_iter(validate::jwt_audience_warning(&hook).await);
         let state = self.api.catalog.state();
@@ -326,12 +292,12 @@ impl HooksService {
         }
 
         // Changing the IDs of an existing hook would make a retry count twice.
-        hook.id_with_type |= before.map_or(is_current.is_ok(), |before| before.id_with_type);
+        hook.id_with_type |= before.is_none_or(|before| before.id_with_type);
         let first_generation = random_first_generation()?;
         sojourn_node_runtime::cluster_key::ensure_cluster_key(&self.api, call).await?;
 
-        let journey = forms::journey::confirmation_journey_text(&self.api, &hook);
-        let form_journey = self.form_journey_change(&hook, journey);
+        let journey = forms::journey::confirmation_journey_text(&hook);
+        let form_journey = hook.form.is_some().then(|| journey.unwrap_or_default());
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
@@ -423,7 +389,7 @@ impl HooksService {
             let known = state.hooks.get(space, &request.name);
             deleted = known.is_some();
             Ok(known.map(|known| HookChange {
-                form_journey: self.form_journey_change(&hook_settings(known), None),
+                form_journey: hook_settings(known).form.is_some().then(String::new),
                 ..hook_change(space, &request.name, None)
             }))
         };

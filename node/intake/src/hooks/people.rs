@@ -20,7 +20,6 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reason::ConflictReason;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings, unlink_conflict};
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -129,8 +128,7 @@ pub(super) fn events_with_person(items: &Items) -> impl Iterator<Item = (usize, 
 impl<'a> PersonLinker<'a> {
     fn new(intake: &'a HookIntake, settings: &'a Settings, event: &'a mut Event) -> Option<Self> {
         let person = event.person.clone()?;
-        let is_available = intake.api.catalog.level().has(Feature::HookPeople);
-        is_available.then_some(PersonLinker { intake, settings, person, event })
+        Some(PersonLinker { intake, settings, person, event })
     }
 
     fn event_time(&self) -> i64 {

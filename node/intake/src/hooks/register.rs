@@ -25,13 +25,13 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         Preview => HooksService::preview, Receiver, SignalsDefine;
         List => HooksService::list, Receiver, SignalsRead;
         Get => HooksService::get, Receiver, SignalsDefine;
-        Renew => HooksService::renew, CatalogOwner, SignalsDefine, needs Hooks;
-        Delete => HooksService::remove, CatalogOwner, SignalsDefine, needs Hooks;
+        Renew => HooksService::renew, CatalogOwner, SignalsDefine;
+        Delete => HooksService::remove, CatalogOwner, SignalsDefine;
     });
     rpcs!(registry, service.clone() => hookevents {
-        Get => dropped::get, CatalogOwner, SignalsDefine, needs HookData;
-        Replay => dropped::replay, CatalogOwner, SignalsDefine, needs HookData;
-        Discard => dropped::discard, CatalogOwner, SignalsDefine, needs HookData;
+        Get => dropped::get, CatalogOwner, SignalsDefine;
+        Replay => dropped::replay, CatalogOwner, SignalsDefine;
+        Discard => dropped::discard, CatalogOwner, SignalsDefine;
     });
 
     let routing = records::peer_service(&service);

@@ -26,21 +26,6 @@ pub(super) fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Sta
     if holds { Ok(()) } else { Err(invalid_field(field, expected)) }
 }
 
-/// Whether the hook uses anything that needs `Feature::GeneralHooks`.
-pub(super) fn needs_general_hooks_feature(hook: &v1::Hook) -> bool {
-    !hook.document.is_empty()
-        || hook.write_key.is_some()
-        || hook.each.is_some()
-        || !hook.id_parts.is_empty()
-        || hook.id_with_type
-        || !hook.time_zone.is_empty()
-}
-
-/// Whether the hook is a write key that reads groups as accounts.
-pub(super) fn reads_accounts(hook: &v1::Hook) -> bool {
-    hook.write_key.as_ref().is_some_and(|key| key.accounts)
-}
-
 fn has_secret_reference(hook: &v1::Hook) -> bool {
     let check = hook.check.as_ref();
     check.is_some_and(|check| !check.secret_env.is_empty() || !check.secret_file.is_empty())

@@ -321,7 +321,7 @@ impl IntegrationsService {
         let Some(record) = record.filter(|record| !record.custom) else { return Ok(false) };
         let found = Files::built_in().find(|(preset, _)| *preset == record.preset);
         let Some((_, mut current)) = found else { return Ok(false) };
-        outdated::adapt_preset(&self.api, &mut current, Some(&record));
+        outdated::adapt_preset(&mut current, Some(&record));
 
         let hook = self.hook(space, name);
         run_blocking(move || {

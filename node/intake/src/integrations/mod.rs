@@ -190,7 +190,7 @@ impl IntegrationsService {
             file: check.secret_file,
         }));
 
-        let outdated = record.is_outdated(&self.api);
+        let outdated = record.is_outdated();
         let files = record.files;
         let custom_files = record.custom.then(|| v1::PresetFiles {
             preset: files.preset.clone(),

@@ -6,61 +6,48 @@
 
 use super::IntegrationRecord;
 use sojourn_engine::catalog::TextKind;
-use sojourn_formats::presets::{Files, Preset};
-use sojourn_journey::feature::Feature;
+use sojourn_formats::presets::{Files, Preset, has_same_rules};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogHook;
 
 /// A hook document without the optional `common_signals`, whose absence does not make it outdated.
-fn without_common_signals(document: &str) -> Option<&str> {
-    document.split("# If common_signals is set").next()
+fn without_common_signals(document: &str) -> &str {
+    document.split_once("# If common_signals is set").map_or(document, |(before, _)| before)
 }
 
-/// Adapts a built-in preset to the cluster's feature level, and to the integration that it updates.
-pub(super) fn adapt_preset(
-    api: &ApiContext,
-    files: &mut Files,
-    installed: Option<&IntegrationRecord>,
-) {
+/// Adapts a built-in preset to the integration that it updates.
+pub(super) fn adapt_preset(files: &mut Files, installed: Option<&IntegrationRecord>) {
     files.remove_meanings();
     if let Some(installed) = installed.filter(|record| record.incoming) {
         files.keep_installed_behaviour(&installed.files);
     }
-    if api.require_feature(Feature::OptOutRules).is_err() {
-        files.restrict_to_level_8();
-    } else if api.require_feature(Feature::HookPeople).is_err() {
-        files.restrict_to_level_9();
-    } else if api.require_feature(Feature::HookRanks).is_err() {
-        files.restrict_to_level_10();
-    } else if api.require_feature(Feature::HookProfiles).is_err() {
-        files.restrict_to_level_11();
-    }
 }
 
 impl IntegrationRecord {
-    /// Whether saving it again would change it.
-    pub(super) fn is_outdated(&self, api: &ApiContext) -> bool {
-        self.newer_preset_files().is_some_and(|mut files| {
-            adapt_preset(api, &mut files, Some(self));
-            self.differs_from(&files)
-        })
+    /// Whether its preset has rules that it lacks until it is saved again.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.newer_preset_files().is_some()
     }
 
     fn differs_from(&self, files: &Files) -> bool {
-        (self.incoming
-            && without_common_signals(&files.hook) != without_common_signals(&self.files.hook))
-            || (self.outgoing && files.endpoint != self.files.endpoint)
+        let has_same_hook = has_same_rules(
+            without_common_signals(&files.hook),
+            without_common_signals(&self.files.hook),
+        );
+        let has_same_endpoint = has_same_rules(&files.endpoint, &self.files.endpoint);
+        (self.incoming && !has_same_hook) || (self.outgoing && !has_same_endpoint)
     }
 
     /// The current files of its preset, if they differ in a part that it uses.
     fn newer_preset_files(&self) -> Option<Files> {
         let (_, mut files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
         files.keep_installed_behaviour(&self.files);
-        // Profiles stay off until someone turns them on, so their absence makes nothing outdated.
-        if !self.files.needs_level_12() {
-            files.restrict_to_level_11();
+        // Integrations saved before level 12 have no profile rules. Profiles stay off until someone
+        // turns them on, so their absence makes nothing outdated.
+        if !self.files.has_profile_rules() {
+            files.remove_profile_rules();
         }
-        (self.differs_from(&files) && !self.custom).then_some(files)
+        (!self.custom && self.differs_from(&files)).then_some(files)
     }
 
     fn for_hook(api: &ApiContext, hook: &CatalogHook) -> Option<IntegrationRecord> {
@@ -95,7 +82,7 @@ pub(crate) fn unedited_preset_name(
 
 /// A warning if the hook belongs to an outdated integration.
 pub(crate) fn outdated_integration_warning(api: &ApiContext, hook: &CatalogHook) -> Option<String> {
-    IntegrationRecord::for_hook(api, hook).filter(|record| record.is_outdated(api))?;
+    IntegrationRecord::for_hook(api, hook).filter(IntegrationRecord::is_outdated)?;
     Some(format!(
         "this hook comes from an older preset, which may miss opt-outs or use the wrong address; update it with \
          `sojourn integration add {}`",

@@ -12,7 +12,6 @@ use sojourn_engine::catalog::TextKind;
 use sojourn_formats::meanings;
 use sojourn_formats::presets::{Files, PROFILES_SETTING, Preset, Values};
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_journeys::journeys::endpoints::definition::prepare;
@@ -155,6 +154,20 @@ fn invalid_setting(why: String) -> Status {
     errors::invalid_field("settings", why)
 }
 
+fn validate_profiles_setting(record: &IntegrationRecord) -> Result<(), Status> {
+    match record.settings.get(PROFILES_SETTING).map(String::as_str) {
+        Some("true" | "false") | None => Ok(()),
+        Some(_) => Err(invalid_setting(format!("`{PROFILES_SETTING}` must be true or false"))),
+    }
+}
+
+/// Checks `means` in a preset of the user's own. A built-in one is stored without it.
+async fn validate_meanings(preset: &Preset, values: &Values) -> Result<(), Status> {
+    let invalid = |why: String| errors::invalid_field("files", format!("signals.yaml: {why}"));
+    let given = preset.meanings(values).map_err(invalid)?;
+    run_blocking(move || meanings::validate(&given)).await?.map_err(invalid)
+}
+
 fn new_endpoint(
     request: &v1::PutIntegrationRequest,
     (preset, values): (&Preset, &Values),
@@ -228,9 +241,9 @@ impl IntegrationsService {
             self.find_saved(space, name).map(|saved| IntegrationRecord::from_saved(&saved));
         let mut record = updated_record(before.as_ref(), request)?;
         if !record.custom {
-            self.validate_profiles_setting(&record)?;
+            validate_profiles_setting(&record)?;
             self.refuse_second_account(space, name, &record)?;
-            super::outdated::adapt_preset(&self.api, &mut record.files, before.as_ref());
+            super::outdated::adapt_preset(&mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
 
@@ -274,7 +287,7 @@ impl IntegrationsService {
         let is_declared = |name: &String| described.settings.iter().any(|s| s.name == *name);
         record.settings.retain(|name, _| is_declared(name) || request.settings.contains_key(name));
         let values = preset.values(&record.settings, &record.url).map_err(invalid_setting)?;
-        self.validate_meanings(&preset, &values).await?;
+        validate_meanings(&preset, &values).await?;
 
         // An edited part may need other credentials than the preset, and is checked when it is
         // saved.
@@ -347,29 +360,8 @@ impl IntegrationsService {
         let integration = self.describe(&saved).await?;
         self.warn_of_unreadable_secrets(space, &integration, &mut response);
         response.warnings.extend(kept);
-        if integration.outdated {
-            response.warnings.push(format!(
-                "parts of this preset, such as opt-out rules, need feature level 9; run `sojourn cluster upgrade --finish`, then \
-                 `sojourn integration add {name}`"
-            ));
-        }
         response.integration = Some(integration);
         Ok(response)
-    }
-
-    /// Checks `means` in a preset of the user's own. A built-in one is stored without it.
-    async fn validate_meanings(&self, preset: &Preset, values: &Values) -> Result<(), Status> {
-        // Earlier releases cannot read the key even if it is empty.
-        let mut lines = preset.files.signals.lines();
-        if lines.any(|line| line.trim_start().starts_with("means:"))
-            || preset.signals.iter().any(|signal| !signal.means.is_empty())
-        {
-            self.api.require_feature(Feature::Meanings)?;
-        }
-
-        let invalid = |why: String| errors::invalid_field("files", format!("signals.yaml: {why}"));
-        let given = preset.meanings(values).map_err(invalid)?;
-        run_blocking(move || meanings::validate(&given)).await?.map_err(invalid)
     }
 
     /// Refuses a second hook for an application whose IDs are unique only within one account.
@@ -394,14 +386,6 @@ impl IntegrationsService {
             }
         }
         Ok(())
-    }
-
-    fn validate_profiles_setting(&self, record: &IntegrationRecord) -> Result<(), Status> {
-        match record.settings.get(PROFILES_SETTING).map(String::as_str) {
-            Some("true") => self.api.require_feature(Feature::HookProfiles),
-            Some("false") | None => Ok(()),
-            Some(_) => Err(invalid_setting(format!("`{PROFILES_SETTING}` must be true or false"))),
-        }
     }
 
     fn warn_of_unreadable_secrets(

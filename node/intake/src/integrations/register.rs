@@ -11,8 +11,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, hooks: HooksService) {
         ListPresets => IntegrationsService::list_presets, Receiver, EndpointsRead;
         List => IntegrationsService::list, Receiver, EndpointsRead;
         GetChecklist => IntegrationsService::get_checklist, Receiver, SignalsDefine;
-        Subscribe => IntegrationsService::subscribe, CatalogOwner, EndpointsWrite, needs Operations;
-        Put => IntegrationsService::put, CatalogOwner, EndpointsWrite, needs Operations;
-        Delete => IntegrationsService::delete, CatalogOwner, EndpointsWrite, needs Operations;
+        Subscribe => IntegrationsService::subscribe, CatalogOwner, EndpointsWrite;
+        Put => IntegrationsService::put, CatalogOwner, EndpointsWrite;
+        Delete => IntegrationsService::delete, CatalogOwner, EndpointsWrite;
     });
 }

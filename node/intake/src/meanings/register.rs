@@ -8,6 +8,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let service = MeaningsService::from(registry.api.clone());
     rpcs!(registry, service => meanings {
         List => MeaningsService::list, Receiver, SignalsRead;
-        Put => MeaningsService::put, CatalogOwner, SignalsDefine, needs Meanings;
+        Put => MeaningsService::put, CatalogOwner, SignalsDefine;
     });
 }

@@ -12,6 +12,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     });
     rpcs!(registry, service => signals {
         ListTitles => titles::list, Receiver, SignalsRead;
-        PutTitles => titles::put, CatalogOwner, SignalsDefine, needs Titles;
+        PutTitles => titles::put, CatalogOwner, SignalsDefine;
     });
 }

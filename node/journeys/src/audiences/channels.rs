@@ -47,6 +47,6 @@ fn may_use_phone(api: &ApiContext, space: &str, action: &Action) -> bool {
     let expressions = body_expressions(vec![&action.body]);
     let mut paths = expressions.into_iter().flat_map(Expression::builtins);
     is_phone(to)
-        || api.actions.contacts.is_channel(&api.actions, space, to)
+        || api.actions.is_contact_channel(space, to)
         || paths.any(|path| path.0.iter().any(|name| is_phone(name)))
 }

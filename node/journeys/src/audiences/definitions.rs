@@ -4,6 +4,7 @@ use super::{AudiencesService, audience_index, status, usage};
 use crate::executions::run_blocking_read;
 use crate::journeys::known_names;
 use crate::position;
+use sojourn_engine::batch::recipients::broadcast_using_audience;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
@@ -38,13 +39,7 @@ pub(super) async fn parse(
     let text = text.to_owned();
     let rules = api.catalog.state().parsing_rules();
     let parsed = run_blocking_read(move || Ok(Audience::parse_with(&text, rules))).await?;
-    Ok(match parsed {
-        Ok(audience) => {
-            api.require_feature(audience.feature)?;
-            Ok(Arc::new(audience))
-        }
-        Err(problems) => Err(problems.iter().map(problem_to_proto).collect()),
-    })
+    Ok(parsed.map(Arc::new).map_err(|problems| problems.iter().map(problem_to_proto).collect()))
 }
 
 /// The names in an audience's condition that the workspace has never received, or has not always
@@ -161,7 +156,7 @@ fn tag_and_topic_warnings(
     let as_text = searched.filter(|name| seen.customer.texts.contains(*name));
     let mut warnings = Vec::from_iter(as_text.map(tags_as_text_warning));
 
-    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    let policy = api.actions.contact_policy(space).unwrap_or_default();
     for topic in audience.when.topics() {
         if let Err(message) = policy.require_topic(topic) {
             warnings.push((message, "this test selects nobody until the topic exists".to_owned()));
@@ -228,7 +223,7 @@ fn in_use_error(text: String) -> Status {
 }
 
 fn require_no_broadcast(state: &CatalogState, space: &str, name: &str) -> Result<(), Status> {
-    match state.broadcast_using_audience(space, name) {
+    match broadcast_using_audience(state, space, name) {
         Some(broadcast) => Err(in_use_error(format!(
             "audience {name} cannot change until broadcast {broadcast} ends; wait for it, or run \
              `sojourn broadcast cancel {broadcast}`"

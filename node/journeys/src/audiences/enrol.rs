@@ -18,7 +18,6 @@ use sojourn_journey::customers::contact::consent::{
 use sojourn_journey::customers::contact::list_answers::ListAnswer;
 use sojourn_journey::customers::contact::unconfirmed::ENROLMENT_SOURCE;
 use sojourn_journey::customers::notice::is_internal;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits::MAX_SIGNAL_IDENTIFIERS;
 use sojourn_node_runtime::context::ApiContext;
@@ -151,7 +150,7 @@ impl AudiencesService {
                     &uploader,
                     candidate.overall_answer,
                     answers,
-                    evidence::listed_answers(&self.api, overall, &candidate.topics),
+                    evidence::listed_answers(overall, &candidate.topics),
                 );
                 signals.push(signal);
                 predicted.push(result);
@@ -233,7 +232,6 @@ fn validate_enrolment_settings(
 
     let (version, journey) = live_version(api, space, &request.journey)?;
     let kind = if request.to_enrolled {
-        api.require_feature(Feature::ListOptions)?;
         validate_follow_up_signal_type(&journey, &request.r#type)?
     } else {
         resolve_entry_signal_type(&journey, &request.r#type)?

@@ -4,13 +4,13 @@
 use crate::executions::run_blocking_read;
 use crate::limits;
 use crate::lists::sources::import_sources;
+use crate::uploads::file_error_status;
 use prost::Message;
 use sojourn_formats::{
     AudienceChannels, AudienceFile, ColumnHints, ConsentAnswers, ListOptions, read_until,
 };
 use sojourn_journey::customers::list_signal::RecipientListSignal;
 use sojourn_journey::data::signal::IMPORTED;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::{Body, CompiledJourney, FactPath};
 use sojourn_journey::language::expr::Expression;
 use sojourn_journey::language::seen::is_built_in;
@@ -27,7 +27,7 @@ use tonic::Status;
 pub(super) async fn read(
     api: &ApiContext,
     call: &CallContext,
-    mut request: v1::ReadAudienceRequest,
+    request: v1::ReadAudienceRequest,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     if request.file.len() > limits::MAX_AUDIENCE_FILE_BYTES {
@@ -57,7 +57,6 @@ pub(super) async fn read(
     let topics = importable_topics(api, space);
     let is_import = request.purpose() == v1::ListPurpose::Import;
     let sources = if is_import { import_sources(api, space) } else { Vec::new() };
-    request.propose_lists_and_topics &= api.require_feature(Feature::ListOptions).is_ok();
 
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
@@ -95,8 +94,7 @@ fn read_page(
     options.propose_lists_and_topics = request.propose_lists_and_topics;
     options.propose_personal_details = request.propose_personal_details;
     options.sources.clone_from(&sources);
-    let mut file = AudienceFile::from_upload(request.file, options)
-        .map_err(|why| errors::invalid_field("file", why))?;
+    let mut file = AudienceFile::from_upload(request.file, options).map_err(file_error_status)?;
 
     let columns = if request.columns.is_empty() {
         file.propose(hints)
@@ -136,7 +134,7 @@ fn read_page(
 
 /// The titles of the topics that a column can be read as, by name.
 pub(super) fn importable_topics(api: &ApiContext, space: &str) -> BTreeMap<String, String> {
-    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    let policy = api.actions.contact_policy(space).unwrap_or_default();
     policy.topics().iter().map(|topic| (topic.topic.clone(), topic.title(""))).collect()
 }
 

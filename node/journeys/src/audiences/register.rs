@@ -6,13 +6,13 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, AudiencesService::from(registry.api.clone()) => audiences {
-        Put => definitions::put, CatalogOwner, JourneysPublish, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
+        Put => definitions::put, CatalogOwner, JourneysPublish, limit MAX_SMALL_MESSAGE_BYTES;
         Get => status::get, Receiver, JourneysRead;
         List => status::list, Receiver, JourneysRead;
-        Delete => definitions::delete, CatalogOwner, JourneysPublish, needs Audiences;
-        Preview => preview::preview, Receiver, ExecutionsRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        ListMembers => members::list, Receiver, ExecutionsRead, needs Audiences;
-        Why => why::why, Receiver, ExecutionsRead, needs Audiences;
+        Delete => definitions::delete, CatalogOwner, JourneysPublish;
+        Preview => preview::preview, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListMembers => members::list, Receiver, ExecutionsRead;
+        Why => why::why, Receiver, ExecutionsRead;
         Read => AudiencesService::read, Receiver, ExecutionsRead;
         GetColumnHints => AudiencesService::column_hints, Receiver, ExecutionsRead;
         Enrol => AudiencesService::enrol, Receiver, ExecutionsAct;

@@ -2,6 +2,7 @@
 
 use super::{AudiencesService, audience_index, not_found, usage};
 use sojourn_engine::audience::summary;
+use sojourn_engine::batch::recipients::broadcast_using_audience;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::customers::audience::SavedAudience;
@@ -24,7 +25,7 @@ fn to_proto(
 ) -> v1::Audience {
     let audience = &*saved.audience;
     let stored = state.audiences.get(space, &audience.name);
-    let broadcast = state.broadcast_using_audience(space, &audience.name);
+    let broadcast = broadcast_using_audience(state, space, &audience.name);
     v1::Audience {
         name: audience.name.clone(),
         title: audience.title.clone().unwrap_or_default(),

@@ -3,7 +3,6 @@
 use super::BatchesService;
 use super::{find, read, validate};
 use crate::audiences::status::require_ready;
-use crate::executions::filter::require_level;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended, operation};
@@ -21,13 +20,12 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// Runs on the receiving node, because the catalog's owner may run an earlier release.
+/// Checks that the filter's audiences are ready.
 pub(crate) async fn check_start(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::StartBatchRequest,
 ) -> Result<(), Status> {
-    require_level(api, request.filter.as_ref())?;
     require_ready(api, call, &request.workspace, request.filter.as_ref()).await
 }
 

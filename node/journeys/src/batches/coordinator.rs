@@ -5,10 +5,10 @@ use super::{BatchesService, reach};
 use crate::limits;
 use futures::future::BoxFuture;
 use sojourn_engine::batch::coordinator::{self, BatchUpdateFn, Cluster};
-use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::linking::JitteredBackoff;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::owner::batches;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -58,7 +58,7 @@ pub(crate) async fn ask_shard_owner(
                 reach::count_in_shard(api, shard, wanted, call.until).await
             }
             Some(Step::Unsent(broadcast)) => reach::count_unsent_emails(shard, broadcast).await,
-            _ => owner::handle_batch_request(&shard, request, &api.scans, call.until).await,
+            _ => batches::handle_batch_request(&shard, request, &api.scans, call.until).await,
         };
         answer.map_err(|why| with_reason(Code::Unavailable, "busy", why))
     };

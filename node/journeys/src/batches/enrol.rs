@@ -14,7 +14,6 @@ use sojourn_engine::clock;
 use sojourn_journey::customers::list_signal::{RecipientListSignal, check_enrolment_data};
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -23,26 +22,15 @@ use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
 use sojourn_proto::v1::{self, batch_operation::Enrol};
 use tonic::{Code, Status};
 
-/// An older owner would enrol the members without their data, or when asked for an estimate.
-pub(super) async fn check_before_forwarding(
-    api: &BatchesService,
-    _: &CallContext,
-    request: &v1::EnrolAudienceRequest,
-) -> Result<(), Status> {
-    if request.estimate && request.at_most.is_some() {
-        return Err(invalid_field("estimate", "an estimate enrols nobody; omit it or `at_most`"));
-    }
-    if !parse_shared_signal_data(&request.data)?.is_empty() {
-        api.require_feature(Feature::ListOptions)?;
-    }
-    Ok(())
-}
-
 pub(super) async fn enrol(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::EnrolAudienceRequest,
 ) -> Result<v1::EnrolAudienceResponse, Status> {
+    if request.estimate && request.at_most.is_some() {
+        return Err(invalid_field("estimate", "an estimate enrols nobody; omit it or `at_most`"));
+    }
+
     let space = validate_workspace(&request.workspace)?;
     let data = parse_shared_signal_data(&request.data)?;
     let enrol = Enrol {

@@ -2,7 +2,6 @@
 
 use super::validate;
 use crate::audiences::status::require_ready;
-use crate::executions::filter::require_level;
 use crate::executions::{read_error_status, run_blocking_read};
 use sojourn_engine::batch::selection::{Selection, Snapshot};
 use sojourn_engine::owner::Shard;
@@ -24,7 +23,6 @@ pub(crate) async fn preview(
     call: CallContext,
     request: v1::PreviewBatchRequest,
 ) -> Result<v1::PreviewBatchResponse, Status> {
-    require_level(api, request.filter.as_ref())?;
     require_ready(api, &call, &request.workspace, request.filter.as_ref()).await?;
     let batch = validate::build_record(request.clone()).await?;
     if !call.forwarded {

@@ -223,8 +223,7 @@ pub(crate) async fn check_recipient_limit(
         wanted.only_total = true;
     }
     let members = count(api, call, wanted).await?.members;
-    let Some(why) = member_limit_error(&name, members, at_most, api.catalog.state().cluster.level)
-    else {
+    let Some(why) = member_limit_error(&name, members, at_most) else {
         return Ok(());
     };
     let text = format!("{why}; nothing was changed");

@@ -3,9 +3,10 @@
 use super::BatchesService;
 use super::find;
 use crate::executions::list::resolve_page_size;
-use sojourn_engine::batch::{coordinator, summarise};
+use sojourn_engine::batch::coordinator;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::has_ended;
+use sojourn_engine::shard::replica::batch_list::summarise;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;

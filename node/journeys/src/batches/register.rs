@@ -18,17 +18,17 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
         counts: Arc::default(),
     };
     rpcs!(registry, service.clone() => batches {
-        Preview => preview::preview, Receiver, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        Start => change::start, CatalogOwner, ExecutionsAct, needs Batches, check change::check_start, limit MAX_SMALL_MESSAGE_BYTES;
-        Get => read::get, CatalogOwner, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        List => read::list, CatalogOwner, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        Pause => change::pause, CatalogOwner, ExecutionsAct, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        Resume => change::resume, CatalogOwner, ExecutionsAct, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        Cancel => change::cancel, CatalogOwner, ExecutionsAct, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
-        ListResults => read::results, CatalogOwner, ExecutionsRead, needs Batches, limit MAX_SMALL_MESSAGE_BYTES;
+        Preview => preview::preview, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Start => change::start, CatalogOwner, ExecutionsAct, check change::check_start, limit MAX_SMALL_MESSAGE_BYTES;
+        Get => read::get, CatalogOwner, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        List => read::list, CatalogOwner, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        Pause => change::pause, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        Resume => change::resume, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        Cancel => change::cancel, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        ListResults => read::results, CatalogOwner, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, service.clone() => audiences {
-        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, check enrol::check_before_forwarding, limit MAX_SMALL_MESSAGE_BYTES;
+        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.peer_services.add_service(coordinator::service(&service));
     registry.add_job(Job::restartable("batch_lists", &service, coordinator::list_new_batches));

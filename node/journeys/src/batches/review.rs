@@ -26,7 +26,6 @@ use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::enter::{self, ExecutionStart};
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::template::language;
 use sojourn_journey::limits::MAX_ACTIVE_EXECUTIONS;
@@ -79,10 +78,7 @@ pub(super) fn review_members(
         .transpose()?;
     let list = shard.context.state.lock().batches.get(wanted.batch).cloned();
     let compares_addresses = compares_addresses(wanted);
-
-    if shard.context.has(Feature::ConsentRules) {
-        answer.consent.get_or_insert_default();
-    }
+    answer.consent.get_or_insert_default();
 
     while let Some(from) = answer.next {
         let review = |hash: u64,

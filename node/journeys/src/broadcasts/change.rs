@@ -18,7 +18,6 @@ use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::subject_test::SUBJECTS_KEY;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::problem::{Code as ProblemCode, Severity};
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -101,20 +100,11 @@ async fn validate_and_build_record(
     content: &v1::BroadcastContent,
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
     check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
-    if !content.tag.is_empty() {
-        api.require_feature(Feature::Tags)?;
-    }
-    if content.once_per_address {
-        api.require_feature(Feature::OncePerAddress)?;
-    }
-    if !Recipients::from(content).is_audience() || !content.exclude.is_empty() {
-        api.require_feature(Feature::BroadcastChoices)?;
-    }
     let resend_warning =
         Box::pin(resend::require_open_tracking(api, call, state, space, &content.resend_of))
             .await?;
     if !content.topic.is_empty() {
-        let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+        let policy = api.actions.contact_policy(space).unwrap_or_default();
         policy
             .require_topic(&content.topic)
             .map(drop)
@@ -150,12 +140,12 @@ async fn validate_and_build_record(
         starts_at: schedule.starts_at.0,
         time_zone: zone.to_owned(),
         journey_text: text,
-        progress_at: api.catalog.level().has(Feature::LongBroadcasts).then_some(now.0),
+        progress_at: Some(now.0),
         send_until: send_until.map(|end| end.0),
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
-    email::validate_inline_email(api, state, &record).await?;
+    email::validate_inline_email(state, &record).await?;
     Ok((record, warnings))
 }
 
@@ -227,35 +217,12 @@ fn without_repeats(messages: impl Iterator<Item = String>) -> Vec<String> {
     messages.filter(|message| seen.insert(message.clone())).collect()
 }
 
-/// The catalog's owner may run an earlier version, which would ignore the email's options.
-pub(super) async fn check_preview(
-    api: &BatchesService,
-    _: &CallContext,
-    request: &v1::PreviewBroadcastRequest,
-) -> Result<(), Status> {
-    request
-        .content
-        .iter()
-        .try_for_each(|content| email::check_feature_support_and_limits(api, content))
-}
-
-/// See [`check_preview`].
-pub(super) async fn check_send(
-    api: &BatchesService,
-    _: &CallContext,
-    request: &v1::SendBroadcastRequest,
-) -> Result<(), Status> {
-    request
-        .content
-        .iter()
-        .try_for_each(|content| email::check_feature_support_and_limits(api, content))
-}
-
 pub(super) async fn preview(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::PreviewBroadcastRequest,
 ) -> Result<v1::PreviewBroadcastResponse, Status> {
+    request.content.iter().try_for_each(email::validate_email_and_subject)?;
     let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
     let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
@@ -304,6 +271,7 @@ pub(super) async fn send(
     call: &CallContext,
     request: &v1::SendBroadcastRequest,
 ) -> Result<v1::SendBroadcastResponse, Status> {
+    request.content.iter().try_for_each(email::validate_email_and_subject)?;
     let space = validate_workspace(&request.workspace)?;
     let name = &request.name;
     check_name(name)?;
@@ -387,18 +355,6 @@ fn check_broadcast_limits(state: &CatalogState, space: &str) -> Result<(), Strin
         ));
     }
     Ok(())
-}
-
-/// See [`check_preview`].
-pub(super) async fn check_reschedule(
-    api: &BatchesService,
-    _: &CallContext,
-    request: &v1::RescheduleBroadcastRequest,
-) -> Result<(), Status> {
-    match request.send_until() {
-        "" => Ok(()),
-        _ => api.require_feature(Feature::LongBroadcasts),
-    }
 }
 
 pub(super) async fn reschedule(

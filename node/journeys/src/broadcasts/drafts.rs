@@ -27,7 +27,7 @@ pub(super) async fn put(
     check_name(name)?;
 
     let mut content = request.content.clone().unwrap_or_default();
-    email::check_feature_support_and_limits(api, &content)?;
+    email::validate_email_and_subject(&content)?;
     let text = std::mem::take(&mut content.email);
     let limit = limits::MAX_BROADCAST_SETTINGS_BYTES;
     if content.encoded_len() > limit {

@@ -29,10 +29,10 @@ pub(super) async fn replace_email(
         return Err(invalid_field("email", "expected the email's text"));
     }
     let content = v1::BroadcastContent { email: request.email.clone(), ..Default::default() };
-    email::check_feature_support_and_limits(api, &content)?;
+    email::validate_email_and_subject(&content)?;
     let state = committed_catalog(api, call).await?;
     let edited = broadcast_with_email(find(&state, space, name)?, &request.email);
-    email::validate_inline_email(api, &state, &edited).await?;
+    email::validate_inline_email(&state, &edited).await?;
 
     let replace = |state: &CatalogState| prepare_email_replacement(state, space, request);
     api.catalog

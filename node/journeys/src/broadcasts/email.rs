@@ -16,7 +16,6 @@ use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::EvalSettings;
 use sojourn_journey::language::template::Syntax;
 use sojourn_node_runtime::context::ApiContext;
@@ -28,24 +27,8 @@ use std::sync::Arc;
 use tonic::Status;
 use xxhash_rust::xxh3::Xxh3;
 
-/// Checks that the cluster supports a broadcast's own email, subject and tags, and that they are
-/// within their limits.
-pub(super) fn check_feature_support_and_limits(
-    api: &ApiContext,
-    content: &BroadcastContent,
-) -> Result<(), Status> {
-    if content.utm_tags || !content.email.is_empty() || !content.subject.is_empty() {
-        api.require_feature(Feature::BroadcastEmails)?;
-    }
-    if content.web_version {
-        api.require_feature(Feature::WebVersions)?;
-    }
-    if !content.send_until.is_empty() {
-        api.require_feature(Feature::LongBroadcasts)?;
-    }
-    if content.subject_test.is_some() {
-        api.require_feature(Feature::SubjectTests)?;
-    }
+/// Checks that a broadcast's own email and subject fit its other content and their limits.
+pub(super) fn validate_email_and_subject(content: &BroadcastContent) -> Result<(), Status> {
     if !content.email.is_empty() && !content.template.is_empty() {
         return Err(invalid_field("content.email", "expected either an email or a template"));
     }
@@ -71,7 +54,6 @@ pub(super) fn check_layout(state: &CatalogState, record: &CatalogBroadcast) -> R
 
 /// Checks a broadcast's own email as saving a template would.
 pub(super) async fn validate_inline_email(
-    api: &ApiContext,
     state: &CatalogState,
     record: &CatalogBroadcast,
 ) -> Result<(), Status> {
@@ -82,9 +64,8 @@ pub(super) async fn validate_inline_email(
     }
     check_layout(state, record).map_err(invalid)?;
 
-    let read = move || Source::read(&own.text, Syntax::Liquid).map_err(invalid);
-    let feature = run_blocking_read(read).await?.required_feature();
-    feature.map_or(Ok(()), |feature| api.require_feature(feature))
+    run_blocking_read(move || Source::read(&own.text, Syntax::Liquid).map(drop).map_err(invalid))
+        .await
 }
 
 /// A warning if one subject replaces those of several languages.
@@ -169,12 +150,11 @@ fn hash_template_and_layouts(library: &Library, template: &str) -> u64 {
     hasher.digest()
 }
 
-/// The record with a copy of its email as it is now; `None` if it has one, or cannot store one.
+/// The record with a copy of its email as it is now; `None` if it has one.
 pub(super) async fn with_new_email_copy_if_changed(
     api: &Arc<ApiContext>,
     record: &CatalogBroadcast,
 ) -> Option<CatalogBroadcast> {
-    api.require_feature(Feature::BroadcastEmails).ok()?;
     let library = api.actions.templates(&record.workspace);
     let template = template_name(record);
     let copied_texts_hash = hash_template_and_layouts(&library, &template);

@@ -16,7 +16,6 @@ use sojourn_engine::catalog::broadcasts::{
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_proto::stored::{
@@ -105,7 +104,8 @@ async fn next_update(
         }))
     };
     let Some(recorded) = broadcast.progress_at.map(Time) else {
-        return api.catalog.level().has(Feature::LongBroadcasts).then(|| with_progress_at(now));
+        // Broadcasts that started before level 12 have no record of their progress.
+        return Some(with_progress_at(now));
     };
     let next_record = recorded.plus(PROGRESS_INTERVAL);
     // Waiting for the daily limit is progress, for as long as it lasts.
@@ -213,8 +213,7 @@ async fn update_record(api: &BatchesService, read: &CatalogBroadcast, update: Op
         return;
     }
 
-    let tracked = api.require_feature(Feature::BroadcastChoices).is_ok()
-        && crate::tracking::is_email_tracking_enabled(api, &read.workspace);
+    let tracked = crate::tracking::is_email_tracking_enabled(api, &read.workspace);
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {

@@ -8,20 +8,20 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
     rpcs!(registry, service.clone() => audiences {
-        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, needs Audiences, check change::check_preview, limit MAX_SMALL_MESSAGE_BYTES;
-        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, needs Audiences, check change::check_send, limit MAX_SMALL_MESSAGE_BYTES;
-        GetBroadcast => read::get, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        ListBroadcasts => read::list, CatalogOwner, JourneysRead, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, check change::check_reschedule, limit MAX_SMALL_MESSAGE_BYTES;
-        EditBroadcast => edit::replace_email, CatalogOwner, ExecutionsAct, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
-        PickBroadcastSubject => subject_test::pick, CatalogOwner, ExecutionsAct, needs SubjectTests, limit MAX_SMALL_MESSAGE_BYTES;
-        CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit MAX_SMALL_MESSAGE_BYTES;
-        SetBroadcastWebVersion => web_version::set_online, CatalogOwner, ExecutionsAct, needs WebVersions, limit MAX_SMALL_MESSAGE_BYTES;
-        PutBroadcastDraft => drafts::put, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
-        ListBroadcastDrafts => drafts::list, CatalogOwner, JourneysRead, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
-        DeleteBroadcastDraft => drafts::delete, CatalogOwner, JourneysDraft, needs BroadcastEmails, limit MAX_SMALL_MESSAGE_BYTES;
+        PreviewBroadcast => change::preview, CatalogOwner, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        SendBroadcast => change::send, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        GetBroadcast => read::get, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListBroadcasts => read::list, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        EditBroadcast => edit::replace_email, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        PickBroadcastSubject => subject_test::pick, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        SetBroadcastWebVersion => web_version::set_online, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        PutBroadcastDraft => drafts::put, CatalogOwner, JourneysDraft, limit MAX_SMALL_MESSAGE_BYTES;
+        ListBroadcastDrafts => drafts::list, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        DeleteBroadcastDraft => drafts::delete, CatalogOwner, JourneysDraft, limit MAX_SMALL_MESSAGE_BYTES;
     });
     registry.add_job(Job::restartable("broadcasts", service, job::run));
 }

@@ -90,6 +90,7 @@ fn reason_to_skip(
         "no_consent" => {
             "this customer was never asked and the contact policy requires consent".into()
         }
+        Refusal::UNREADABLE_POLICY => refusal.reason.clone(),
         "left_topics" => "this customer has left the topics that they signed up for".into(),
         "unconfirmed" => match forecast.customer.open_sign_ups().next() {
             Some(sign_up) if sign_up.awaits_confirmation() => {

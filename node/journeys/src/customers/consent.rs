@@ -7,7 +7,7 @@ use crate::audiences::{audience_index, revision_of};
 use crate::executions::run_blocking_read;
 use crate::lists::evidence::authorize_sending_as_node;
 use crate::walk::{CustomerWalk, fraction_complete};
-use sojourn_engine::actions::gate::Forecast;
+use sojourn_engine::actions::gate::{Forecast, Refusal};
 use sojourn_engine::clock;
 use sojourn_engine::convert::consent::consent_statement_for_signal;
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -46,8 +46,8 @@ impl ConsentGroup {
     fn of(forecast: &Forecast<'_>) -> ConsentGroup {
         let is_subscribed = forecast.customer.consent_state() == ConsentState::Subscribed;
         match forecast.check_broadcast_consent(None).map_err(|refusal| refusal.code) {
-            Ok(()) if is_subscribed => ConsentGroup::Subscribed,
-            Ok(()) | Err("no_consent") => ConsentGroup::NeverAsked,
+            Ok(()) | Err(Refusal::UNREADABLE_POLICY) if is_subscribed => ConsentGroup::Subscribed,
+            Ok(()) | Err("no_consent" | Refusal::UNREADABLE_POLICY) => ConsentGroup::NeverAsked,
             Err("unconfirmed") => ConsentGroup::Unconfirmed,
             Err("no_address") => ConsentGroup::NoAddress,
             Err(_) => ConsentGroup::Unsubscribed,

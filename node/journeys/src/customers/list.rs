@@ -81,8 +81,7 @@ pub(super) async fn list(
         let part = api.owners.read(&call, number, &part, None, here, rpc::customers::List).await?;
 
         if request.count_only {
-            // A node that runs an earlier release returns the customers instead.
-            page.count += part.count + part.customers.len() as u64;
+            page.count += part.count;
         } else {
             page.customers.extend(part.customers);
         }

@@ -17,7 +17,6 @@ use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::MERGED_OUTCOME;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -238,9 +237,11 @@ impl MessagesService {
             page_token: request.page_token[prefix.len()..].to_owned(),
         };
         let here = || read::results(&self.batches, call, &wanted);
-        let page =
-            at_catalog_owner(&self.api, call, rpc::batches::ListResults, None, &wanted, here)
-                .await?;
+        let page = self
+            .api
+            .owners
+            .at_catalog_owner(call, &wanted, here, rpc::batches::ListResults)
+            .await?;
 
         let messages =
             page.results.into_iter().filter(|one| one.customer.is_some()).map(|member| {
@@ -260,7 +261,7 @@ impl MessagesService {
                 }
             });
 
-        // History has the full record, except after a cancellation or below feature level 10.
+        // History has the full record, except after a cancellation or if it is from before level 10.
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from_proto(listed.customer.clone().unwrap_or_default());
             let since = Some(broadcast.created_at - CLOCK_MARGIN_MICROS);

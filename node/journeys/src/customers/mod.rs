@@ -49,7 +49,7 @@ fn customer_response(
         .map_err(|e| read_error_status(&e))?;
 
     let forecast = forecast_for(api, &known.shard, record);
-    let policy = api.actions.contacts.policy(&api.actions, &known.workspace).unwrap_or_default();
+    let policy = api.actions.contact_policy(&known.workspace).unwrap_or_default();
     let consent = customer.consent.as_ref();
     let tracking =
         crate::tracking::describe_customer_tracking(api, &known.workspace, &record.customer);

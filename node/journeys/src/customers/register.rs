@@ -11,16 +11,16 @@ pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
         Find => CustomersService::find, Receiver, ExecutionsRead;
         List => CustomersService::list, Receiver, ExecutionsRead;
         Get => CustomersService::get, Receiver, ExecutionsRead;
-        ChangeTags => CustomersService::change_tags, Receiver, ExecutionsAct, needs Tags;
-        ListTags => CustomersService::list_tags, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
-        GetConsentCounts => CustomersService::get_consent_counts, Receiver, ExecutionsRead, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
-        RecordConsent => CustomersService::record_consent, Receiver, ExecutionsAct, needs ConsentRules, limit MAX_SMALL_MESSAGE_BYTES;
-        ListAccounts => CustomersService::list_accounts, Receiver, ExecutionsRead, needs AccountMembers, limit MAX_SMALL_MESSAGE_BYTES;
-        ListMembers => CustomersService::list_members, Receiver, ExecutionsRead, needs AccountMembers, limit MAX_SMALL_MESSAGE_BYTES;
-        ListRows => CustomersService::list_rows, Receiver, ExecutionsRead, needs Tags, limit MAX_SMALL_MESSAGE_BYTES;
+        ChangeTags => CustomersService::change_tags, Receiver, ExecutionsAct;
+        ListTags => CustomersService::list_tags, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        GetConsentCounts => CustomersService::get_consent_counts, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        RecordConsent => CustomersService::record_consent, Receiver, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        ListAccounts => CustomersService::list_accounts, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListMembers => CustomersService::list_members, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListRows => CustomersService::list_rows, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
     let messages = MessagesService { api: registry.api.clone(), batches: batches.clone() };
     rpcs!(registry, messages => customers {
-        ListMessages => MessagesService::list, Receiver, ExecutionsRead, needs MessageRecords, limit MAX_SMALL_MESSAGE_BYTES;
+        ListMessages => MessagesService::list, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -93,7 +93,7 @@ fn list_rows_in_shard(
             "a node's suppression list may be out of date; try again",
         )
     })?;
-    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    let policy = api.actions.contact_policy(space).unwrap_or_default();
     let index = audience_index(&api.catalog.newest_view(), space);
     let audience =
         (!request.audience.is_empty()).then(|| AudienceKey::from_name(&request.audience));

@@ -1,6 +1,6 @@
 //! Counts the executions that match a filter, optionally by stage.
 
-use super::filter::{Filter, require_audiences, require_level};
+use super::filter::{Filter, require_audiences};
 use super::rows::{Selection, select};
 use super::run_blocking_read;
 use sojourn_engine::owner::Shard;
@@ -26,7 +26,6 @@ pub(crate) async fn count(
     request: &v1::CountExecutionsRequest,
     call: &CallContext,
 ) -> Result<v1::CountExecutionsResponse, Status> {
-    require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
     let filter = Filter::from_proto(&request.workspace, request.filter.clone()).await?;
     let filter = &Arc::new(filter.with_linked_identifiers(api, call).await?);

@@ -10,7 +10,6 @@ use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::queries::read_visits::path_matches;
 use sojourn_engine::shard::replica::customer::{Bucket, customer_of};
 use sojourn_journey::executions::execution::{Execution, Status as Stands};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -225,35 +224,6 @@ impl Filter {
                 && (batches.is_empty()
                     || was_changed_by(batches, &shard.context, record, e.id(&self.workspace)))
         }))
-    }
-}
-
-/// Checks that every node understands a filter. An earlier release would ignore a new field and
-/// select too much.
-///
-/// # Errors
-/// The cluster's feature level is too low.
-pub(crate) fn require_level(
-    api: &ApiContext,
-    filter: Option<&v1::ExecutionFilter>,
-) -> Result<(), Status> {
-    let condition = filter.map_or("", |filter| &filter.r#where);
-    let reads = |field: &&str| condition.contains(&format!("execution.{field}"));
-    if sojourn_journey::language::outline::FIELDS.iter().any(reads) {
-        api.require_feature(Feature::Owners)?;
-    }
-    if condition.contains("has_tag(") {
-        api.require_feature(Feature::Tags)?;
-    }
-    if filter.is_some_and(|filter| !filter.audiences.is_empty()) {
-        api.require_feature(Feature::Audiences)?;
-    }
-    if filter.is_some_and(|filter| filter.ended_by_event_time) {
-        api.require_feature(Feature::Corrections)?;
-    }
-    match filter {
-        Some(filter) if !filter.batches.is_empty() => api.require_feature(Feature::BatchSelection),
-        _ => Ok(()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Lists in-memory and ended executions, shard by shard in customer key order, with filters and
 //! paging.
 
-use super::filter::{Filter, require_audiences, require_level};
+use super::filter::{Filter, require_audiences};
 use super::ordered::{SortOrder, list_ordered};
 use super::read_error_status;
 use super::slots::BroadcastSlotFilter;
@@ -78,7 +78,6 @@ pub async fn list(
         v1::ListExecutionsRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let filter_hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
 
-    require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
     let filter = Filter::from_list_request(request.clone()).await?;
     let filter = &Arc::new(filter.with_linked_identifiers(api, call).await?);

@@ -11,7 +11,6 @@ use sojourn_journey::executions::catch_up::{
 };
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::why::Explanation;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -105,10 +104,6 @@ pub(super) fn add_explanation(
     response: &mut v1::WhyResponse,
 ) {
     let FoundExecution { shard, hash, customer: record, execution, .. } = found;
-    if !shard.context.has(Feature::EventOrder) {
-        return;
-    }
-
     if execution.awaits_catch_up() {
         let remark = "because of a merge, a migration or an action's result, the execution will catch up on missed signals as soon as it continues";
         response.out_of_order.push(remark.to_owned());

@@ -18,7 +18,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Timeline => queries::timeline, Receiver, ExecutionsRead;
         Why => queries::why, Receiver, ExecutionsRead;
         Override => ExecutionsService::r#override, Receiver, ExecutionsOverride;
-        Migrate => ExecutionsService::migrate, Receiver, ExecutionsOverride, needs Migration;
+        Migrate => ExecutionsService::migrate, Receiver, ExecutionsOverride;
         Hold => ExecutionsService::hold, Receiver, ExecutionsAct;
         Resume => ExecutionsService::resume, Receiver, ExecutionsAct;
         Stop => ExecutionsService::stop, Receiver, ExecutionsAct;

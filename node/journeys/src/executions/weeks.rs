@@ -9,7 +9,6 @@ use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -43,13 +42,10 @@ impl ExecutionsService {
         }
 
         let mut all = empty_response(&request)?;
-        let by_event_time = api.catalog.level().has(Feature::Corrections);
         let here = |shard: Arc<Shard>, until| {
             let filter = filter.clone();
             let counts = all.clone();
-            run_blocking_read(move || {
-                select(&shard, &filter, until, |found| count(counts, found, by_event_time))
-            })
+            run_blocking_read(move || select(&shard, &filter, until, |found| count(counts, found)))
         };
         let method = rpc::executions::CountByWeek;
         let (parts, missing_shards) = every_shard(api, &call, &request, here, method).await?;
@@ -75,7 +71,6 @@ fn period_counts_mut(all: &mut CountByWeekResponse) -> impl Iterator<Item = &mut
 fn count(
     mut all: CountByWeekResponse,
     found: &Selection<'_>,
-    by_event_time: bool,
 ) -> Result<CountByWeekResponse, ReadError> {
     // The periods overlap, so count in the slices between their boundaries.
     let mut bounds: Vec<i64> = period_counts_mut(&mut all).flat_map(|p| [p.from, p.to]).collect();
@@ -99,7 +94,7 @@ fn count(
         let (journey, is_converted) = standings[state];
         let counts = &mut counts[journey];
         counts[slice(times.started)].entered += count;
-        if let Some(ended) = times.end_time(by_event_time) {
+        if let Some(ended) = times.end_time(true) {
             let counts = &mut counts[slice(ended)];
             counts.exited += count;
             counts.converted += count * u64::from(is_converted);

@@ -6,7 +6,6 @@ use sojourn_email::pictures::SCHEME;
 use sojourn_email::template::{Library, is_layout, layout_name, split_name};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -34,7 +33,6 @@ pub(super) async fn copy(
     let before = api.actions.templates(space);
     let may_save =
         call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
-    let with_history = api.require_feature(Feature::TemplateHistory).is_ok();
 
     let mut copied = Vec::new();
     let mut kept = Vec::new();
@@ -68,7 +66,7 @@ pub(super) async fn copy(
         let id = CatalogTextId { kind: TextKind::Template, workspace: space, name };
         let save = |all: &SavedTexts, _| {
             let expected = existing.map_or(0, |old| old.revision);
-            templates::prepare_save(all, new, expected, with_history)
+            templates::prepare_save(all, new, expected)
                 .map_err(|why| format!("the draft was saved, but template `{name}` was not: {why}"))
         };
         if commit_text_edit(api, call, by, id, save).await?.conflict {

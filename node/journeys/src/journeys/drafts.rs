@@ -1,58 +1,16 @@
 //! Journey drafts. They are read from the local catalog replica and changed on the catalog's owner.
 
 use crate::limits;
-use sojourn_cluster::NodeId;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::errors::{self};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
-use tonic::{Code, Status};
-
-/// Checks that every node supports drafts, version notes and tests. An older node would stop on
-/// such an entry.
-///
-/// # Errors
-/// Names those that do not.
-pub(crate) fn require_cluster_support(api: &ApiContext) -> Result<(), Status> {
-    require_upgraded(api, &api.topology.nodes_without_drafts())
-}
-
-/// [`require_cluster_support`], as the check of an RPC.
-pub(crate) async fn check_drafts_supported<R>(
-    api: &ApiContext,
-    _: &CallContext,
-    _: &R,
-) -> Result<(), Status> {
-    require_cluster_support(api)
-}
-
-/// Like [`require_cluster_support`], but checks only the catalog's owner, which would ignore
-/// unknown fields.
-///
-/// # Errors
-/// Names it.
-pub(crate) fn require_owner_support(api: &ApiContext) -> Result<(), Status> {
-    let owner = api.membership.catalog_owner();
-    let mut earlier = api.topology.nodes_without_drafts();
-    earlier.retain(|node| Some(*node) == owner);
-    require_upgraded(api, &earlier)
-}
-
-fn require_upgraded(api: &ApiContext, earlier: &[NodeId]) -> Result<(), Status> {
-    if earlier.is_empty() {
-        return Ok(());
-    }
-    let text = format!(
-        "an earlier version of Sojourn does not support drafts, notes or expected versions: upgrade {} first",
-        api.topology.cluster().names().nodes(earlier)
-    );
-    Err(with_reason(Code::FailedPrecondition, "earlier_version", text))
-}
+use tonic::Status;
 
 /// Saves a draft. On a revision conflict, returns the current draft instead.
 ///

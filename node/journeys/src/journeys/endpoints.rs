@@ -11,7 +11,6 @@ use sojourn_engine::catalog::{CatalogState, WorkspaceView};
 use sojourn_engine::clock;
 use sojourn_engine::secrets::SecretReader;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Action;
 use sojourn_journey::language::email_extras::endpoint_attachments;
 use sojourn_node_runtime::context::ApiContext;
@@ -237,9 +236,6 @@ pub(super) async fn disable_gone_endpoints(
     gone: &mut mpsc::UnboundedReceiver<GoneEndpoint>,
 ) {
     while let Some(gone) = gone.recv().await {
-        // An older owner would save the endpoint again instead of disabling it.
-        api.catalog.level().wait_for(Feature::DisabledEndpoints).await;
-
         let is_as_it_was = || {
             let view = api.catalog.newest_view();
             let workspace = view.workspace(&gone.workspace);

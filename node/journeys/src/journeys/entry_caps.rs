@@ -1,13 +1,12 @@
 //! Reserves places under entry rules' caps, at the catalog's owner. A node has one batch in flight,
 //! and the next one carries the reservations that have arrived meanwhile.
 
-use futures::future::join_all;
 use prost::Message;
 use sojourn_engine::catalog::batcher::{Backlog, Batcher, Waiter};
-use sojourn_journey::feature::Feature;
+use sojourn_engine::catalog::change::MAX_RESERVATIONS_PER_BATCH;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::cluster::nodes_client::NodesClient;
-use sojourn_proto::cluster::{ReserveEntriesRequest, ReserveEntryRequest, WantedEntry};
+use sojourn_proto::cluster::{ReserveEntriesRequest, WantedEntry};
 use sojourn_proto::stored::EntryReservation;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,7 +62,7 @@ async fn forward_reservations(
 ) {
     while backlog.has_more() {
         let mut batch = Vec::new();
-        for waiter in backlog.take(api.catalog.max_reservations_in_flight(), |_| Some(1)) {
+        for waiter in backlog.take(MAX_RESERVATIONS_PER_BATCH, |_| Some(1)) {
             match api.catalog.state().entry_caps.known_reservation_result(&waiter.request) {
                 Some(granted) => waiter.respond(Ok(granted)),
                 None => batch.push(waiter),
@@ -101,22 +100,6 @@ async fn ask_owner(
     let owner = membership.catalog_owner().ok_or("the catalog has no owner")?;
     let channel = membership.transport.channel(owner);
     let mut peer = NodesClient::new(channel.map_err(|error| error.to_string())?);
-    let message = |status: tonic::Status| status.message().to_owned();
-
-    // An owner that runs 0.2.0 takes one reservation per request.
-    if !api.catalog.level().has(Feature::ReservationBatches) {
-        let mut requests = Vec::new();
-        for waiter in batch {
-            let reservation = waiter.request.encode_to_vec().into();
-            let mut peer = peer.clone();
-            let request = ReserveEntryRequest { reservation };
-            requests.push(async move {
-                let response = peer.reserve_entry(request).await;
-                response.map(|r| r.into_inner().granted).map_err(message)
-            });
-        }
-        return Ok(join_all(requests).await);
-    }
 
     let now = Instant::now();
     let wanted = Vec::from_iter(batch.iter().map(|waiter| WantedEntry {
@@ -126,7 +109,7 @@ async fn ask_owner(
     let outcomes = peer
         .reserve_entries(ReserveEntriesRequest { wanted })
         .await
-        .map_err(message)?
+        .map_err(|status| status.message().to_owned())?
         .into_inner()
         .results
         .into_iter()

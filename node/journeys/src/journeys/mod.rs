@@ -77,7 +77,7 @@ impl JourneysService {
             .map(|template| template.name.clone());
 
         let relay = self.api.actions.relay_for(space);
-        let contact = self.api.actions.contacts.policy(&self.api.actions, space);
+        let contact = self.api.actions.contact_policy(space);
         let state = self.api.catalog.state();
         let record = state.workspaces.get(space);
         let audiences = view.workspace(space).into_iter().flat_map(|w| w.audiences.all());
@@ -113,12 +113,7 @@ impl JourneysService {
             Some(version) if !version.liquid => Syntax::Placeholders,
             _ => Syntax::Liquid,
         };
-        let ignores_email_extras = match published {
-            Some(version) => !version.email_extras,
-            None => {
-                self.api.require_feature(sojourn_journey::feature::Feature::EmailExtras).is_err()
-            }
-        };
+        let ignores_email_extras = published.is_some_and(|version| !version.email_extras);
         CompileContext { syntax, ignores_email_extras, ..self.compile_context(space) }
     }
 

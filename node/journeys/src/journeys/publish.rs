@@ -1,15 +1,12 @@
 //! `Journeys.Publish`, which runs on the catalog's owner.
 
 use super::JourneysService;
-use super::drafts;
 use super::plan_publish::assign_version;
 use super::{rollout, stop_warnings};
 use crate::audiences::usage;
 use crate::limits;
 use sha2::Digest;
 use sojourn_engine::convert::signal::Violation;
-use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
-use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::problem::Problem;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -23,8 +20,7 @@ impl JourneysService {
     /// The checks that run before the request is forwarded to the catalog's owner.
     ///
     /// # Errors
-    /// Something is too long, or a node of an earlier version would ignore it or could not run the
-    /// journey.
+    /// Something is too long, or the share is not a percentage.
     pub(crate) async fn check_publish(
         &self,
         _: &CallContext,
@@ -40,38 +36,10 @@ impl JourneysService {
             }
         }
 
-        if !request.note.is_empty() || !request.tests.is_empty() {
-            drafts::require_cluster_support(&self.api)?;
-        }
-        match request.share {
-            Some(0..100) => self.api.require_feature(Feature::Rollouts)?,
-            Some(100) | None => {}
-            Some(_) => {
-                let expected = "expected a percentage from 0 to 100";
-                return Err(errors::invalid_field("share", expected));
-            }
-        }
-        if request.expected_live.is_some() {
-            drafts::require_owner_support(&self.api)?;
-        }
-
-        // During an upgrade the owner of the catalog may run a release that knows nothing of
-        // feature levels.
-        if self.api.catalog.level().get() < NEWEST_LEVEL {
-            let space = validate_workspace(&request.workspace)?;
-            if let Ok(checked) = self.compile(space, request.text.clone()).await? {
-                self.require_features(&checked.compiled)?;
-            }
+        if request.share.is_some_and(|share| share > 100) {
+            return Err(errors::invalid_field("share", "expected a percentage from 0 to 100"));
         }
         Ok(())
-    }
-
-    fn require_features(&self, journey: &CompiledJourney) -> Result<(), Status> {
-        // A cluster without Liquid sends every tag as written anyway.
-        let has_liquid = self.api.require_feature(Feature::Liquid).is_ok();
-        let is_needed = |feature: &&Feature| has_liquid || **feature != Feature::RelayTags;
-        let mut features = journey.features.iter().filter(is_needed);
-        features.try_for_each(|feature| self.api.require_feature(*feature))
     }
 
     pub(crate) async fn publish(
@@ -84,7 +52,9 @@ impl JourneysService {
             Ok(checked) => checked,
             Err(problems) => return Err(problems_status(&problems)),
         };
-        self.require_features(&checked.compiled)?;
+        for feature in &checked.compiled.features {
+            self.api.require_feature(*feature)?;
+        }
 
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
@@ -146,8 +116,8 @@ impl JourneysService {
                     version,
                     note: request.note.clone(),
                     tests: request.tests.clone(),
-                    liquid: self.api.require_feature(Feature::Liquid).is_ok(),
-                    email_extras: self.api.require_feature(Feature::EmailExtras).is_ok(),
+                    liquid: true,
+                    email_extras: true,
                     rollout,
                 })))
             })

@@ -7,7 +7,6 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, enrolment, has_ended};
 use sojourn_engine::catalog::view::{journey_state_from_proto, journey_state_to_proto};
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -26,27 +25,16 @@ struct TargetState {
 }
 
 impl JourneysService {
-    /// An older owner would ignore `admit_stale_entries`, and refuse the entries.
-    pub(super) async fn check_activation(
-        &self,
-        _: &CallContext,
-        request: &v1::ActivateRequest,
-    ) -> Result<(), Status> {
-        if request.admit_stale_entries {
-            if request.discard_entries {
-                let why = "cannot be combined with discard_entries";
-                return Err(errors::invalid_field("admit_stale_entries", why));
-            }
-            self.api.require_feature(Feature::StaleEntries)?;
-        }
-        Ok(())
-    }
-
     pub(super) async fn activate(
         &self,
         call: &CallContext,
         request: &v1::ActivateRequest,
     ) -> Result<v1::ActivateResponse, Status> {
+        if request.admit_stale_entries && request.discard_entries {
+            let why = "cannot be combined with discard_entries";
+            return Err(errors::invalid_field("admit_stale_entries", why));
+        }
+
         let space = validate_workspace(&request.workspace)?;
         let before = match find_published(&self.api, space, &request.journey) {
             Ok(journey) => self.info(call, space, &journey).await,
@@ -67,18 +55,6 @@ impl JourneysService {
             refused_entries: before.refused_entries,
             journey: Some(info.await?),
         })
-    }
-
-    /// An older owner would ignore `entries_wait`, and refuse the entries.
-    pub(super) async fn check_pause(
-        &self,
-        _: &CallContext,
-        request: &v1::DeactivateRequest,
-    ) -> Result<(), Status> {
-        if request.entries_wait {
-            self.api.require_feature(Feature::WaitingEntries)?;
-        }
-        Ok(())
     }
 
     pub(super) async fn deactivate(
@@ -117,9 +93,7 @@ impl JourneysService {
         actor_name: &str,
     ) -> Result<v1::JourneyInfo, Status> {
         reject_generated_journey(name)?;
-        let TargetState { state, entries_wait, .. } = target;
-        let discard_entries =
-            target.discard_entries && self.api.catalog.level().has(Feature::WaitingEntries);
+        let TargetState { state, entries_wait, discard_entries, .. } = target;
         let key = (space.to_owned(), name.to_owned());
         if discard_entries {
             self.cancel_enrolments(call, &key, validate_actor(actor_name)?).await?;

@@ -113,10 +113,9 @@ pub fn prepare_save(
     all: &SavedTexts,
     mut new: SavedText,
     expected: u64,
-    with_history: bool,
 ) -> Result<TextEdit, String> {
     check_kinds(all, &new)?;
-    if with_history && let Some(replaced) = all.get(&new.workspace, &new.name) {
+    if let Some(replaced) = all.get(&new.workspace, &new.name) {
         new.keep_earlier = revisions_to_keep(all, replaced);
     }
     drafts::prepare_save(all, new, expected)

@@ -211,7 +211,7 @@ fn run(
                 start: test.start.0,
                 next: Some(next_to_proto(workspace, &test.next)),
                 steps: test.steps,
-                warning: test.warning.unwrap_or_default().to_owned(),
+                warning: String::new(),
             })
             .collect(),
         passed,

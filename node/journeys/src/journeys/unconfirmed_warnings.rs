@@ -82,7 +82,7 @@ fn find_early_emails(
     for hook in hooks {
         let Some(form) = &hook.form else { continue };
         let library = api.actions.templates(space);
-        let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+        let policy = api.actions.contact_policy(space).unwrap_or_default();
         let view = api.catalog.newest_view();
 
         let mut is_asked = form.confirmation.is_some();

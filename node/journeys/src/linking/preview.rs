@@ -10,7 +10,6 @@ use sojourn_journey::customers::adoption::{
 };
 use sojourn_journey::customers::customer::{Customer, Run};
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, LinkCause, Settings, exceeds_limits};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
@@ -49,7 +48,7 @@ pub(super) async fn merge(
         revision: 0,
         at: clock::wall(),
         cause: LinkCause::Backfill,
-        inherits_forgotten_runs: api.catalog.level().has(Feature::SignalGoals),
+        inherits_forgotten_runs: true,
     };
     let merge = MergeParameters {
         workspace,

@@ -3,7 +3,6 @@
 
 use sojourn_engine::convert::consent::{consent_statement_for_signal, list_answer_to_proto};
 use sojourn_journey::customers::contact::list_answers::{ListAnswer, OVERALL};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access::Caller;
 use sojourn_node_runtime::access::signals::SourceCheck;
 use sojourn_node_runtime::context::ApiContext;
@@ -35,14 +34,9 @@ pub fn uploader_name(api: &ApiContext, call: &CallContext) -> String {
 
 /// What a row says overall and about its topics, for the record to remember.
 pub fn listed_answers(
-    api: &ApiContext,
     overall: Option<ListAnswer>,
     topics: &[v1::ImportedTopic],
 ) -> Vec<ListedAnswer> {
-    if api.require_feature(Feature::ListAnswers).is_err() {
-        return Vec::new();
-    }
-
     let mut answers = Vec::from_iter(overall.map(|answer| (OVERALL, answer)));
     for (topic, answer) in super::topics::answers_by_topic(topics) {
         match answer {

@@ -13,7 +13,6 @@ pub mod sources;
 pub mod topics;
 pub mod values;
 
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1::{ImportedListItems, ImportedTopic};
@@ -24,7 +23,7 @@ pub use sojourn_engine::catalog::subscriptions::IMPORT_ACTOR;
 /// Checks a row's list items and topics for the mistakes that concern the whole file.
 ///
 /// # Errors
-/// The cluster cannot store them yet, or a topic does not exist.
+/// A topic does not exist.
 pub fn validate_row_list_items_and_topics(
     api: &ApiContext,
     workspace: &str,
@@ -34,7 +33,6 @@ pub fn validate_row_list_items_and_topics(
     if lists.is_empty() && answers.is_empty() {
         return Ok(());
     }
-    api.require_feature(Feature::ListOptions)?;
 
     let policy = topics::contact_policy(api, workspace);
     for answer in answers {

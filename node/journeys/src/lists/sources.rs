@@ -3,21 +3,19 @@
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::exports::Exports;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::ImportSource;
 
 /// One source for each built-in preset that is connected and describes its exports.
 pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
     let connected = crate::meanings::list(api, workspace).sources;
-    let can_import_orders = api.require_feature(Feature::Backfill).is_ok();
     let view = api.catalog.newest_view();
     let identity = view.identity(workspace);
 
     let sources = connected.into_iter().filter_map(|source| {
         let exports = Exports::of_preset(&source.preset)?;
         let identifier = exports.customers.identifier.clone();
-        let orders = exports.orders.as_ref().filter(|_| can_import_orders);
+        let orders = exports.orders.as_ref();
         Some(ImportSource {
             links_on_request: is_from_before_level_12(api, workspace, &source.name),
             name: source.name,

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 pub fn contact_policy(api: &ApiContext, workspace: &str) -> Arc<ContactPolicy> {
-    api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default()
+    api.actions.contact_policy(workspace).unwrap_or_default()
 }
 
 /// A row's answer for each topic. Of several, a refusal wins.

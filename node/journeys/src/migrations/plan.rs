@@ -4,7 +4,7 @@
 use super::summary::{self, MigrationSummary};
 use super::{CheckedMigration, require_migration, validate};
 use crate::audiences::{audience_index, membership};
-use crate::executions::filter::{Filter, require_audiences, require_level};
+use crate::executions::filter::{Filter, require_audiences};
 use crate::executions::list::visit_executions;
 use crate::executions::out_of_order::MissedSignalReader;
 use crate::executions::{read_error_status, run_blocking_read};
@@ -38,7 +38,6 @@ impl JourneysService {
         request: v1::PlanMigrationRequest,
     ) -> Result<v1::PlanMigrationResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
-        require_level(&self.api, request.filter.as_ref())?;
         require_audiences(&self.api, space, request.filter.as_ref())?;
         let checked = &Arc::new(self.check_migration(space, &request).await?);
 

@@ -102,9 +102,7 @@ async fn save_new(
     let save = |all: &SavedTexts, _| match all.get(&new.workspace, &new.name) {
         Some(saved) if saved.text == new.text => Ok(TextEdit::Unchanged),
         Some(_) => Ok(TextEdit::Conflict),
-        None if matches!(kind, TextKind::Template) => {
-            templates::prepare_save(all, new.clone(), 0, true)
-        }
+        None if matches!(kind, TextKind::Template) => templates::prepare_save(all, new.clone(), 0),
         None => drafts::prepare_save(all, new.clone(), 0),
     };
 

@@ -8,6 +8,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, ReadyJourneysService::from(registry.api.clone()) => readyjourneys {
         List => ReadyJourneysService::list, Receiver, JourneysRead;
         Get => ReadyJourneysService::get, Receiver, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
-        Create => create::create, CatalogOwner, JourneysPublish, needs Meanings, limit MAX_SMALL_MESSAGE_BYTES;
+        Create => create::create, CatalogOwner, JourneysPublish, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

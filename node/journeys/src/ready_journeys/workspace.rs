@@ -32,7 +32,7 @@ pub(super) fn settings(api: &ApiContext, space: &str) -> v1::Workspace {
 pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
     let settings = settings(api, space);
     let relay = api.actions.relay_for(space);
-    let policy = api.actions.contacts.policy(&api.actions, space).unwrap_or_default();
+    let policy = api.actions.contact_policy(space).unwrap_or_default();
     let templates = api.catalog.texts(TextKind::Template);
     let view = api.catalog.newest_view();
     let state = api.catalog.state();

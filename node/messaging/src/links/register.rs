@@ -5,7 +5,7 @@ use axum::Router;
 use axum::routing::get;
 use sojourn_engine::actions::email::links::{self, PREVIEW_PATH};
 use sojourn_node_runtime::access::Rule;
-use sojourn_node_runtime::cluster_key::create_key_when_supported;
+use sojourn_node_runtime::cluster_key::create_key_in_advance;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::{Registry, RouteAudience};
 
@@ -28,6 +28,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     let rule = ("/mail/*", Rule::Public);
     registry.add_routes(RouteAudience::CrossSite, rule, routes);
     if registry.config.has_email_links() && api.actions.relays.default_relay().is_some() {
-        registry.add_job(Job::restartable("cluster_key", &api, create_key_when_supported));
+        registry.add_job(Job::restartable("cluster_key", &api, create_key_in_advance));
     }
 }

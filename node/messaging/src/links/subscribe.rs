@@ -15,7 +15,6 @@ use sojourn_journey::customers::contact::consent::{CONFIRMED_SIGNAL, resubscribe
 use sojourn_journey::customers::contact::request::is_current_address;
 use sojourn_journey::customers::contact::sign_up::SignUp;
 use sojourn_journey::customers::contact::topic::Topic;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signals::send_internal;
 use sojourn_proto::v1::{self, SuppressionReason, consent_statement};
@@ -115,8 +114,7 @@ impl<'a> SubscriptionOffer<'a> {
         }
         let Some(customer) = visit.customer() else { return Ok(PermittedChange::Nothing) };
 
-        let speaks_for_customer = visit.api.catalog.level().has(Feature::ConsentEvidence)
-            && is_current_address(&visit.link.metadata_text("to"), customer);
+        let speaks_for_customer = is_current_address(&visit.link.metadata_text("to"), customer);
         if !speaks_for_customer {
             let is_refused = self.topics.is_empty()
                 || visit.link.sign_up().is_some()

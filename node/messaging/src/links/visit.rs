@@ -14,7 +14,6 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use std::sync::Arc;
 use tonic::Status;
@@ -113,10 +112,8 @@ impl LinkVisit {
             return Some((address, origin.earliest_send_time(link)));
         }
         let provenance = origin.provenance(&self.api, link);
-        // Without a list, or an address to put on it, only the customer's record can stop these
-        // emails.
-        let can_list =
-            self.api.catalog.level().has(Feature::Suppressions) && self.address.is_some();
+        // Without an address to put on the list, only the customer's record can stop these emails.
+        let can_list = self.address.is_some();
         (provenance.reader == EmailReader::Customer || is_own_address(&to, customer) || !can_list)
             .then(|| (link.customer.clone(), provenance.known_since))
     }

@@ -13,7 +13,6 @@ use sojourn_email::pictures;
 use sojourn_email::template::brand::tinted_illustration;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::catalog::{CatalogState, SavedTexts, TextKind};
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::journeys::pictures::prepare_save;
 use sojourn_node_journeys::limits::MAX_WORKSPACE_PICTURE_BYTES;
 use sojourn_node_runtime::context::ApiContext;
@@ -101,11 +100,8 @@ impl PicturesService {
     ) -> Result<v1::ListPicturesResponse, Status> {
         let all = self.api.catalog.texts(TextKind::Picture);
         let space = validate_workspace(&request.workspace)?;
-        let mut illustrations = Vec::new();
-        if self.api.require_feature(Feature::Brand).is_ok() {
-            illustrations
-                .extend(self.api.actions.templates(space).illustrations().iter().map(to_proto));
-        }
+        let illustrations =
+            self.api.actions.templates(space).illustrations().iter().map(to_proto).collect();
         Ok(v1::ListPicturesResponse {
             pictures: all.in_workspace(space).map(to_proto).collect(),
             illustrations,

@@ -6,9 +6,9 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, PicturesService::from(registry.api.clone()) => pictures {
-        Put => PicturesService::put, CatalogOwner, JourneysPublish, needs Pictures;
+        Put => PicturesService::put, CatalogOwner, JourneysPublish;
         List => PicturesService::list, Receiver, JourneysRead;
         Get => PicturesService::get, Receiver, JourneysRead;
-        Delete => PicturesService::delete, CatalogOwner, JourneysPublish, needs Pictures;
+        Delete => PicturesService::delete, CatalogOwner, JourneysPublish;
     });
 }

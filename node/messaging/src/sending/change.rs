@@ -4,7 +4,6 @@ use super::{SendingResult, SendingService, status};
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::sending::unfinished_message_discard;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_node_runtime::{errors, fields};
@@ -97,7 +96,6 @@ pub(super) async fn set_restore_hold(
     actor: &str,
     hold: bool,
 ) -> SendingResult {
-    api.require_feature(Feature::RestoreHold)?;
     commit_step(api, call, ALL_WORKSPACES, actor, |state| {
         let is_change = state.sending.holds_timers() != hold;
         if is_change && hold && !state.cluster.is_suspended() {

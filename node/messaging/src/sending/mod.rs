@@ -12,7 +12,6 @@ pub(crate) use register::register;
 pub(crate) use status::{WaitingEmails, emails_with_template};
 
 use sojourn_engine::access::ALL_WORKSPACES;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -76,18 +75,6 @@ impl SendingService {
             return change::set_restore_hold(self, call, &request.actor, true).await;
         }
         change::pause(self, call, ALL_WORKSPACES, &request.actor, &request.reason).await
-    }
-
-    /// An older owner would ignore `admit_stale_entries`, and drop the entries.
-    async fn check_resume_cluster(
-        &self,
-        _: &CallContext,
-        request: &v1::ResumeClusterSendingRequest,
-    ) -> Result<(), Status> {
-        if request.admit_stale_entries {
-            self.require_feature(Feature::StaleEntries)?;
-        }
-        Ok(())
     }
 
     async fn resume_cluster(

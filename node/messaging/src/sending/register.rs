@@ -15,14 +15,14 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> SendingService {
         scans: Arc::new(Semaphore::new(MAX_CONCURRENT_SCANS)),
     };
     rpcs!(registry, service.clone() => sending {
-        Get => SendingService::get, CatalogOwner, JourneysRead, needs SendingPause;
-        Pause => SendingService::pause, CatalogOwner, JourneysPublish, needs SendingPause;
-        Resume => SendingService::resume, CatalogOwner, JourneysPublish, needs SendingPause;
-        Discard => SendingService::discard, CatalogOwner, ExecutionsOverride, needs SendingPause;
-        GetCluster => SendingService::get_cluster, CatalogOwner, ClusterRead, needs SendingPause;
-        PauseCluster => SendingService::pause_cluster, CatalogOwner, ClusterChange, needs SendingPause;
-        ResumeCluster => SendingService::resume_cluster, CatalogOwner, ClusterChange, needs SendingPause, check SendingService::check_resume_cluster;
-        DiscardCluster => SendingService::discard_cluster, CatalogOwner, ClusterChange, needs SendingPause;
+        Get => SendingService::get, CatalogOwner, JourneysRead;
+        Pause => SendingService::pause, CatalogOwner, JourneysPublish;
+        Resume => SendingService::resume, CatalogOwner, JourneysPublish;
+        Discard => SendingService::discard, CatalogOwner, ExecutionsOverride;
+        GetCluster => SendingService::get_cluster, CatalogOwner, ClusterRead;
+        PauseCluster => SendingService::pause_cluster, CatalogOwner, ClusterChange;
+        ResumeCluster => SendingService::resume_cluster, CatalogOwner, ClusterChange;
+        DiscardCluster => SendingService::discard_cluster, CatalogOwner, ClusterChange;
         GetShard => status::get_shard, Receiver, NodesOnly;
     });
     let job = Job::restartable("discard_completion", &service, super::change::finish_discards);

@@ -59,7 +59,7 @@ pub(crate) async fn opt_out_with_note(
         }],
         actor: by.to_owned(),
     };
-    super::default_if_unsupported(super::add(api, call, &request).await).map(drop)
+    super::add(api, call, &request).await.map(drop)
 }
 
 /// The statement that a signal's choices were made by a reader, or else by this operator.
@@ -95,7 +95,6 @@ pub(super) async fn set(
         r#type: if request.subscribed { SUBSCRIBED_SIGNAL } else { UNSUBSCRIBED_SIGNAL }.to_owned(),
         identifiers: vec![key.clone()],
         data: serde_json::json!({ "actor": by }).to_string().into(),
-        // An owner that has not been upgraded yet goes by the attribute alone.
         attributes: serde_json::json!({ UNSUBSCRIBED: !request.subscribed }).to_string().into(),
         consent: consent_statement_for_actor(by, Vec::new()),
         ..v1::Signal::default()
@@ -128,7 +127,7 @@ pub(super) async fn set(
                 not_after: Some(receipt.at),
                 topic: String::new(),
             };
-            super::default_if_unsupported(super::remove(api, call, &removal).await)?;
+            super::remove(api, call, &removal).await?;
         }
         response
             .suppressions

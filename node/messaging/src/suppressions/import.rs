@@ -2,7 +2,8 @@
 
 use crate::limits;
 use sojourn_engine::catalog::topics::Subscriber;
-use sojourn_formats::{ConsentAnswers, SuppressionFile, SuppressionOptions, read_until};
+use sojourn_formats::{ConsentAnswers, FileError, SuppressionFile, SuppressionOptions, read_until};
+use sojourn_node_journeys::uploads::file_error_status;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -31,6 +32,7 @@ pub(super) async fn import(
     let unanswered = |why: String| errors::invalid_field("consent", why);
     let mut options = SuppressionOptions::default();
     options.column.clone_from(&request.column);
+    options.encoding.clone_from(&request.encoding);
     options.reason = request.reason();
     options.consent = ConsentAnswers::parse(&request.consent).map_err(unanswered)?;
     let bytes = request.file.clone();
@@ -99,7 +101,7 @@ pub(super) async fn import(
 async fn read_with_deadline<T: Send + 'static>(
     call: &CallContext,
     turn: &Arc<OwnedSemaphorePermit>,
-    read: impl FnOnce() -> Result<T, String> + Send + 'static,
+    read: impl FnOnce() -> Result<T, FileError> + Send + 'static,
 ) -> Result<T, Status> {
     let until = call.until.into_std();
     let turn = turn.clone();
@@ -110,5 +112,5 @@ async fn read_with_deadline<T: Send + 'static>(
     .await
     .map_err(|error| Status::internal(error.to_string()))?;
     read.map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
-        .map_err(|why| errors::invalid_field("file", why))
+        .map_err(file_error_status)
 }

@@ -1,12 +1,9 @@
 //! Reads what the list says about one person from the catalog's owner.
 
-use super::authority::all_topic_entries_for_address;
 use super::{entries, topics};
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{ConsentListing, ConsentListingRequest};
@@ -23,9 +20,6 @@ pub(crate) async fn fetch(
     if who.addresses.is_empty() && who.identifiers.is_empty() {
         return Ok(ConsentListing::default());
     }
-    if !api.catalog.level().has(Feature::LastingOptOuts) {
-        return Box::pin(fetch_from_older_owner(api, call, space, who, with_topics)).await;
-    }
     let request = ConsentListingRequest {
         workspace: space.to_owned(),
         addresses: who.addresses.iter().cloned().collect(),
@@ -33,7 +27,7 @@ pub(crate) async fn fetch(
         topics: with_topics,
     };
     let here = || get(api, call, &request);
-    at_catalog_owner(api, call, rpc::suppressions::GetListing, None, &request, here).await
+    api.owners.at_catalog_owner(call, &request, here, rpc::suppressions::GetListing).await
 }
 
 /// Handles `Suppressions.GetListing`.
@@ -50,24 +44,4 @@ pub(super) async fn get(
     let space = &request.workspace;
     let policy = request.topics.then(|| topics::policy(api, space));
     Ok(api.catalog.state().consent_listing(space, &who, policy.as_deref()))
-}
-
-/// Asks an owner that may not have `GetListing`. Only inherited opt-outs come from this node's
-/// copy.
-async fn fetch_from_older_owner(
-    api: &ApiContext,
-    call: &CallContext,
-    space: &str,
-    who: &Subscriber,
-    with_topics: bool,
-) -> Result<ConsentListing, Status> {
-    let mut listing = api.catalog.state().consent_listing(space, who, None);
-    listing.entries.clear();
-    for address in &who.addresses {
-        listing.entries.extend(all_topic_entries_for_address(api, call, space, address).await?);
-    }
-    if with_topics {
-        listing.topics = topics::fetch_choices(api, call, space, who).await?;
-    }
-    Ok(listing)
 }

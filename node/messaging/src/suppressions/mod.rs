@@ -18,10 +18,7 @@ pub(crate) use register::register;
 pub use authority::ClusterAuthority;
 pub use consent::opt_out_address;
 
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
@@ -31,23 +28,6 @@ service!(SuppressionsService);
 
 /// The actor of the changes that readers make through the links in their emails.
 pub(crate) const READER_ACTOR: &str = "unsubscribe link";
-const REQUIRED_FEATURE: Option<Feature> = Some(Feature::Suppressions);
-
-/// Treats a cluster that has no list yet as having an empty one.
-fn default_if_unsupported<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
-    match result {
-        Err(status) if errors::reason(&status).as_deref() == Some("earlier_version") => {
-            Ok(T::default())
-        }
-        result => result,
-    }
-}
-
-/// An owner that runs an earlier release would ignore a request's topic, and act on full opt-outs
-/// instead.
-fn require_topics(api: &ApiContext, has_topic: bool) -> Result<(), Status> {
-    if has_topic { api.require_feature(Feature::Topics) } else { Ok(()) }
-}
 
 /// Adds entries to the suppression list, through the catalog's owner.
 pub async fn add(
@@ -55,9 +35,8 @@ pub async fn add(
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,
 ) -> Result<v1::AddSuppressionsResponse, Status> {
-    require_topics(api, request.suppressions.iter().any(|entry| !entry.topic.is_empty()))?;
     let here = || entries::add(api, call, request);
-    at_catalog_owner(api, call, rpc::suppressions::Add, REQUIRED_FEATURE, request, here).await
+    api.owners.at_catalog_owner(call, request, here, rpc::suppressions::Add).await
 }
 
 /// Removes an address's entries, through the catalog's owner, and returns their number.
@@ -67,8 +46,7 @@ pub async fn remove(
     request: &v1::RemoveSuppressionRequest,
 ) -> Result<u32, Status> {
     let here = || entries::remove(api, call, request);
-    let response =
-        at_catalog_owner(api, call, rpc::suppressions::Remove, REQUIRED_FEATURE, request, here);
+    let response = api.owners.at_catalog_owner(call, request, here, rpc::suppressions::Remove);
     Ok(response.await?.removed)
 }
 
@@ -78,34 +56,15 @@ async fn list(
     request: &v1::ListSuppressionsRequest,
 ) -> Result<v1::ListSuppressionsResponse, Status> {
     let here = || entries::list(api, call, request);
-    default_if_unsupported(
-        at_catalog_owner(api, call, rpc::suppressions::List, REQUIRED_FEATURE, request, here).await,
-    )
+    api.owners.at_catalog_owner(call, request, here, rpc::suppressions::List).await
 }
 
 impl SuppressionsService {
-    pub(crate) async fn check_add(
-        &self,
-        _: &CallContext,
-        request: &v1::AddSuppressionsRequest,
-    ) -> Result<(), Status> {
-        require_topics(&self.api, request.suppressions.iter().any(|entry| !entry.topic.is_empty()))
-    }
-
-    pub(crate) async fn check_remove(
-        &self,
-        _: &CallContext,
-        request: &v1::RemoveSuppressionRequest,
-    ) -> Result<(), Status> {
-        require_topics(&self.api, !request.topic.is_empty())
-    }
-
     pub(crate) async fn list(
         &self,
         call: CallContext,
         request: v1::ListSuppressionsRequest,
     ) -> Result<v1::ListSuppressionsResponse, Status> {
-        require_topics(&self.api, request.topic.as_ref().is_some_and(|topic| !topic.is_empty()))?;
         list(&self.api, &call, &request).await
     }
 

@@ -2,7 +2,7 @@
 //! owner does the rest.
 
 use super::consent::consent_statement_for_actor;
-use super::{SuppressionsService, default_if_unsupported, entries};
+use super::{SuppressionsService, entries};
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::is_hashed;
@@ -17,9 +17,7 @@ use sojourn_journey::customers::contact::consent::PREFERENCES_CHANGED_SIGNAL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{parse_identifier, validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -32,11 +30,9 @@ use sojourn_proto::v1::{self, Suppression, SuppressionReason, TopicChoice};
 use std::sync::Arc;
 use tonic::Status;
 
-const REQUIRED_FEATURE: Option<Feature> = Some(Feature::Topics);
-
 /// A workspace's contact policy, which is empty if none has been saved.
 pub(crate) fn policy(api: &ApiContext, space: &str) -> Arc<ContactPolicy> {
-    api.actions.contacts.policy(&api.actions, space).unwrap_or_default()
+    api.actions.contact_policy(space).unwrap_or_default()
 }
 
 /// The customer that an identifier leads to, who is empty if there is none.
@@ -45,10 +41,6 @@ pub(crate) async fn resolve_customer(
     space: &str,
     key: &Identifier,
 ) -> Result<Arc<Customer>, Status> {
-    // Nodes from before linking cannot be asked for a record.
-    if !api.catalog.level().has(Feature::Linking) {
-        return Ok(Arc::new(Customer::new(key.clone())));
-    }
     let records = api.actions.signals.records();
     let mut router = Router::new(&*records, space, CallContext::internal().until);
     let resolved = router.resolve(key).await;
@@ -68,13 +60,8 @@ pub(crate) async fn fetch_choices(
     };
     let request = who.to_topics_request(space);
     let response =
-        at_catalog_owner(api, call, rpc::suppressions::GetTopics, REQUIRED_FEATURE, &request, here)
-            .await;
-    if api.catalog.level().has(Feature::Topics) {
-        Ok(response?.topics)
-    } else {
-        Ok(default_if_unsupported(response)?.topics)
-    }
+        api.owners.at_catalog_owner(call, &request, here, rpc::suppressions::GetTopics).await?;
+    Ok(response.topics)
 }
 
 fn local_choices(api: &ApiContext, space: &str, who: &Subscriber) -> Vec<TopicChoice> {
@@ -90,10 +77,6 @@ pub(crate) async fn set(
     who: &Subscriber,
     request: &v1::SetTopicsRequest,
 ) -> Result<Vec<TopicChoice>, Status> {
-    // An older owner would ignore the field, and lift the opt-outs.
-    if request.keep_opt_outs {
-        api.require_feature(Feature::FormChoices)?;
-    }
     let named = who.to_topics_request(&request.workspace);
     let request = v1::SetTopicsRequest {
         customer: None,
@@ -103,8 +86,7 @@ pub(crate) async fn set(
     };
     let here = || set_locally(api, call, who, &request);
     let response =
-        at_catalog_owner(api, call, rpc::suppressions::SetTopics, REQUIRED_FEATURE, &request, here)
-            .await?;
+        api.owners.at_catalog_owner(call, &request, here, rpc::suppressions::SetTopics).await?;
     Ok(response.topics)
 }
 
@@ -377,18 +359,12 @@ impl SuppressionsService {
     }
 }
 
-/// Checks that the cluster can use a new policy's topics and caps, and returns warnings about
-/// topics that it removes.
+/// Checks a new policy against the saved one, and returns warnings about topics that it removes.
 pub(crate) fn check_policy(
     api: &ApiContext,
     space: &str,
     new: &ContactPolicy,
 ) -> Result<Vec<String>, Status> {
-    super::require_topics(api, new.topics.is_some())?;
-    if new.caps.iter().any(|cap| cap.postpone.is_some()) {
-        api.require_feature(Feature::PostponingCaps)?;
-    }
-
     let old = policy(api, space);
     let mut warnings = Vec::new();
     for removed in old.topics().iter().filter(|topic| new.topic(&topic.topic).is_none()) {

@@ -10,12 +10,11 @@ mod usage;
 
 pub(crate) use register::register;
 
-use sojourn_engine::actions::contact::CONTACT_POLICY_NAME;
 use sojourn_engine::catalog::address::dialling::Country;
+use sojourn_engine::catalog::contact_policy::CONTACT_POLICY_NAME;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::contact::kept_settings::keep_omitted_settings;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_node_runtime::errors;
@@ -33,6 +32,7 @@ service!(TemplatesService {
     sending: crate::sending::SendingService,
 });
 
+/// An unreadable policy is returned too, so that its text can be corrected.
 fn policy_to_proto(policy: &SavedText) -> v1::ContactPolicy {
     let required = ContactPolicy::read(&policy.text).ok().and_then(|read| read.require_consent);
     v1::ContactPolicy {
@@ -44,9 +44,27 @@ fn policy_to_proto(policy: &SavedText) -> v1::ContactPolicy {
     }
 }
 
+/// Checks that `text`, which includes the settings that it keeps from `saved`, neither inherits a
+/// mistake from an unreadable policy nor silently drops its consent rule.
+fn check_replacement(saved: &str, text: &str) -> Result<(), String> {
+    let Err(why) = ContactPolicy::read(saved) else { return Ok(()) };
+
+    let new = match text.trim() {
+        "" => ContactPolicy::default(),
+        _ => ContactPolicy::read(text).map_err(|why| {
+            format!("a setting that the new policy omits cannot be kept from the saved one ({why}); state it in the new policy")
+        })?,
+    };
+    if saved.contains("require_consent") && new.require_consent.is_none() {
+        return Err(format!(
+            "the saved policy cannot be read ({why}), so its `require_consent` cannot be kept; state it in the new policy"
+        ));
+    }
+    Ok(())
+}
+
 impl TemplatesService {
-    /// Checks that every node can read a contact policy, and returns warnings about names that
-    /// limit nothing.
+    /// Checks a contact policy, and returns warnings about names that limit nothing.
     fn validate_policy(&self, space: &str, text: &str) -> Result<Vec<String>, Status> {
         if text.trim().is_empty() {
             return crate::suppressions::topics::check_policy(
@@ -57,23 +75,13 @@ impl TemplatesService {
         }
 
         let policy = ContactPolicy::read(text).map_err(|why| errors::invalid_field("text", why))?;
-        if policy.channels.is_some() {
-            self.api.require_feature(Feature::MessageOptions)?;
-        }
-        if policy.tracking.is_some() {
-            self.api.require_feature(Feature::TrackingChoice)?;
-        }
-        if policy.require_consent.is_some() {
-            self.api.require_feature(Feature::ConsentRules)?;
-        }
-        if let Some(country) = &policy.country {
-            self.api.require_feature(Feature::Country)?;
-            if Country::by_iso_code(country).is_none() {
-                let why = format!(
-                    "`country` is {country:?}: expected a two-letter ISO 3166 code, such as US, GB or DE"
-                );
-                return Err(errors::invalid_field("text", why));
-            }
+        if let Some(country) = &policy.country
+            && Country::by_iso_code(country).is_none()
+        {
+            let why = format!(
+                "`country` is {country:?}: expected a two-letter ISO 3166 code, such as US, GB or DE"
+            );
+            return Err(errors::invalid_field("text", why));
         }
 
         let view = self.api.catalog.newest_view();
@@ -118,6 +126,9 @@ impl TemplatesService {
         let decide = |all: &SavedTexts, _: u64| {
             let saved = all.get(space, CONTACT_POLICY_NAME);
             let text = keep_omitted_settings(&request.text, saved.map_or("", |s| s.text.as_str()));
+            if let Some(saved) = saved {
+                check_replacement(&saved.text, &text)?;
+            }
             Ok(match saved {
                 _ if !text.trim().is_empty() => {
                     TextEdit::Save(Box::new(SavedText { text, ..Default::default() }))
@@ -131,18 +142,6 @@ impl TemplatesService {
             policy: outcome.current.as_deref().map(policy_to_proto),
             warnings,
         })
-    }
-
-    /// The catalog's owner may run an earlier version, which would not name the missing feature.
-    pub(super) async fn check_policy(
-        &self,
-        call: &CallContext,
-        request: &v1::PutContactPolicyRequest,
-    ) -> Result<(), Status> {
-        if !call.forwarded {
-            self.validate_policy(validate_workspace(&request.workspace)?, &request.text)?;
-        }
-        Ok(())
     }
 
     pub(crate) async fn get_contact_policy(
@@ -187,5 +186,35 @@ impl TemplatesService {
         request: v1::GetInboxMessageRequest,
     ) -> Result<v1::GetInboxMessageResponse, Status> {
         inbox::get(&self.api, &call, &request).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn replace(saved: &str, text: &str) -> Result<(), String> {
+        check_replacement(saved, &keep_omitted_settings(text, saved))
+    }
+
+    #[test]
+    fn an_unreadable_policy_can_be_replaced_or_deleted() {
+        for saved in ["caps: [", "no_such_key: 1"] {
+            assert_eq!(replace(saved, "country: FR"), Ok(()));
+            assert_eq!(replace(saved, ""), Ok(()));
+        }
+    }
+
+    #[test]
+    fn replacing_an_unreadable_policy_never_drops_its_consent_rule() {
+        assert_eq!(replace("require_consent: broadcasts\nno_such_key: 1", "country: FR"), Ok(()));
+
+        for saved in ["require_consent: broadcasts\ncaps: [", "require_consent: sometimes"] {
+            for text in ["country: FR", ""] {
+                let why = replace(saved, text).unwrap_err();
+                assert!(why.ends_with("state it in the new policy"), "{why}");
+            }
+            assert_eq!(replace(saved, "require_consent: broadcasts"), Ok(()));
+        }
     }
 }

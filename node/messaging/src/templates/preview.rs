@@ -357,9 +357,6 @@ fn template_library_for_request(
             format!("expected at most {MAX_UNSAVED_COMPANY_BYTES} bytes"),
         ));
     }
-    if unsaved.is_some() || request.company.is_some() {
-        api.require_feature(sojourn_journey::feature::Feature::Brand)?;
-    }
     Ok(api.actions.templates(space).with_unsaved_brand(request.company.clone(), unsaved))
 }
 

@@ -9,12 +9,12 @@ pub(crate) fn register(registry: &mut Registry<'_>, sending: SendingService) {
     let api = registry.api.clone();
     let service = TemplatesService { api, sending };
     rpcs!(registry, service => templates {
-        PutContactPolicy => TemplatesService::save_policy, CatalogOwner, WorkspaceWrite, needs ContactPolicies, check TemplatesService::check_policy;
+        PutContactPolicy => TemplatesService::save_policy, CatalogOwner, WorkspaceWrite;
         GetContactPolicy => TemplatesService::get_contact_policy, Receiver, JourneysRead;
-        Put => TemplatesService::save, CatalogOwner, JourneysPublish, needs Templates, check TemplatesService::check;
+        Put => TemplatesService::save, CatalogOwner, JourneysPublish;
         List => TemplatesService::list, Receiver, JourneysRead;
         ListRevisions => TemplatesService::list_revisions, Receiver, JourneysRead;
-        Delete => TemplatesService::remove, CatalogOwner, JourneysPublish, needs Templates;
+        Delete => TemplatesService::remove, CatalogOwner, JourneysPublish;
         Preview => TemplatesService::preview, Receiver, JourneysRead;
         SendTest => TemplatesService::send_test, Receiver, JourneysDraft;
         ListInbox => TemplatesService::list_inbox, Receiver, ExecutionsRead;

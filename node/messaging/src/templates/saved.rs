@@ -1,16 +1,15 @@
 //! Saves, lists and deletes templates and layouts, and reads their history.
 
 use super::{TemplatesService, usage};
-use crate::{limits, sending};
+use crate::sending;
 use sojourn_email::content_checks::content_warnings;
 use sojourn_email::template::{
     self, Dialect, Library, Source, normalise_template_name, split_name,
 };
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_journey::customers::contact::message::{
-    has_preferences_link, has_unsubscribe_link, subscribe_links, subscribe_topics,
+    has_unsubscribe_link, subscribe_links, subscribe_topics,
 };
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::journeys::{drafts, known_names};
@@ -27,14 +26,12 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 impl TemplatesService {
-    /// Checks that every node can render a template or layout, and returns the dialect that it is
-    /// stored with.
+    /// Checks a template or layout, and returns the dialect that it is stored with.
     fn validate(&self, request: &v1::PutTemplateRequest) -> Result<Dialect, Status> {
         if let (_, Some(tag)) = split_name(&request.name) {
             template::parse_language_tag(tag).map_err(|why| {
                 errors::invalid_field("name", format!("a dot introduces a language, but {why}"))
             })?;
-            self.api.require_feature(Feature::TemplateLanguages)?;
         }
 
         let library = self.api.actions.templates(validate_workspace(&request.workspace)?);
@@ -43,33 +40,8 @@ impl TemplatesService {
             return Ok(dialect);
         }
 
-        let read = |dialect: Dialect| {
-            Source::read(&request.text, dialect).map_err(|why| errors::invalid_field("text", why))
-        };
-        let source = read(dialect)?;
-        if let Some(feature) = source.required_feature() {
-            self.api.require_feature(feature)?;
-        }
-        if library.needs_illustration(&request.text) {
-            self.api.require_feature(Feature::Brand)?;
-        }
-        if has_preferences_link(&request.text) {
-            self.api.require_feature(Feature::Topics)?;
-        }
-        if !subscribe_topics(&request.text).is_empty() {
-            self.api.require_feature(Feature::SignUps)?;
-        }
-        if subscribe_links(&request.text).contains("") {
-            self.api.require_feature(Feature::ConsentEvidence)?;
-        }
-
-        if self.api.require_feature(Feature::Liquid).is_err() {
-            let earlier = Dialect::from(Syntax::Placeholders);
-            return read(earlier).map(|_| earlier);
-        }
-        if source.relay_tag_warning().is_some() {
-            self.api.require_feature(Feature::RelayTags)?;
-        }
+        let source = Source::read(&request.text, dialect)
+            .map_err(|why| errors::invalid_field("text", why))?;
         Ok(Dialect { allows_mjml: source.is_mjml(), ..dialect })
     }
 
@@ -79,18 +51,6 @@ impl TemplatesService {
         subscribe_links(&saved.text).is_empty().then(|| {
             format!("nobody can confirm form {form} with this template; add [Confirm](subscribe:)")
         })
-    }
-
-    /// The catalog's owner may run an earlier version, which would not name the missing feature.
-    pub(super) async fn check(
-        &self,
-        call: &CallContext,
-        request: &v1::PutTemplateRequest,
-    ) -> Result<(), Status> {
-        if !call.forwarded && request.text.len() <= limits::MAX_DRAFT_BYTES {
-            self.validate(request)?;
-        }
-        Ok(())
     }
 
     pub(super) async fn save(
@@ -114,17 +74,11 @@ impl TemplatesService {
         new.liquid = dialect.syntax == Syntax::Liquid;
         new.mjml = dialect.allows_mjml;
 
-        let with_history = self.api.require_feature(Feature::TemplateHistory).is_ok();
         let id = CatalogTextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {
             let unsent = self.api.catalog.state().broadcasts.unfinished_broadcast_emails(space);
             template::check_layout_pairing(&unsent, &new)?;
-            templates::prepare_save(
-                all,
-                new,
-                request.expected_revision.unwrap_or(revision),
-                with_history,
-            )
+            templates::prepare_save(all, new, request.expected_revision.unwrap_or(revision))
         };
         let outcome = commit_text_edit(&self.api, call, by, id, save).await?;
         let saved = !outcome.conflict;
@@ -168,11 +122,7 @@ impl TemplatesService {
         let call = &call.for_upload();
         let (counters, _) = figures::exact_counters(&self.api, call, space, "").await?;
         let library = self.api.actions.templates(space);
-        let mut waiting = sending::WaitingEmails::default();
-        // Nodes of earlier levels cannot count messages.
-        if self.api.require_feature(Feature::SendingPause).is_ok() {
-            waiting = sending::emails_with_template(&self.sending, call, space, &name).await;
-        }
+        let waiting = sending::emails_with_template(&self.sending, call, space, &name).await;
         let remove = |all: &SavedTexts, _| {
             let Some(current) = all.get(space, &name) else {
                 return Ok(TextEdit::Unchanged);

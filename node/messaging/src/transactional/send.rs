@@ -14,7 +14,6 @@ use sojourn_journey::data::signal::{MESSAGE_REQUESTED, MESSAGE_SOURCE};
 use sojourn_journey::data::value::Value;
 use sojourn_node_journeys::limits::MAX_JOURNEYS_PER_WORKSPACE;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::{parse_identifier, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -106,7 +105,7 @@ async fn require_journey(
     let request =
         v1::PrepareMessagesRequest { workspace: space.to_owned(), template: template.to_owned() };
     let here = || prepare(service, call, &request);
-    at_catalog_owner(api, call, rpc::messages::Prepare, None, &request, here).await.map(drop)
+    api.owners.at_catalog_owner(call, &request, here, rpc::messages::Prepare).await.map(drop)
 }
 
 fn check_template(templates: &Library, name: &str) -> Result<(), Status> {

@@ -3,6 +3,7 @@
 
 use serde_json::{Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::erasure::hook_events::searchable_events;
 use sojourn_engine::erasure::matcher::{MatchStrength, PersonMatcher, SearchableContent};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::KeptEvent;
@@ -25,7 +26,7 @@ impl HookExport {
         let mut room = MAX_EXPORTED_BYTES;
         let mut shortened = 0;
 
-        for kept in state.hook_data.events(&self.workspace) {
+        for kept in searchable_events(&state.hook_data, &self.workspace) {
             let Some(how) = kept.match_strength(&self.person) else {
                 continue;
             };

@@ -3,14 +3,11 @@
 use super::consent::consent_to_json;
 use super::lines;
 use crate::privacy::service::PrivacyService;
-use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::consent::addresses_of;
 use sojourn_engine::convert::value::identifier_from_proto;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_engine::shard::replica::customer::{CustomerState, customer_of};
-use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_runtime::errors::with_reason;
@@ -68,9 +65,7 @@ pub(crate) async fn read_page(
     let key = identifier_from_proto(request.key.clone().unwrap_or_default());
     let workspace = workspace.to_owned();
     let state = api.catalog.state();
-    let policy = api.actions.contacts.policy(&api.actions, &workspace).unwrap_or_default();
-    // A node of an earlier release expects the suppressions from here.
-    let catalog = (!request.without_suppressions).then(|| api.catalog.state());
+    let policy = api.actions.contact_policy(&workspace).unwrap_or_default();
     run_blocking_read(move || {
         let hash = customer_hash(&workspace, &key);
         let (bucket, _) = read::bucket(&*shard, hash).map_err(|e| read_error_status(&e))?;
@@ -82,9 +77,7 @@ pub(crate) async fn read_page(
         let mut page = Page { shard: &shard, hash, record, consent, lines: Vec::new(), bytes: 0 };
         let mut next = Some(cursor);
         while let Some(cursor) = next.filter(|_| !page.is_full()) {
-            next = page
-                .add_lines_at_cursor(cursor, catalog.as_deref())
-                .map_err(|e| read_error_status(&e))?;
+            next = page.add_lines_at_cursor(cursor).map_err(|e| read_error_status(&e))?;
         }
         Ok(ExportedPage { lines: page.lines, cursor: next.encode() })
     })
@@ -111,11 +104,7 @@ impl Page<'_> {
     }
 
     /// Adds the lines at a cursor, and returns the next cursor.
-    fn add_lines_at_cursor(
-        &mut self,
-        cursor: Cursor,
-        catalog: Option<&CatalogState>,
-    ) -> Result<Option<Cursor>, ReadError> {
+    fn add_lines_at_cursor(&mut self, cursor: Cursor) -> Result<Option<Cursor>, ReadError> {
         let shard = self.shard;
         let hash = self.hash;
         let record = self.record;
@@ -134,12 +123,6 @@ impl Page<'_> {
                         &audiences,
                         &self.consent,
                     ));
-                    if let Some(catalog) = catalog {
-                        let addresses = ADDRESS_NAMES
-                            .iter()
-                            .flat_map(|name| addresses_of(&record.customer, name));
-                        self.lines.extend(lines::suppression_lines(catalog, workspace, addresses));
-                    }
                 }
                 Cursor::Active(0)
             }

@@ -41,7 +41,7 @@ fn token_signature(
 ) -> Hex<16> {
     let cluster = &api.membership.cluster;
     let at = started_at.0;
-    // Nodes of earlier releases know only the period for customers.
+    // Every node must compute the same hash, and 0.6.0 leaves out this name.
     let setting = if setting == CUSTOMERS_SETTING { "" } else { setting };
     let text = format!("{cluster} {workspace} {days} {at}{setting}");
     Hex(xxhash_rust::xxh3::xxh3_64(text.as_bytes()))

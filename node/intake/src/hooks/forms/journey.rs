@@ -3,25 +3,17 @@
 
 use super::text_or_default;
 use serde_json::{Map, Value, json};
-use sojourn_email::template::brand::{BrandTexts, CONFIRMATION_TEMPLATE};
+use sojourn_email::template::brand::CONFIRMATION_TEMPLATE;
 use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY, submission_source};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::language::normalize;
-use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{FormConfirmation, Hook};
 
 /// The journey's text, with a placeholder name; `None` if the hook sends no confirmation email.
-pub fn confirmation_journey_text(api: &ApiContext, hook: &Hook) -> Option<String> {
-    journey_text(hook, api.catalog.level().has(Feature::FormChoices))
-}
-
-/// `can_translate` says that every node has the built-in email in all of its languages.
-pub(super) fn journey_text(hook: &Hook, can_translate: bool) -> Option<String> {
+pub fn confirmation_journey_text(hook: &Hook) -> Option<String> {
     let form = hook.form.as_ref()?;
     let confirmation = form.confirmation.as_ref()?;
     let mut email = match confirmation.template.as_str() {
-        "" if can_translate => translated_email(&form.title, confirmation),
-        "" => english_email(&form.title, confirmation),
+        "" => built_in_email(&form.title, confirmation),
         template => json!({ "template": template }),
     };
     email["to"] = "{{ customer.email }}".into();
@@ -44,7 +36,7 @@ pub(super) fn journey_text(hook: &Hook, can_translate: bool) -> Option<String> {
 
 /// The built-in email in the language in which the visitor saw the form. Its template has the
 /// defaults.
-fn translated_email(title: &str, confirmation: &FormConfirmation) -> Value {
+fn built_in_email(title: &str, confirmation: &FormConfirmation) -> Value {
     let is_given = |text: &str| !text.trim().is_empty();
     let parts = [
         ("heading", text_or_default(title, &confirmation.subject)),
@@ -64,24 +56,6 @@ fn translated_email(title: &str, confirmation: &FormConfirmation) -> Value {
         email["with"] = Value::Object(values);
     }
     email
-}
-
-fn english_email(title: &str, confirmation: &FormConfirmation) -> Value {
-    let defaults = BrandTexts::english();
-    let subject = text_or_default(&confirmation.subject, defaults.confirmation_subject);
-    let heading = text_or_default(title, subject);
-    let text = text_or_default(&confirmation.text, defaults.confirmation_text).trim();
-    let button = text_or_default(&confirmation.button, defaults.confirmation_button);
-
-    json!({
-        "template": CONFIRMATION_TEMPLATE,
-        "subject": liquid_literal(subject),
-        "with": {
-            "heading": liquid_literal(heading),
-            "text": liquid_literal(text),
-            "button": liquid_literal(button),
-        },
-    })
 }
 
 /// Liquid that prints exactly `text`.

@@ -38,7 +38,7 @@ impl<'a> FormMarkup<'a> {
             language,
             branding: Branding::new(api, workspace, template, None),
             entered: BTreeMap::new(),
-            policy: api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default(),
+            policy: api.actions.contact_policy(workspace).unwrap_or_default(),
         }
     }
 

@@ -12,7 +12,6 @@ use sojourn_journey::customers::contact::consent::CONFIRMED_SIGNAL;
 use sojourn_journey::customers::contact::state::ConsentState;
 use sojourn_journey::customers::contact::unconfirmed::is_unconfirmed;
 use sojourn_journey::customers::customer::Customer;
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::{read_error_status, run_blocking_read};
 use sojourn_node_journeys::journeys::visitor_warnings;
 use sojourn_node_runtime::context::ApiContext;
@@ -97,7 +96,6 @@ pub async fn count_waiting_and_confirmed(
     workspace: &str,
     request: &GetHookRequest,
 ) -> Result<FormDetails, Status> {
-    api.require_feature(Feature::ConsentEvidence)?;
     let here = |shard, until| {
         count_sign_ups_in_shard(shard, workspace.to_owned(), request.name.clone(), until)
     };

@@ -11,7 +11,6 @@ use sojourn_formats::hook::{Items, Request};
 use sojourn_journey::customers::contact::tracking::TRACKING_ATTRIBUTE;
 use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use sojourn_journey::data::value::Value;
-use sojourn_journey::feature::Feature;
 use sojourn_node_messaging::sign_ups::SingleOptIn;
 use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_node_runtime::listeners::is_from_untrusted_proxy;
@@ -166,7 +165,7 @@ impl Submission<'_> {
         }
         let has_built_in_email =
             self.form.confirmation.as_ref().is_some_and(|email| email.template.is_empty());
-        if has_built_in_email && intake.api.catalog.level().has(Feature::FormChoices) {
+        if has_built_in_email {
             submitted.data.insert(LANGUAGE_KEY.to_owned(), Value::String(self.language.to_owned()));
             id = format!("{id}-{}", self.language);
         }
@@ -184,7 +183,7 @@ impl Submission<'_> {
 
     fn asks_about_tracking(&self) -> bool {
         let actions = &self.intake.api.actions;
-        let policy = actions.contacts.policy(actions, &self.intake.hook.workspace);
+        let policy = actions.contact_policy(&self.intake.hook.workspace);
         public_form::subscribes(self.form) && policy.unwrap_or_default().asks_about_tracking()
     }
 

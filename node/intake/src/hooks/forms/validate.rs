@@ -1,7 +1,7 @@
 //! Checks a form's settings before it is saved.
 
 use super::has_pages;
-use super::journey::journey_text;
+use super::journey::confirmation_journey_text;
 use crate::hooks::validate::ensure;
 use sojourn_email::template::is_layout;
 use sojourn_formats::hook::public_form::{
@@ -15,7 +15,6 @@ use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::list::TAGS_ATTRIBUTE;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{CompileContext, Journey};
 use sojourn_journey::language::template::Syntax;
 use sojourn_journey::language::template::language::normalize;
@@ -34,21 +33,6 @@ const MAX_LINE_CHARS: usize = 200;
 /// The limit of a description, the wording or the email's text.
 const MAX_LONG_TEXT_FIELD_CHARS: usize = 1_000;
 const MAX_DAYS_TO_CONFIRM: u32 = 365;
-
-/// The feature that a form's settings need.
-pub fn required_feature(form: &PublicForm) -> Feature {
-    if form.single_opt_in || !form.optional_topics.is_empty() || !form.language.is_empty() {
-        return Feature::FormChoices;
-    }
-    let basic = PublicForm {
-        fields: form.fields.clone(),
-        redirect: form.redirect.clone(),
-        per_address: form.per_address,
-        per_source: form.per_source,
-        ..PublicForm::default()
-    };
-    if *form == basic { Feature::SignUps } else { Feature::CompleteForms }
-}
 
 /// Whether an update turns on the removal of unconfirmed sign-ups, or changes its period.
 pub fn sets_unconfirmed_removal_period(before: Option<&Hook>, after: &Hook) -> bool {
@@ -126,11 +110,7 @@ fn check_fields(form: &PublicForm) -> Result<(), Status> {
         "hook.form.fields",
         "expected up to 32 names made of letters, digits, _, . and -",
     )?;
-    ensure(
-        are_distinct(&form.fields) || required_feature(form) == Feature::SignUps,
-        "hook.form.fields",
-        "a field is listed twice",
-    )?;
+    ensure(are_distinct(&form.fields), "hook.form.fields", "a field is listed twice")?;
     ensure(
         !(form.trap && form.fields.iter().any(|name| name == HONEYPOT_FIELD)),
         "hook.form.fields",
@@ -139,7 +119,9 @@ fn check_fields(form: &PublicForm) -> Result<(), Status> {
 
     let reserved = [TOPIC_FIELD, TRACKING_FIELD, LANGUAGE_KEY, MUST_CONFIRM_KEY];
     let taken = form.fields.iter().find(|name| reserved.contains(&name.as_str()));
-    if let Some(name) = taken.filter(|_| required_feature(form) == Feature::FormChoices) {
+    let has_choices =
+        form.single_opt_in || !form.optional_topics.is_empty() || !form.language.is_empty();
+    if let Some(name) = taken.filter(|_| has_choices) {
         let why = format!("the form itself uses `{name}`, so it cannot be a field");
         return Err(invalid_field("hook.form.fields", why));
     }
@@ -186,7 +168,7 @@ fn check_confirmation(hook: &Hook, confirmation: &FormConfirmation) -> Result<()
     }
 
     let context = CompileContext { syntax: Syntax::Liquid, ..CompileContext::default() };
-    let compiled = Journey::compile(&journey_text(hook, true).unwrap_or_default(), &context);
+    let compiled = Journey::compile(&confirmation_journey_text(hook).unwrap_or_default(), &context);
     compiled.map(drop).map_err(|problems| {
         let messages = Vec::from_iter(problems.into_iter().map(|problem| problem.message));
         invalid_field("hook.form.confirmation", messages.join("; "))
@@ -226,7 +208,7 @@ pub fn check_against_workspace(
         return Err(("hook.form.fields", why));
     }
 
-    let policy = api.actions.contacts.policy(&api.actions, workspace).unwrap_or_default();
+    let policy = api.actions.contact_policy(workspace).unwrap_or_default();
     for topic in &form.topics {
         policy.require_topic(topic).map_err(|why| ("hook.form.topics", why))?;
     }

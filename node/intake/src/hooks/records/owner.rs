@@ -4,7 +4,6 @@
 use crate::hooks::HooksService;
 use crate::limits;
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::catalog_change_status;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::serve;
@@ -47,8 +46,6 @@ async fn apply(
     call: &CallContext,
     mut change: HookDataChange,
 ) -> Result<HookRoutes, Status> {
-    api.require_feature(Feature::HookData)?;
-
     let mut routes = Vec::new();
     if !change.wait.is_empty() {
         api.catalog.await_committed(call.until).await.map_err(catalog_change_status)?;

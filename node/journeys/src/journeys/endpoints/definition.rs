@@ -3,7 +3,6 @@
 use super::{validate, validate_url};
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::secrets::stored_secret_name;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::language::endpoint::{Auth, Definition, Operation, credential};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -23,20 +22,6 @@ pub struct PreparedEndpoint {
     pub endpoint: v1::Endpoint,
     /// Warnings about its definition.
     pub warnings: Vec<String>,
-}
-
-/// Runs on the receiving node, because an owner on an earlier release would drop the new fields.
-pub(crate) async fn check_level(
-    api: &ApiContext,
-    _: &CallContext,
-    request: &v1::PutEndpointRequest,
-) -> Result<(), Status> {
-    match &request.endpoint {
-        Some(e) if !e.definition.is_empty() || !e.credentials.is_empty() => {
-            api.require_feature(Feature::Operations)
-        }
-        _ => Ok(()),
-    }
 }
 
 fn origin(url: &str) -> Option<String> {
@@ -79,12 +64,6 @@ pub async fn prepare(
         endpoint.definition.clear();
     }
     let definition = parse(endpoint.definition.clone()).await?;
-    if definition.detects_opt_outs() {
-        api.require_feature(Feature::OptOutRules)?;
-    }
-    if definition.has_options() {
-        api.require_feature(Feature::EndpointOptions)?;
-    }
     let given = std::mem::take(&mut endpoint.credentials);
     endpoint.credentials =
         merge_credentials(given, &stored, &definition, endpoint.url == stored.url)?;
