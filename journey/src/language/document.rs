@@ -8,7 +8,7 @@ mod json;
 
 pub use json::to_json;
 
-use super::yaml;
+use super::yaml::{self, Numeral};
 use crate::data::value::Value;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
@@ -52,9 +52,6 @@ pub enum NodeKind {
     /// A map in the order of the document, repeated keys included.
     Map(Vec<(Key, Node)>),
 }
-
-/// The name of [`NodeKind`] up to 0.3.0.
-pub use NodeKind as Kind;
 
 /// A map key with its source location.
 #[derive(Clone, Debug)]
@@ -249,7 +246,9 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
     let word = || slice.map(|s| s.trim_end().to_owned());
 
     let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
-    if let Some(code) = slice.map(str::trim_end).filter(|word| raw.value.is_code(word)) {
+    let is_number = matches!(raw.value, RawNode::Int(_) | RawNode::TooLarge | RawNode::Double(_));
+    let is_text = |word: &&str| matches!(Numeral::of(word), Some(Numeral::Padded | Numeral::Code));
+    if is_number && let Some(code) = slice.map(str::trim_end).filter(is_text) {
         return Node { inner: Some(column), kind: NodeKind::Text(code.to_owned()), ..node };
     }
 
@@ -263,7 +262,7 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
             node.plain = word();
             NodeKind::Int(i)
         }
-        RawNode::TooLarge | RawNode::Over64Bits => {
+        RawNode::TooLarge => {
             node.plain = word();
             NodeKind::TooLarge
         }
@@ -326,24 +325,12 @@ enum RawNode {
     Null,
     Bool(bool),
     Int(i64),
-    /// An integer that fits in a `u64`, but not in an `i64`.
+    /// An integer that does not fit in an `i64`.
     TooLarge,
-    Over64Bits,
     Double(f64),
     Text(String),
     List(Vec<Spanned<RawNode>>),
     Map(Vec<(Spanned<String>, Spanned<RawNode>)>),
-}
-
-impl RawNode {
-    /// Whether this is a number to the parser, but its source text `word` is an ID or a hash to us.
-    fn is_code(&self, word: &str) -> bool {
-        match self {
-            RawNode::Int(_) | RawNode::TooLarge | RawNode::Double(_) => word.contains('_'),
-            RawNode::Over64Bits => word.contains(['_', 'x', 'o', 'b']),
-            _ => false,
-        }
-    }
 }
 
 impl<'de> Deserialize<'de> for RawNode {
@@ -386,11 +373,11 @@ impl<'de> Visitor<'de> for RawVisitor {
     }
 
     fn visit_i128<E>(self, v: i128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::Over64Bits, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
     }
 
     fn visit_u128<E>(self, v: u128) -> Result<RawNode, E> {
-        Ok(i64::try_from(v).map_or(RawNode::Over64Bits, RawNode::Int))
+        Ok(i64::try_from(v).map_or(RawNode::TooLarge, RawNode::Int))
     }
 
     fn visit_f64<E: Error>(self, v: f64) -> Result<RawNode, E> {
@@ -468,6 +455,8 @@ mod tests {
             ("a: 0B10", "{a@1:1 \"0B10\"@1:4}@1:1"),
             ("a: 0xa3f5c2d19b7e4f60a1", "{a@1:1 \"0xa3f5c2d19b7e4f60a1\"@1:4}@1:1"),
             ("a: !str 5\nb: 6", "{a@1:1 \"5\"@1:10 b@2:1 6@2:4}@1:1"),
+            ("a: !!int 1_0", "{a@1:1 10@1:10}@1:1"),
+            ("a: !!null x", "{a@1:1 null@1:11}@1:1"),
             ("<<: {a: 1}", "{<<@1:1 {a@1:6 1@1:9}@1:5}@1:1"),
         ];
         for (text, expected) in cases {
