@@ -100,14 +100,10 @@ enum DecodeState {
 }
 
 impl<R: BufRead> Utf8Reader<R> {
-    /// The encoding is that of the byte order mark, or else `chosen`, or else that of the XML
-    /// declaration, or else UTF-8.
+    /// The encoding is that of the byte order mark, or else `chosen`, or else UTF-8. An XML
+    /// declaration does not count, because editors save a file as UTF-8 without updating it.
     pub fn new(mut raw: R, chosen: Option<&'static Encoding>) -> io::Result<Utf8Reader<R>> {
         let start = raw.fill_buf()?;
-        let encoding = match chosen {
-            Some(chosen) => chosen,
-            None => declared_xml_encoding(start)?.unwrap_or(UTF_8),
-        };
 
         // The zero bytes of UTF-16 are valid UTF-8, so the decoder would let them through.
         let is_unmarked_utf_16 = Encoding::for_bom(start).is_none()
@@ -118,7 +114,7 @@ impl<R: BufRead> Utf8Reader<R> {
             DecodeState::Reading
         };
 
-        let decoder = encoding.new_decoder();
+        let decoder = chosen.unwrap_or(UTF_8).new_decoder();
         Ok(Utf8Reader { raw, decoder, text: String::new(), taken: 0, line: 1, state })
     }
 
@@ -152,32 +148,6 @@ fn count_line_ends(text: &[u8], follows_return: bool) -> u64 {
         |at: usize| at.checked_sub(1).map_or(follows_return, |before| text[before] == b'\r');
     let ends = memchr::memchr2_iter(b'\r', b'\n', text);
     ends.filter(|at| text[*at] == b'\r' || !is_after_return(*at)).count() as u64
-}
-
-/// The encoding that an XML declaration names.
-fn declared_xml_encoding(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
-    let name = || {
-        let text =
-            start.trim_ascii_start().strip_prefix(b"<?xml")?.split(|byte| *byte == b'>').next()?;
-        let (_, text) = std::str::from_utf8(text).ok()?.split_once("encoding")?;
-        let text = text.trim_start().strip_prefix('=')?.trim_start();
-        let quote = text.chars().next().filter(|c| matches!(c, '"' | '\''))?;
-        text[1..].split(quote).next()
-    };
-    let Some(name) = name() else {
-        return Ok(None);
-    };
-
-    match Encoding::for_label_no_replacement(name.as_bytes()) {
-        // The declaration was just read as ASCII, so a claim of UTF-16 is wrong, and means UTF-8.
-        Some(encoding) => Ok(Some(encoding.output_encoding())),
-        None => Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!(
-                "it declares the unknown encoding {name:?}; save the file as UTF-8, or choose its encoding with --encoding"
-            ),
-        )),
-    }
 }
 
 impl<R: BufRead> BufRead for Utf8Reader<R> {

@@ -138,7 +138,7 @@ pub struct Mapping {
     /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the
     /// quote always works.
     pub escape: Option<u8>,
-    /// The text encoding; `None` for UTF-8, or the one in an XML declaration.
+    /// The text encoding; `None` for UTF-8.
     pub encoding: Option<&'static encoding_rs::Encoding>,
     /// The order of day and month in dates that do not start with the year.
     pub date_order: Option<DateOrder>,

@@ -72,7 +72,7 @@ fn mapping_options_apply_to_event_log_attributes_as_they_do_to_table_columns() {
 }
 
 #[test]
-fn a_logs_declared_encoding_is_used() {
+fn a_logs_declared_encoding_garbles_nothing() {
     let declared = |name: &str| XES.replace("UTF-8", name);
     let encoded = |text: &str, encoding: &'static encoding_rs::Encoding| {
         let (bytes, _, unmapped) = encoding.encode(text);
@@ -83,9 +83,8 @@ fn a_logs_declared_encoding_is_used() {
 
     let cases = [
         ("utf-8", XES.into()),
-        ("windows-1250", encoded(&declared("windows-1250"), encoding_rs::WINDOWS_1250)),
-        ("iso-8859-2", encoded(&declared("ISO-8859-2"), encoding_rs::ISO_8859_2)),
-        ("iso-8859-15", encoded(&declared("iso-8859-15"), encoding_rs::ISO_8859_15)),
+        ("saved again as utf-8", declared("windows-1250").into()),
+        ("an unknown name", declared("klingon").into()),
         ("utf-16 with a mark", utf16(&format!("\u{feff}{}", declared("UTF-16")))),
         ("written as utf-8 from memory", declared("utf-16").into()),
         ("gzip", gz(XES.as_bytes())),
@@ -100,17 +99,14 @@ fn a_logs_declared_encoding_is_used() {
         );
     }
 
-    let chosen = Mapping { encoding: Some(encoding_rs::UTF_8), ..Mapping::default() };
-    assert_eq!(read(declared("windows-1250"), Format::Xes, &chosen)[0], expected_first_row());
+    for encoding in [encoding_rs::WINDOWS_1250, encoding_rs::ISO_8859_2, encoding_rs::ISO_8859_15] {
+        let bytes = encoded(&declared(encoding.name()), encoding);
+        let found = read(bytes.clone(), Format::Xes, &Mapping::default());
+        assert!(found[0].contains("is not valid UTF-8"), "{found:?}");
 
-    let found = read(encoded(XES, encoding_rs::WINDOWS_1252), Format::Xes, &Mapping::default());
-    assert!(found[0].contains("is not valid UTF-8"), "{found:?}");
-
-    let found = read(declared("klingon"), Format::Xes, &Mapping::default());
-    assert!(
-        found[0].starts_with("cannot open: it declares the unknown encoding \"klingon\""),
-        "{found:?}"
-    );
+        let chosen = Mapping { encoding: Some(encoding), ..Mapping::default() };
+        assert_eq!(read(bytes, Format::Xes, &chosen)[0], expected_first_row());
+    }
 }
 
 #[test]
