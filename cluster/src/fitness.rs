@@ -118,14 +118,6 @@ impl Assessment {
         self.delay_of(node).unwrap_or_default().max(self.pace.delay)
     }
 
-    /// Whether any peer runs 0.3.0 or earlier. Those releases start an election without a pre-vote.
-    pub fn has_older_peer(&self) -> bool {
-        self.peers
-            .values()
-            .filter_map(|peer| peer.report.as_ref())
-            .any(|report| !report.answers_roll_calls)
-    }
-
     /// Starts a round, and returns the peers to probe.
     pub fn start_round(&mut self, members: &BTreeSet<NodeId>, disk_stalled: bool) -> Vec<NodeId> {
         self.peers.retain(|node, _| members.contains(node));
@@ -234,6 +226,7 @@ impl Assessment {
             delay_micros: u32::try_from(self.pace.delay.as_micros()).unwrap_or(u32::MAX),
             slow: self.pace.slow.holds,
             lagging: self.fitness.lagging,
+            // Nodes of 0.6.0 read this flag.
             answers_roll_calls: true,
         }
     }

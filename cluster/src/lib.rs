@@ -53,8 +53,6 @@ pub use host::{Host, HostConfig, OpenLog, OpenReport, open_checkpoints, open_log
 pub use id::{GroupId, NodeId, Position, ShardId};
 pub use log::engine::LogFiles;
 pub use log::scan::{FileQueue, FileScan, FileTail, TornTail};
-#[doc(hidden)] // the names in earlier releases
-pub use log::scan::{FileQueue as Row, FileTail as Rest};
 pub use log::{LogStore, MetaKey, Op, StoreError};
 pub use machine::{Cut, EntryKind, HistoryPieces, Machine, MachineEntry, Rebuilt, entry_hash};
 pub use raft_engine::env as log_env;

@@ -31,7 +31,7 @@ pub(super) const LEASE_SAFE_PERIOD: Duration = Duration::from_millis(300);
 /// they replace it.
 const MAJORITY_LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Replaces [`MAJORITY_LOSS_TIMEOUT`] when the followers might elect a new leader sooner, because
-/// their connections have closed or they run an earlier release.
+/// their connections have closed.
 const SHORT_MAJORITY_LOSS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Shared by a group and its network.
@@ -68,8 +68,6 @@ pub(super) enum RollCallReply {
     Opening,
     /// The request timed out. The peer may be busy, frozen or partitioned.
     Late,
-    /// The peer runs 0.3.0 or earlier, which has no roll calls.
-    Unsupported,
 }
 
 impl GroupInner {
@@ -126,8 +124,7 @@ impl GroupInner {
             Ok(FrameBody::Presence(frame)) => {
                 wire::decode_presence(&frame).map_or(RollCallReply::Absent, RollCallReply::Present)
             }
-            Ok(_) => RollCallReply::Unsupported,
-            Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
+            Ok(_) | Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
             Err(_) => {
                 // A full send queue fails immediately, but does not mean that the peer is down.
                 // Treat it as a timeout.
@@ -222,7 +219,6 @@ impl GroupInner {
         let is_deserted = self.contact.lock().is_deserted;
         self.yielding.resigned.load(Ordering::Acquire)
             || age > MAJORITY_LOSS_TIMEOUT
-            || (age > SHORT_MAJORITY_LOSS_TIMEOUT
-                && (is_deserted || self.settings.assessment.lock().has_older_peer()))
+            || (age > SHORT_MAJORITY_LOSS_TIMEOUT && is_deserted)
     }
 }

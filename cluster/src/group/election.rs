@@ -23,9 +23,6 @@ pub(crate) const LEASE_MS: u64 = 380;
 /// After this many ticks without an append, a follower asks its leader whether it still leads. This
 /// is longer than [`LEASE_MS`].
 const TICKS_BEFORE_LEADER_CHECK: u32 = 5;
-/// The number of ticks after which the leader's lease has expired even on nodes that run 0.3.0 or
-/// earlier, whose leases can be longer.
-const LEGACY_LEASE_TICKS: u32 = 9;
 /// After this many ticks without an append, a follower reports that it wants an election. A leader
 /// that loses its majority this way gives up ownership.
 const TICKS_BEFORE_WANTING_ELECTION: u32 = 90;
@@ -69,7 +66,6 @@ impl LeaderSilence {
             | RollCallReply::NoReplica
             | RollCallReply::Opening => LEADER_SUSPICION_THRESHOLD,
             RollCallReply::Late => self.suspicion.saturating_add(LEADER_SUSPICION_THRESHOLD / 2),
-            RollCallReply::Unsupported => self.suspicion.saturating_add(1),
         };
     }
 }
@@ -142,9 +138,6 @@ impl GroupInner {
                         && other.last <= own_last
                         && other.vote_condition.is_met_by(own_last)
                 }
-                // Earlier releases have no pre-vote, so assume that the peer would grant its vote
-                // once the leader's lease has expired.
-                RollCallReply::Unsupported => silence.ticks >= LEGACY_LEASE_TICKS,
                 RollCallReply::Absent
                 | RollCallReply::NoReplica
                 | RollCallReply::Opening
@@ -188,9 +181,8 @@ pub(super) async fn run(group: &GroupInner) {
         }
 
         let silence = group.tick();
-        // Skip the wait and the pre-vote if a rival candidate has a shorter log. A rival on an
-        // earlier release keeps starting elections without a pre-vote, so it would always be a term
-        // ahead of a replica that waited.
+        // Skip the wait and the pre-vote if a rival candidate has a shorter log, because the
+        // rival cannot get this replica's vote.
         let is_urgent = is_alone || group.contact.lock().weaker_rival == Some(silence.vote);
         if !is_urgent || !*group.campaigns.lock() {
             group.check_leader(silence).await;

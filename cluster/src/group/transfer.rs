@@ -21,9 +21,7 @@ const LEASE_MARGIN: Duration = Duration::from_millis(20);
 const LEAD_REQUEST_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long to wait for an election that has started.
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a leader pauses its heartbeats so that its lease expires on the other voters. In
-/// earlier releases, less preferred voters have longer leases. This pause outlasts those of the
-/// first three voters, but ends before any of them starts its own election.
+/// How long a leader pauses its heartbeats so that its lease expires on the other voters.
 const HEARTBEAT_PAUSE: Duration = Duration::from_millis(600);
 /// The number of disk writes that a transfer's timeout allows for: six consecutive ones, each of
 /// which may queue behind one other.

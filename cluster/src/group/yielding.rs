@@ -70,8 +70,7 @@ impl Group {
     /// Whether this node can call a majority of the voters right now. If not, its candidacy would
     /// only unseat the leader.
     pub(super) async fn can_call_majority(&self) -> bool {
-        let responds =
-            |_, reply| matches!(reply, RollCallReply::Present(_) | RollCallReply::Unsupported);
+        let responds = |_, reply| matches!(reply, RollCallReply::Present(_));
         tokio::time::timeout(ROLL_CALL_TIMEOUT, self.inner.roll_call(responds))
             .await
             .unwrap_or(false)

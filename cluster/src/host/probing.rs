@@ -79,11 +79,10 @@ fn run_probe_round(shared: &HostShared, write: Option<Duration>, late: Duration)
         let response = shared.transport.ask(node, GroupId::CATALOG, probe, PROBE_TIMEOUT);
         let assessment = shared.assessment.clone();
         tokio::spawn(async move {
-            let report = response.await.ok().map(|body| match body {
-                FrameBody::Probe(report) => report,
-                // Earlier releases refuse probes, and are assumed to be healthy.
-                _ => Probe::default(),
-            });
+            let report = match response.await {
+                Ok(FrameBody::Probe(report)) => Some(report),
+                _ => None,
+            };
             assessment.lock().record_probe_response(node, report);
         });
     }

@@ -52,8 +52,7 @@ impl Serve for HostShared {
         }
         match self.serving_group(group) {
             Ok(group) => Box::pin(async move { group.answer(from, body).await }),
-            // Answer with an empty status. The sender would take a refusal to mean that this node's
-            // release does not support `RollCall`.
+            // A refusal would not tell the sender whether this node stores a replica.
             Err(_) if matches!(body, FrameBody::RollCall(_)) => {
                 Box::pin(std::future::ready(self.absent_replica_response(group)))
             }

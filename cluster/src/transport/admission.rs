@@ -37,9 +37,9 @@ impl Admission {
         self.admitted.write().insert(node, start);
     }
 
-    /// Whether the process with ID `start` may act as `node`. Earlier releases have no process ID
-    /// and are always admitted.
+    /// Whether the process with ID `start` may act as `node`. A list without an ID of its own
+    /// admits every process.
     pub fn admits(&self, node: NodeId, start: u64) -> bool {
-        self.own == 0 || start == 0 || self.admitted.read().get(&node) == Some(&start)
+        self.own == 0 || self.admitted.read().get(&node) == Some(&start)
     }
 }

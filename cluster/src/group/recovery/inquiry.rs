@@ -136,9 +136,7 @@ impl RecoveryInquiry {
                     self.highest_vote = presence.vote;
                 }
             }
-            RollCallReply::NoReplica | RollCallReply::Unsupported => {
-                witness.record_shortest_reported_log(None)
-            }
+            RollCallReply::NoReplica => witness.record_shortest_reported_log(None),
             RollCallReply::Opening | RollCallReply::Absent | RollCallReply::Late => return,
         }
         self.reachable.insert(peer);
