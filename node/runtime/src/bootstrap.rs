@@ -12,9 +12,8 @@ use sojourn_cluster::transport::tls::PeerTls;
 use sojourn_cluster::{GroupId, Host, NodeId, OpenError, Role, damage_advice};
 use sojourn_engine::catalog::{Catalog, CatalogMachine};
 use sojourn_engine::history::Store;
-use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
-use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -265,8 +264,7 @@ async fn open_as_only_voter(
                 shards: config.cluster.shards.into(),
                 format: FORMAT_VERSION,
                 node: Some(me.to_stored(folder.node)),
-                continuous_backup: Feature::ContinuousBackup
-                    .is_available_at(folder.level.required_level()),
+                continuous_backup: true,
             })
             .await
             .map_err(|e| NodeError::other(&e))?;
@@ -280,7 +278,6 @@ async fn open_as_only_voter(
             });
         noted.await.map_err(|e| NodeError::other(&e))?;
     }
-    store_level_of_only_node(catalog, folder).await?;
     Ok(())
 }
 
@@ -300,19 +297,6 @@ async fn wait_for_catalog_replay(
     cluster.wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me).await?;
     access.wait_for(|access| access.guarded || !was_guarded).await?;
     Ok(())
-}
-
-/// Stores the folder's feature level in a cluster of one node. This is how a new cluster gets its
-/// level.
-async fn store_level_of_only_node(catalog: &Catalog, folder: &Folder) -> Result<(), NodeError> {
-    let level = folder.level.required_level();
-    if level <= LAST_AUTOMATIC_LEVEL.max(catalog.level().get()) {
-        return Ok(());
-    }
-    let stored = catalog.change_cluster("", crate::limits::DEFAULT_REQUEST_DEADLINE, |cluster| {
-        Ok((cluster.members().count() == 1).then_some(Change::Level(level)))
-    });
-    stored.await.map(drop).map_err(|e| NodeError::other(&e))
 }
 
 /// How many shards the cluster has.

@@ -144,12 +144,6 @@ impl Folder {
         self.dir.join(LOG_MARKER_FILE).exists()
     }
 
-    /// Whether a node has run on this folder without leaving a `peers` file, which releases write
-    /// from level 7 on.
-    pub fn ran_without_peers_file(&self) -> bool {
-        self.dir.join("log").exists() && !self.dir.join("peers").exists()
-    }
-
     /// Notes durably that this node has a log.
     ///
     /// # Errors

@@ -2,13 +2,15 @@
 //!
 //! A node with a new data directory joins or creates a cluster ([`newcomer`]). It then records its
 //! own starts and those of other nodes ([`peers_file`]). When two processes find each other
-//! ([`search`]), they compare these records before cooperating ([`introductions`]). See
+//! ([`search`]), they compare these records before cooperating ([`introductions`]). A node
+//! does not start beside a release that is too old (`older_peers`). See
 //! docs/decisions/0007-identity.md.
 
 pub mod env;
 pub mod founder;
 pub mod introductions;
 pub mod newcomer;
+pub(crate) mod older_peers;
 pub mod peers_file;
 pub mod search;
 

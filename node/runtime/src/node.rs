@@ -2,6 +2,7 @@
 //! order.
 
 mod history;
+mod rise;
 mod sole_owner;
 mod start;
 

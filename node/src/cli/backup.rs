@@ -5,7 +5,6 @@ use super::run::print_line;
 use serde_json::{Value, json};
 use sojourn_cli::GlobalOpts;
 use sojourn_cli::table::{Align, Table};
-use sojourn_journey::feature::Feature;
 use sojourn_node_admin::backups::archive::{Archive, BucketCredentials, Location};
 use sojourn_node_admin::backups::keys::Keys;
 use sojourn_node_admin::backups::leftovers::{self, DeletionPlan};
@@ -505,11 +504,6 @@ fn describe_restore(restored: &RestoreOutcome, dir: &Path) -> String {
         .chain(restored.lost.iter().map(|line| format!("possibly lost: {line}\n")))
         .chain(consent.map(|line| line + "\n"))
         .collect();
-    let upgrade = if Feature::RestoreHold.is_available_at(restored.feature_level) {
-        ""
-    } else {
-        "\n--hold needs a higher feature level: first run `sojourn cluster upgrade --finish`, or use --pause-sending"
-    };
     let needs_review = restored.changed.iter().any(|definition| definition.waiting);
     let review = if needs_review { " --review-changes" } else { "" };
     let log = if restored.log.is_some() { " and its log" } else { "" };
@@ -519,7 +513,7 @@ fn describe_restore(restored: &RestoreOutcome, dir: &Path) -> String {
         "restored {source}{log} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}{keys}next:\n  \
          1. run `sojourn serve --data {}`, join the other nodes and run `sojourn cluster begin-restored --hold{review}`\n  \
          2. have senders resend everything since {at:.0}\n  \
-         3. run `sojourn cluster release`{upgrade}",
+         3. run `sojourn cluster release`",
         restored.cluster,
         shards.len(),
         dir.display()

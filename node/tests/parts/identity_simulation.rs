@@ -8,7 +8,7 @@
 mod process;
 
 use process::{Folder, Net, Process};
-use sojourn_node::identity::founder::FoundingError;
+use sojourn_node_runtime::identity::founder::FoundingError;
 use std::sync::Arc;
 use std::time::Duration;
 

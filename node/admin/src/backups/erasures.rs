@@ -6,14 +6,12 @@ use super::MAX_CONCURRENT_FILE_REQUESTS;
 use super::archive::{Archive, Location};
 use super::manifest::Manifest;
 use futures::{StreamExt, TryStreamExt};
-use sojourn_engine::catalog::erasures::Erasures;
 use sojourn_engine::catalog::hook_data::HookData;
 use sojourn_engine::catalog::suppression_feed::SuppressionFeed;
 use sojourn_engine::catalog::{CatalogDecoder, CatalogParts};
-use sojourn_engine::erasure::quotes;
+use sojourn_engine::erasure::{hook_events, quotes};
 use sojourn_engine::record_id::RecordId;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL};
 use sojourn_node_runtime::config;
 use sojourn_proto::stored::{self, Erasure};
 use std::collections::BTreeSet;
@@ -144,40 +142,18 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     for erasure in &due {
         erasures.put(reset_for_restored_cluster(erasure.clone()));
     }
-    if due.iter().any(needs_erasure_matching_feature) {
-        rest.level = rest.level.max(Feature::ErasureMatching.min_level());
-    }
 
     let mut hook_data = HookData::from_stored(std::mem::take(&mut rest.hook_data));
-    hook_data.erase_offline(&due);
+    hook_events::erase_offline(&mut hook_data, &due);
     rest.hook_data = hook_data.to_stored();
     let mut feed = SuppressionFeed::from_stored(&rest.streamed_suppressions);
     feed.erase(&Vec::from_iter(&due));
     rest.streamed_suppressions = feed.to_stored();
 
-    if due.iter().any(|erasure| erasure.inactive_before.is_some()) {
-        // The original cluster has reached this level since the backup.
-        rest.level = rest.level.max(Feature::CustomerRetention.min_level());
-    }
-    // Releases before erasures existed must still be able to use what is restored at their level.
-    if rest.level > LAST_AUTOMATIC_LEVEL || erasures.count() > 0 {
-        rest.level = rest.level.max(Feature::Erasure.min_level());
-        // A rehearsal must not erase customers from the backups of the original.
-        erasures.locations.clear();
-        erasures.origin = origin;
-    } else {
-        *erasures = Erasures::default();
-    }
+    // A rehearsal must not erase customers from the backups of the original.
+    erasures.locations.clear();
+    erasures.origin = origin;
     due
-}
-
-/// Whether an erasure has fields that the original cluster stored after reaching
-/// [`Feature::ErasureMatching`].
-fn needs_erasure_matching_feature(erasure: &Erasure) -> bool {
-    !erasure.terms.is_empty()
-        || !erasure.emails.is_empty()
-        || erasure.others > 0
-        || erasure.doubtful_events > 0
 }
 
 /// An erasure as the restored cluster continues it: the new node has yet to purge, and the old ones

@@ -1,22 +1,26 @@
 //! Creates the data directory of a new single-node cluster from existing states. The cluster gets a
 //! new ID, so it never communicates with the original, and the directory is not valid until it is
 //! complete.
+//!
+//! The catalog keeps the feature level that it was stored with. If the directory's level is higher,
+//! the node raises the catalog's at its first start, with the log entry that migrates older data.
 
 use super::BackupError;
 use serde::Serialize;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, ShardId};
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::backup::{format_hash, repeats, stops};
-use sojourn_engine::batch::{self, list::BatchLists};
+use sojourn_engine::batch;
 use sojourn_engine::catalog::{CatalogMachine, CatalogParts, broadcasts};
-use sojourn_engine::erasure::mentions::ErasedRecords;
 use sojourn_engine::erasure::offline;
 use sojourn_engine::history::Store;
 use sojourn_engine::record_id::RecordId;
 use sojourn_engine::secrets::needed_key_ids;
+use sojourn_engine::shard::replica::batch_list::BatchLists;
 use sojourn_engine::shard::replica::machine::ShardMachine;
+use sojourn_engine::shard::replica::mentions::ErasedRecords;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL};
+use sojourn_journey::feature::OLDEST_LEVEL;
 use sojourn_node_runtime::folder::{self, Folder, OpenedFolder};
 use sojourn_node_runtime::signal_types::Rebuild;
 use sojourn_proto::{stored, v1};
@@ -51,7 +55,7 @@ pub struct RestoreOutcome {
     /// The definitions that are not as the original cluster last had them.
     #[serde(skip)]
     pub changed: Vec<v1::ChangedDefinition>,
-    /// The feature level of the source, which the new cluster keeps.
+    /// The feature level of the new cluster: the source's, or the oldest that this version runs at.
     pub feature_level: u32,
     /// The damaged data that was skipped, and where missing shards may still be found.
     pub warnings: Vec<String>,
@@ -150,6 +154,8 @@ pub struct NewCluster {
     sent: Vec<stored::RepeatedSignal>,
     batch_lists: Vec<BatchLists>,
     erased: BTreeSet<RecordId>,
+    /// The lowest feature level at which the new cluster may run.
+    level: u32,
     pub(super) signal_types: Rebuild,
 }
 
@@ -182,8 +188,14 @@ impl NewCluster {
             sent: Vec::new(),
             batch_lists: Vec::new(),
             erased: BTreeSet::new(),
+            level: OLDEST_LEVEL,
             signal_types: Rebuild::new(dir),
         })
+    }
+
+    /// Notes that the restored data may be of this feature level, whatever its catalog says.
+    pub(super) fn require_level(&mut self, level: u32) {
+        self.level = self.level.max(level);
     }
 
     /// Erases customers from all shards, before any of them is added.
@@ -265,14 +277,11 @@ impl NewCluster {
         if let Some(earlier) = &catalog.restored {
             stops::carry_over_undecided_definitions(earlier, &mut info);
         }
-        let stored_info = restore_info_for_level(&info, catalog.level);
-        if Feature::ConsentLog.is_available_at(catalog.level) {
-            let kept = catalog.restored_consent.get_or_insert_default();
-            kept.at = node.joined_at;
-            // Each group's first checkpoint takes one log index.
-            kept.shard_starts = self.shards.iter().map(|shard| shard.position + 1).collect();
-            kept.catalog_start = index + 1;
-        }
+        let kept = catalog.restored_consent.get_or_insert_default();
+        kept.at = node.joined_at;
+        // Each group's first checkpoint takes one log index.
+        kept.shard_starts = self.shards.iter().map(|shard| shard.position + 1).collect();
+        kept.catalog_start = index + 1;
 
         self.sent.retain(|sent| {
             !repeats::has_signal_receipt(&self.history, self.shards.len() as u16, sent)
@@ -311,14 +320,13 @@ impl NewCluster {
             access: catalog.access.map(|stored| self.access.restore(stored)),
             change: None,
             last_backup: None,
-            restored: Some(stored_info),
+            restored: Some(v1::RestoreInfo { suspended: true, ..info.clone() }),
             repeats: self.sent,
             batches,
             ..catalog
         };
 
-        // a cluster of one node reaches the automatic levels at once
-        let feature_level = catalog.level.max(LAST_AUTOMATIC_LEVEL);
+        let feature_level = catalog.level.max(self.level);
         let parts = CatalogParts { rest: catalog, ..parts };
         let machine = CatalogMachine::from_parts(self.history.clone(), parts);
         self.host
@@ -362,18 +370,4 @@ impl NewCluster {
             secrets_keys: needed_key_ids(&state.secrets, &state.access),
         })
     }
-}
-
-/// The catalog's record of a restore, without the fields that its feature level cannot store.
-fn restore_info_for_level(info: &v1::RestoreInfo, level: u32) -> v1::RestoreInfo {
-    let mut stored = v1::RestoreInfo { suspended: true, ..info.clone() };
-    if !Feature::CarriedStops.is_available_at(level) {
-        stored.lost.clear();
-        stored.place.clear();
-    }
-    if !Feature::ConsentLog.is_available_at(level) {
-        stored.consent_until = 0;
-        stored.consent_gaps.clear();
-    }
-    stored
 }

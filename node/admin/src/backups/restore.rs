@@ -16,7 +16,7 @@ use sojourn_engine::backup::replay::Replay;
 use sojourn_engine::backup::{accounts, format_hash, import, stops};
 use sojourn_engine::catalog::{CatalogDecoder, CatalogParts};
 use sojourn_engine::shard::replica::machine::ShardMachine;
-use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{stored, v1};
 use std::path::Path;
 use std::sync::Arc;
@@ -108,7 +108,7 @@ impl Source<'_> {
         dir: &Path,
     ) -> Result<RestoreOutcome, BackupError> {
         Box::pin(create_data_directory(dir, async || {
-            let cluster = self.open_cluster(dir).await?;
+            let mut cluster = self.open_cluster(dir).await?;
             let mut shards = Vec::new();
             for (shard, group) in (0..).zip(&self.manifest.shards) {
                 shards.push(self.import_shard(&cluster, shard, group).await?);
@@ -118,9 +118,9 @@ impl Source<'_> {
             let position = self.manifest.catalog.position;
             let mut replay = Replay::new(history, catalog, position, shards).map_err(Damaged)?;
             let mut end = log.replay(|group, entry| replay.offer(group, entry)).await?;
-            let (mut catalog, shards) = replay.finish().map_err(Damaged)?;
+            let (catalog, shards) = replay.finish().map_err(Damaged)?;
             // The shards may have reached a level that the catalog's log does not show.
-            catalog.rest.level = catalog.rest.level.max(end.level);
+            cluster.require_level(end.level);
 
             let carried = self.carry_forward(catalog, Some(&mut end)).await?;
             let mut outcome = Box::pin(carried.finish(cluster, shards)).await?;
@@ -244,8 +244,6 @@ impl Source<'_> {
         let newer = erasures::read_newer(archive, &catalog).await?;
         let unnamed = restore_list::apply(&mut catalog.suppressions, position, &consent, &newer);
         if has_changes(&consent) {
-            // The original cluster reached this level after the backup, or it would have no log.
-            catalog.rest.level = catalog.rest.level.max(Feature::ConsentLog.min_level());
             let kept = catalog.rest.restored_consent.get_or_insert_default();
             for signal in consent.spans().flat_map(|span| &span.signals) {
                 kept.signals.entry(signal.hash).or_insert(signal.occurred);
@@ -261,11 +259,7 @@ impl CarriedForward {
     fn needs_other_shards(&self, machine: &ShardMachine) -> Result<bool, BackupError> {
         Ok(!self.erasures.is_empty()
             || has_changes(&self.consent)
-            || (self.may_have_accounts() && accounts::has_memberships(machine).map_err(Damaged)?))
-    }
-
-    fn may_have_accounts(&self) -> bool {
-        Feature::AccountMembers.is_available_at(self.catalog.rest.level)
+            || accounts::has_memberships(machine).map_err(Damaged)?)
     }
 
     /// Applies the erasures and opt-outs to the shards that have not been added yet, and completes
@@ -278,9 +272,7 @@ impl CarriedForward {
         cluster.apply_erasures(&shards, &self.erasures)?;
         restore_customers::apply_consent_logs(&shards, &self.consent, &self.erasures)
             .map_err(Damaged)?;
-        if self.may_have_accounts() {
-            accounts::announce_memberships(&shards).map_err(Damaged)?;
-        }
+        accounts::announce_memberships(&shards).map_err(Damaged)?;
 
         let catalog = &mut self.catalog;
         for (machine, position) in shards {

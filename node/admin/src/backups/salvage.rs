@@ -18,7 +18,6 @@ use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::linking::audit;
 use sojourn_engine::shard::replica::machine::ShardMachine;
-use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
 use sojourn_node_runtime::folder::{Folder, OpenedFolder};
 use sojourn_node_runtime::health::format_numbered_list;
 use sojourn_proto::v1;
@@ -75,14 +74,16 @@ pub async fn salvage(
             }
         }
 
-        let cluster = match &survivors[..] {
+        let mut cluster = match &survivors[..] {
             [] => return Err(Damaged(unreadable.join("; "))),
             [only] if is_alone => NewCluster::with_history(dir, only.history.clone(), access).await,
             _ => NewCluster::open(dir, access).await,
-        };
-        let level = folders.iter().map(|folder| folder.level.required_level()).max();
-        let restored =
-            fill_from_survivors(&survivors, unreadable, level.unwrap_or(0), cluster?).await;
+        }?;
+        // The shards may hold data of a level that no surviving replica of the catalog has received.
+        for folder in &folders {
+            cluster.require_level(folder.level.required_level());
+        }
+        let restored = fill_from_survivors(&survivors, unreadable, cluster).await;
 
         for survivor in survivors {
             survivor.close().await;
@@ -165,11 +166,10 @@ fn require_one_cluster(folders: &[Folder]) -> Result<(), BackupError> {
     Err(Usage(text))
 }
 
-/// Fills the new cluster. `level` is the highest feature level that any survivor has recorded.
+/// Fills the new cluster from the newest replica of each group.
 async fn fill_from_survivors(
     survivors: &[SurvivingNodeData],
     unreadable: Vec<String>,
-    level: u32,
     mut cluster: NewCluster,
 ) -> Result<RestoreOutcome, BackupError> {
     let mut selection = ReplicaSelector::new(survivors, cluster.history.clone(), unreadable);
@@ -197,10 +197,6 @@ async fn fill_from_survivors(
     }
 
     let mut parts = state.to_parts();
-    // The shards may hold data of a level that this replica of the catalog has not received.
-    if level > LAST_AUTOMATIC_LEVEL {
-        parts.rest.level = parts.rest.level.max(level);
-    }
     let decided_with =
         shards.iter().map(|(machine, _)| machine.state.lock().catalog).max().unwrap_or(0);
     if decided_with > parts.rest.position {

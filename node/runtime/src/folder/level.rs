@@ -1,17 +1,16 @@
 //! The feature level recorded in a data folder.
 //!
-//! The file `level` holds the level that the cluster is known to have reached; earlier releases
-//! ignore it. A level in the file `FORMAT` locks them out. Level 7 normally does not go
-//! there, so that a node can be rolled back to the level 7 release.
+//! A level in the file `FORMAT` locks out the releases below it. It is written before any data of
+//! that level. The file `level` holds the level that the cluster is known to have reached.
 
 use super::{read_text, write_durably};
 use parking_lot::Mutex;
 use sojourn_cluster::blocking::DiskMutex;
-use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The contents of `FORMAT` without a level. Every release opens such a folder.
+/// The contents of `FORMAT` in a folder that was written before level 8.
 pub(super) const BASE_FORMAT_TEXT: &str = "sojourn 1";
 const LEVEL_FILE: &str = "level";
 
@@ -60,8 +59,6 @@ struct RecordedLevels {
     locked: u32,
     /// The level in `level`.
     reached: u32,
-    /// See [`FolderLevel::predates_levels`]. Stored as a `level` file that holds 0.
-    predates_levels: bool,
 }
 
 impl FolderLevel {
@@ -72,9 +69,6 @@ impl FolderLevel {
             recorded: Mutex::default(),
             writing: DiskMutex::default(),
         };
-        if level <= LAST_AUTOMATIC_LEVEL {
-            write_durably(dir, "FORMAT", BASE_FORMAT_TEXT)?;
-        }
         folder.record_reached_level(level)?;
         Ok(folder)
     }
@@ -85,11 +79,7 @@ impl FolderLevel {
         // The node can learn the level again, so a missing or damaged file is harmless.
         let reached =
             read_text(&dir.join(LEVEL_FILE)).ok().and_then(|text| text.parse::<u32>().ok());
-        let recorded = RecordedLevels {
-            locked,
-            reached: reached.unwrap_or(0).min(locked.max(LAST_AUTOMATIC_LEVEL)),
-            predates_levels: reached == Some(0),
-        };
+        let recorded = RecordedLevels { locked, reached: reached.unwrap_or(0).min(locked) };
         Ok(FolderLevel {
             dir: dir.to_owned(),
             recorded: Mutex::new(recorded),
@@ -103,29 +93,9 @@ impl FolderLevel {
     }
 
     /// The level that every node must support. It is ahead of [`FolderLevel::reached_level`] while
-    /// an upgrade is being finished.
+    /// an upgrade is being finished, and while an older cluster waits to rise.
     pub fn required_level(&self) -> u32 {
-        let recorded = self.recorded.lock();
-        recorded.locked.max(recorded.reached)
-    }
-
-    /// Whether the folder came straight from a release without levels.
-    pub fn predates_levels(&self) -> bool {
-        self.recorded.lock().predates_levels
-    }
-
-    /// Records that the folder came straight from a release without levels. That release would
-    /// silently drop level 7 data, so reaching level 7 will lock it out.
-    ///
-    /// # Errors
-    /// The folder cannot be written.
-    pub fn note_predates_levels(&self) -> io::Result<()> {
-        let _writing = self.writing.lock();
-        if self.reached_level() == 0 {
-            write_durably(&self.dir, LEVEL_FILE, "0")?;
-            self.recorded.lock().predates_levels = true;
-        }
-        Ok(())
+        self.recorded.lock().locked
     }
 
     /// Makes the releases below `level` refuse the folder. Blocks.
@@ -148,9 +118,7 @@ impl FolderLevel {
     /// # Errors
     /// The folder cannot be written.
     pub fn record_reached_level(&self, level: u32) -> io::Result<()> {
-        if level > LAST_AUTOMATIC_LEVEL || self.predates_levels() {
-            self.lock_out_releases_below(level)?;
-        }
+        self.lock_out_releases_below(level)?;
 
         let _writing = self.writing.lock();
         if level > self.reached_level() {

@@ -9,15 +9,19 @@ use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-/// Until the services are set, every call gets an error saying that the node is starting.
+/// Until the services are set, calls get an error saying that the node is starting.
 #[derive(Clone, Default)]
 pub struct DeferredRoutes(Arc<OnceLock<axum::Router>>);
 
 impl DeferredRoutes {
-    /// The routes to serve as soon as the port opens.
-    pub fn routes(&self) -> Routes {
+    /// The routes to serve as soon as the port opens. `early` has the few calls that a starting
+    /// node can already answer.
+    pub fn routes(&self, early: axum::Router) -> Routes {
+        let early = early.fallback(async || {
+            Status::unavailable("this node is starting").into_http::<axum::body::Body>()
+        });
         let late = self.clone();
-        let served = move |request: Request| late.clone().answer(request);
+        let served = move |request: Request| late.clone().answer(early.clone(), request);
         axum::Router::new().fallback(served).into()
     }
 
@@ -26,7 +30,7 @@ impl DeferredRoutes {
         let _ = self.0.set(services.prepare().into_axum_router());
     }
 
-    async fn answer(self, mut request: Request) -> Response {
+    async fn answer(self, early: axum::Router, mut request: Request) -> Response {
         // a program that calls the wrong port gets a clear error; the Cluster service was always
         // served here
         let path = request.uri().path();
@@ -35,12 +39,8 @@ impl DeferredRoutes {
         if of_programs && !request.headers().contains_key(FORWARDED_HEADER) {
             return Status::unimplemented("").into_http::<axum::body::Body>().into_response();
         }
-        let Some(services) = self.0.get() else {
-            return Status::unavailable("this node is starting")
-                .into_http::<axum::body::Body>()
-                .into_response();
-        };
+        let services = self.0.get().cloned().unwrap_or(early);
         request.extensions_mut().insert(FromPeer);
-        services.clone().oneshot(request).await.unwrap_or_else(|never| match never {})
+        services.oneshot(request).await.unwrap_or_else(|never| match never {})
     }
 }

@@ -5,7 +5,7 @@ use axum::Router;
 use axum::extract::Request;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use std::sync::atomic::{AtomicBool, Ordering};
+use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock};
 use tower::ServiceExt;
 
@@ -14,7 +14,7 @@ use tower::ServiceExt;
 #[derive(Clone, Default)]
 pub struct DeferredPages {
     pages: Arc<OnceLock<Router>>,
-    waits: Arc<AtomicBool>,
+    waiting: Arc<Mutex<Option<String>>>,
 }
 
 impl DeferredPages {
@@ -24,9 +24,14 @@ impl DeferredPages {
         Router::new().fallback(move |request: Request| late.clone().answer(request))
     }
 
-    /// Whether the node waits for a cluster.
-    pub fn set_waiting(&self, waits: bool) {
-        self.waits.store(waits, Ordering::Relaxed);
+    /// Sets or clears the message that says what the starting node is waiting for.
+    pub fn set_waiting(&self, message: Option<String>) {
+        *self.waiting.lock() = message;
+    }
+
+    /// The response to a request that arrives before the node has started.
+    pub(crate) fn starting_message(&self) -> String {
+        self.waiting.lock().clone().unwrap_or_else(|| "this node is starting".to_owned())
     }
 
     pub fn set(&self, pages: Router) {
@@ -43,11 +48,7 @@ impl DeferredPages {
             return super::HEALTH_BODY.into_response();
         }
         let again = [(header::RETRY_AFTER, "1")];
-        let text = if self.waits.load(Ordering::Relaxed) {
-            format!("{}\n", crate::identity::newcomer::WAITING_MESSAGE)
-        } else {
-            "this node is starting\n".to_owned()
-        };
+        let text = format!("{}\n", self.starting_message());
         (StatusCode::SERVICE_UNAVAILABLE, again, text).into_response()
     }
 }

@@ -42,6 +42,8 @@ pub trait Env: Send + Sync {
     fn admit(&self, node: NodeId, start: u64, address: String);
     /// The feature level that other processes must support.
     fn required_level(&self) -> u32;
+    /// The feature level that the cluster is known to have reached.
+    fn reached_level(&self) -> u32;
 }
 
 /// The cluster's membership, according to the catalog.
@@ -130,6 +132,10 @@ impl Env for RealEnv {
 
     fn required_level(&self) -> u32 {
         self.level.required_level()
+    }
+
+    fn reached_level(&self) -> u32 {
+        self.level.reached_level()
     }
 }
 

@@ -11,7 +11,7 @@ use crate::serve;
 use parking_lot::Mutex;
 use sojourn_cluster::transport::admission::Admission;
 use sojourn_cluster::{NodeId, REBUILD_ADVICE};
-use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
 use sojourn_proto::cluster::{self as wire, Introduction, KnownNode, PeersFile, Start};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -137,11 +137,6 @@ impl Introductions {
         }
     }
 
-    /// Whether a process of this node has ever introduced itself to one on this data folder.
-    pub fn has_met_node(&self, node: NodeId) -> bool {
-        last_known_start(&self.file.lock().known, node).is_some()
-    }
-
     /// This process's introduction.
     pub(super) fn own_introduction(&self) -> Introduction {
         let file = self.file.lock();
@@ -177,10 +172,12 @@ impl Introductions {
             return None;
         }
 
-        if let Err(why) = level::check_level_supported(
-            level::supported_level(other.level),
-            self.env.required_level(),
-        ) {
+        if let Err(why) = level::check_level_supported(other.level, self.env.required_level()) {
+            // Until the cluster has risen, older nodes may still be serving it. They are not
+            // admitted, but a refusal would stop them.
+            if self.env.reached_level() < OLDEST_LEVEL {
+                return None;
+            }
             tracing::warn!(
                 node = other.node,
                 peer = start.peer,

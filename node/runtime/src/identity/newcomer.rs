@@ -3,6 +3,7 @@
 //! detected.
 
 use super::founder::{Founder, FoundingError};
+use super::older_peers;
 use crate::access::first_start;
 use crate::bootstrap::{NodeInfo, SeedChannels, peer_config};
 use crate::config::Config;
@@ -32,7 +33,7 @@ use tonic::{Code, Request, Response, Status};
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// How long a node tries to join while none of the addresses answers at all.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// The response of a node without a cluster. Earlier releases recognise it by these words.
+/// The response of a node without a cluster.
 pub const WAITING_MESSAGE: &str = "this node is starting: it is waiting to join a cluster; create a new one with `sojourn cluster init`";
 
 type InitResponder = oneshot::Sender<Result<v1::InitResponse, Status>>;
@@ -115,6 +116,7 @@ pub(crate) async fn join_or_create_cluster(
             }
         }
 
+        older_peers::check_before_joining(seeds).await?;
         let joined = match join::join(seeds, &request).await {
             // An interrupted start was given an ID that has expired since. It has no data to lose.
             Err(error) if error.is_removal() => {
@@ -125,6 +127,7 @@ pub(crate) async fn join_or_create_cluster(
         };
         let join::JoinFailure { why, awaits_cluster } = match joined {
             Ok(answer) => {
+                older_peers::check_join_response(&answer)?;
                 let folder =
                     new.initialise(Some(answer.cluster.clone()), answer.node, answer.level)?;
                 tracing::info!(

@@ -15,8 +15,8 @@ const FILE_NAME: &str = "peers";
 /// The number of starts to remember.
 const MAX_REMEMBERED_STARTS: usize = 32;
 
-/// Reads the file, which older versions did not write. If it has been lost, nodes that knew this
-/// one refuse it.
+/// Reads the file, which folders from before level 7 lack. If it has been lost, nodes that knew
+/// this one refuse it.
 pub fn read(dir: &Path) -> PeersFile {
     let Ok(text) = std::fs::read(dir.join(FILE_NAME)) else {
         return PeersFile::default();

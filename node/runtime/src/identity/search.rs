@@ -127,6 +127,11 @@ impl PeerSearch {
         }
     }
 
+    /// Every address at which another node of the cluster may be running.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.candidates().into_keys().collect()
+    }
+
     fn candidates(&self) -> BTreeMap<String, CandidateAddress> {
         let this = &self.introductions;
         let known = this.own_introduction().known.into_iter();

@@ -5,20 +5,26 @@ mod file;
 
 use super::ClusterContext;
 use crate::every_node;
+use bytes::Bytes;
+use prost::Message;
 use sojourn_cluster::NodeId;
+use sojourn_cluster::transport::peers::PeerTransport;
+use sojourn_engine::catalog::Catalog;
 use sojourn_engine::clock;
 use sojourn_engine::clock::trust::{
     AGREEMENT_TOLERANCE, ClockTrust, NEGLIGIBLE_DRIFT, PeerClockSample, Quorum, is_within,
 };
 use sojourn_journey::data::time::{Span, Time};
-use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
+use sojourn_proto::codec::RawCodec;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
+use tonic::server::Grpc;
+use tonic::{Request, Response, Status};
 
 /// The pause between two comparisons.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
@@ -30,6 +36,15 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 const SAVE_INTERVAL: Duration = Duration::from_secs(600);
 /// How long the time may be unconfirmed before that is logged.
 const REPORT_UNCONFIRMED_AFTER: Duration = Duration::from_secs(2);
+
+/// What a node needs in order to read the clocks of the other members.
+pub(crate) struct PeerClocks<'a> {
+    pub me: NodeId,
+    /// The cluster's ID.
+    pub cluster: &'a str,
+    pub catalog: &'a Catalog,
+    pub transport: &'a PeerTransport,
+}
 
 /// Sets the time of this process.
 pub struct Timekeeper {
@@ -64,10 +79,15 @@ impl Timekeeper {
 
     /// Compares clocks until the node stops.
     pub async fn run(mut self, membership: Arc<ClusterContext>) {
+        let clocks = PeerClocks {
+            me: membership.me,
+            cluster: &membership.cluster,
+            catalog: &membership.catalog,
+            transport: &membership.transport,
+        };
         let mut last_confirmed = Some(Instant::now());
         loop {
-            self.compare_with_peers(&membership).await;
-            if self.trust.is_confirmed() {
+            if self.compare_with_peers(&clocks).await {
                 last_confirmed = Some(Instant::now());
                 self.save();
                 tokio::time::sleep(COMPARE_INTERVAL).await;
@@ -89,11 +109,14 @@ impl Timekeeper {
         }
     }
 
-    async fn compare_with_peers(&mut self, membership: &ClusterContext) {
-        let me = membership.me;
-        let peers = every_node::other_members(&membership.topology);
+    /// Compares the clocks once, and returns whether the time is confirmed.
+    pub(crate) async fn compare_with_peers(&mut self, clocks: &PeerClocks<'_>) -> bool {
+        let me = clocks.me;
+        let cluster = clocks.catalog.watch_cluster().borrow().clone();
+        let peers: Vec<NodeId> =
+            cluster.members().map(|node| node.id).filter(|node| *node != me).collect();
         let responses = every_node::request_concurrently(&peers, Some(PEER_TIMEOUT), |peer| {
-            sample_peer_clock(membership, peer)
+            sample_peer_clock(clocks, peer)
         })
         .await;
         let samples: Vec<PeerClockSample> =
@@ -101,7 +124,7 @@ impl Timekeeper {
 
         // A start needs no more nodes than the catalog does, and only its sole voter may rely on
         // one clock.
-        let voters = membership.catalog.group().members().voters;
+        let voters = clocks.catalog.group().members().voters;
         let fewest = if voters.iter().eq([&me]) { 1 } else { 2 };
         let majority_of = |nodes: usize| (nodes / 2 + 1).max(fewest);
         let quorum =
@@ -120,6 +143,7 @@ impl Timekeeper {
                 "a clock jump was confirmed, and this node now uses the new time"
             );
         }
+        is_confirmed
     }
 
     /// Saves the time in the background, so that a stalled disk does not stop the comparisons.
@@ -144,24 +168,11 @@ impl Timekeeper {
 }
 
 /// Reads a peer's clocks.
-async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<PeerClockSample> {
-    let mut client = NodesClient::new(membership.transport.channel(peer).ok()?);
-    let cluster = membership.cluster.clone();
+async fn sample_peer_clock(clocks: &PeerClocks<'_>, peer: NodeId) -> Option<PeerClockSample> {
+    let mut client = NodesClient::new(clocks.transport.channel(peer).ok()?);
+    let request = wire::ReadClockRequest { cluster: clocks.cluster.to_owned() };
     let asked = clock::read().steady;
-    let response = match client.read_clock(wire::ReadClockRequest { cluster }).await {
-        Ok(response) => response.into_inner(),
-        Err(status) if status.code() == tonic::Code::Unimplemented => {
-            let request = wire::StatusRequest {
-                cluster: membership.cluster.clone(),
-                from: membership.me,
-                level: NEWEST_LEVEL,
-                ..Default::default()
-            };
-            let status = client.status(request).await.ok()?.into_inner();
-            wire::ReadClockResponse { node: status.node, system: status.clock, confirmed: None }
-        }
-        Err(_) => return None,
-    };
+    let response = client.read_clock(request).await.ok()?.into_inner();
     (response.node == peer).then(|| PeerClockSample {
         system: Time(response.system),
         confirmed: response.confirmed.map(Time),
@@ -171,12 +182,35 @@ async fn sample_peer_clock(membership: &ClusterContext, peer: NodeId) -> Option<
 }
 
 /// This node's clocks, for a peer.
-pub(super) fn read_clock_response(membership: &ClusterContext) -> wire::ReadClockResponse {
-    wire::ReadClockResponse {
-        node: membership.me,
+pub(super) fn read_clock(
+    me: NodeId,
+    cluster: &str,
+    request: &wire::ReadClockRequest,
+) -> Result<wire::ReadClockResponse, Status> {
+    if request.cluster != cluster {
+        return Err(Status::invalid_argument("this node belongs to another cluster"));
+    }
+    Ok(wire::ReadClockResponse {
+        node: me,
         system: clock::system().0,
         confirmed: clock::confirmed_now().map(|time| time.0),
-    }
+    })
+}
+
+/// Serves `Nodes.ReadClock` before the rest of that service exists. Starting nodes need each
+/// other's clocks to raise the feature level.
+pub(crate) fn routes_while_starting(me: NodeId, cluster: String) -> axum::Router {
+    let read = tower::service_fn(move |request: Request<Bytes>| {
+        let response = wire::ReadClockRequest::decode(request.into_inner())
+            .map_err(|error| Status::invalid_argument(error.to_string()))
+            .and_then(|request| read_clock(me, &cluster, &request))
+            .map(|clocks| Response::new(Bytes::from(clocks.encode_to_vec())));
+        std::future::ready(response)
+    });
+    let serve = move |request: axum::extract::Request| async move {
+        Grpc::new(RawCodec).unary(read, request).await
+    };
+    axum::Router::new().route("/sojourn.cluster.v1.Nodes/ReadClock", axum::routing::post(serve))
 }
 
 /// What is wrong with this node's clock, if anything.

@@ -86,7 +86,7 @@ impl PeerApi {
         let folder_level = membership.folder_level.clone();
         let changed = membership.catalog.change_cluster("", JOIN_TIMEOUT, move |cluster| {
             let required = cluster.level.max(folder_level.required_level());
-            level::check_level_supported(level::supported_level(request.level), required)?;
+            level::check_level_supported(request.level, required)?;
             if cluster.nodes.values().any(|n| n.token == request.token) {
                 return Ok(None);
             }
@@ -183,7 +183,7 @@ impl PeerApi {
         if asks.is_some_and(|n| state_of(n) == v1::NodeState::Removed) {
             return Err(Status::failed_precondition(join::removal_message(request.from)));
         }
-        level::admit_member(&membership, request.from, request.level)
+        level::check_level_supported(request.level, membership.folder_level.required_level())
             .map_err(Status::failed_precondition)?;
         let mut version = membership.topology.own_version();
         let until = request_deadline(request.within_ms);
@@ -201,10 +201,9 @@ impl PeerApi {
         &self,
         request: Request<wire::ReadClockRequest>,
     ) -> RpcResult<wire::ReadClockResponse> {
-        if request.get_ref().cluster != self.membership.cluster {
-            return Err(Status::invalid_argument("this node belongs to another cluster"));
-        }
-        Ok(Response::new(super::clocks::read_clock_response(&self.membership)))
+        let membership = &self.membership;
+        super::clocks::read_clock(membership.me, &membership.cluster, request.get_ref())
+            .map(Response::new)
     }
 
     async fn await_catalog(

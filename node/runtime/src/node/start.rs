@@ -1,6 +1,7 @@
 //! Starts a node, in phases that each build on the ones before.
 
 use super::history::open_history_and_log;
+use super::rise::{Rise, WaitingNotice};
 use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, SeedChannels};
 use crate::config::{Config, MemoryBudget};
@@ -14,10 +15,10 @@ use crate::forward::to_owner::Owners;
 use crate::http::{self, DeferredPages, SameOriginLayer};
 use crate::identity::introductions::{IdentityService, Introductions};
 use crate::identity::search::PeerSearch;
-use crate::identity::{newcomer, peers_file};
+use crate::identity::{newcomer, older_peers, peers_file};
 use crate::jobs::{Job, Jobs};
 use crate::listeners::{AdminSocket, GrpcPorts, Listeners, Port, Ports, rules, serve_http};
-use crate::membership::clocks::Timekeeper;
+use crate::membership::clocks::{self, Timekeeper};
 use crate::membership::disk::Disk;
 use crate::membership::replica_manager::ReplicaManager;
 use crate::membership::shards::Shards;
@@ -40,6 +41,7 @@ use sojourn_engine::catalog::Catalog;
 use sojourn_engine::history::{RetentionLimits, Store};
 use sojourn_engine::spans::Tracer;
 use sojourn_journey::data::time::Span;
+use sojourn_journey::feature::OLDEST_LEVEL;
 use sojourn_proto::cluster::JoinResponse;
 use sojourn_proto::cluster::identity_server::IdentityServer;
 use std::sync::Arc;
@@ -70,8 +72,6 @@ struct Storage {
     transport: Arc<PeerTransport>,
     introductions: Arc<Introductions>,
     peer_services: DeferredRoutes,
-    /// Read before the transport opens, because that writes the file.
-    ran_without_peers_file: bool,
 }
 
 /// The open replicas, and the channels that their background jobs need.
@@ -129,10 +129,14 @@ async fn run_phases(
         tracing::warn!("{warning}");
     }
 
+    let seeds = bootstrap::seed_channels(config)?;
+    if let OpenedFolder::Node(folder) = &found {
+        older_peers::check_before_opening(config, folder, &seeds).await?;
+    }
+
     crate::connections::raise_open_file_limit();
     let ports = Ports::bind(config, &security).await?;
     let admin_socket = AdminSocket::bind(&config.data.dir);
-    let seeds = bootstrap::seed_channels(config)?;
     let me = NodeInfo::from_config(config, &ports)?;
     let Ports { grpc, http, public, peer } = ports;
 
@@ -147,22 +151,26 @@ async fn run_phases(
         listeners.spawn(serve_http(public, public_pages.routes(), unlisten.clone()));
     }
 
-    pages.set_waiting(matches!(found, OpenedFolder::New(_)));
     let (folder, joined) = match found {
         OpenedFolder::Node(folder) => (folder, None),
         OpenedFolder::New(new) => {
+            pages.set_waiting(Some(newcomer::WAITING_MESSAGE.to_owned()));
             let grpc = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
             let check = features.check_new_cluster;
             newcomer::join_or_create_cluster(config, new, &me, &seeds, grpc, &peer, check).await?
         }
     };
-    pages.set_waiting(false);
+    pages.set_waiting(None);
     crate::logging::set_node_id(folder.node);
 
     let identity = NodeIdentity { cluster: &folder.cluster, id: folder.node, name: &me.name };
     let traces = NodeTracing::start(identity).await;
 
-    let timekeeper = Timekeeper::open(&folder.dir);
+    // Nothing has changed an older folder so far. From here on, its own release refuses it.
+    let locked = folder.level.lock_out_releases_below(OLDEST_LEVEL);
+    locked.map_err(|error| folder.write_error(&error))?;
+
+    let mut timekeeper = Timekeeper::open(&folder.dir);
     let mut startup = Startup {
         tracer: traces.as_ref().map(|traces| traces.tracer.clone()).unwrap_or_default(),
         time_confirmed: timekeeper.watch_time_confirmed(),
@@ -175,6 +183,18 @@ async fn run_phases(
     };
     let storage = startup.open_storage(peer, joined.as_ref(), env).await?;
     let (search, catalog) = startup.open_catalog(&storage, joined.as_ref()).await?;
+
+    let rise = Rise {
+        folder: &startup.folder,
+        catalog: &catalog,
+        host: &storage.host,
+        transport: &storage.transport,
+        search: &search,
+    };
+    let notice = WaitingNotice::new(pages.clone(), GrpcPorts::new(&grpc, admin_socket.as_ref())?);
+    rise.run(&mut timekeeper, notice).await?;
+
+    crate::access::first_start::apply_access_config(&catalog, config, startup.folder.node).await?;
     for warning in rules::check_listener_security(config, catalog.access().guarded)
         .map_err(NodeError::Usage)?
     {
@@ -264,7 +284,6 @@ impl<'a> Startup<'a> {
         let config = self.config;
         let folder = &self.folder;
         let me = &self.me;
-        let ran_without_peers_file = folder.ran_without_peers_file();
 
         let host_config = HostConfig {
             checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
@@ -300,7 +319,8 @@ impl<'a> Startup<'a> {
             crate::identity::env::open(folder, &me.peer, bootstrap::peer_config(config), peer)?;
         let peer_services = DeferredRoutes::default();
         let identity = IdentityServer::new(IdentityService(introductions.clone()));
-        transport.serve_also(peer_services.routes().add_service(identity));
+        let early = clocks::routes_while_starting(folder.node, folder.cluster.clone());
+        transport.serve_also(peer_services.routes(early).add_service(identity));
         for member in joined.into_iter().flat_map(|j| &j.members) {
             transport.set_address(member.node, Some(member.peer.clone()));
         }
@@ -328,14 +348,7 @@ impl<'a> Startup<'a> {
             );
         }
 
-        Ok(Storage {
-            history,
-            host,
-            transport,
-            introductions,
-            peer_services,
-            ran_without_peers_file,
-        })
+        Ok(Storage { history, host, transport, introductions, peer_services })
     }
 
     /// Finds the other nodes, then opens the catalog or creates it.
@@ -369,13 +382,9 @@ impl<'a> Startup<'a> {
         let keys = config.secrets.key_source(&folder.dir, config.is_trial);
         catalog.use_secret_keys(keys.map_err(|error| folder.write_error(&error))?);
         catalog.level().raise(folder.level.reached_level());
-        // A restore does not leave a `peers` file either.
-        if storage.ran_without_peers_file && catalog.state().cluster.restored.is_none() {
-            folder.level.note_predates_levels().map_err(|error| folder.write_error(&error))?;
-        }
+        self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::keep_view_current));
 
         search.set_catalog(catalog.clone()).await?;
-        crate::access::first_start::apply_access_config(&catalog, config, folder.node).await?;
         Ok((search, catalog))
     }
 
@@ -398,7 +407,6 @@ impl<'a> Startup<'a> {
             bootstrap::shard_count(&catalog, folder, config)?,
             SignalTypes::open(&folder.dir, retention),
         ));
-        self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::keep_view_current));
         let topology =
             Arc::new(Topology::new(folder.node, shards.clone(), catalog.watch_cluster()));
 

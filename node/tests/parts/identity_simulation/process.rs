@@ -5,11 +5,11 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::sim::Dice;
-use sojourn_node::identity::env::{Connection, Env, Roster};
-use sojourn_node::identity::founder::{Founder, FoundingError};
-use sojourn_node::identity::introductions::{self, IdentityService, Introductions};
-use sojourn_node::identity::peers_file::record_process_start;
-use sojourn_node::identity::search::PeerSearch;
+use sojourn_node_runtime::identity::env::{Connection, Env, Roster};
+use sojourn_node_runtime::identity::founder::{Founder, FoundingError};
+use sojourn_node_runtime::identity::introductions::{self, IdentityService, Introductions};
+use sojourn_node_runtime::identity::peers_file::record_process_start;
+use sojourn_node_runtime::identity::search::PeerSearch;
 use sojourn_proto::cluster::identity_server::Identity;
 use sojourn_proto::cluster::{Introduction, PeersFile};
 use std::collections::BTreeMap;
@@ -229,6 +229,10 @@ impl Process {
 
 impl Env for Process {
     fn required_level(&self) -> u32 {
+        sojourn_journey::feature::NEWEST_LEVEL
+    }
+
+    fn reached_level(&self) -> u32 {
         sojourn_journey::feature::NEWEST_LEVEL
     }
 
