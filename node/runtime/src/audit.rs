@@ -19,8 +19,6 @@ use crate::forward::context::CallContext;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::access::{ALL_WORKSPACES, Permission};
 use sojourn_engine::audit::Operation;
-use sojourn_journey::feature::Feature;
-use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1::AuditRow;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -110,18 +108,15 @@ fn new_row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     }
 }
 
-/// The operation to run a handler [within](sojourn_engine::audit::with_operation); `None` if the
-/// cluster has no audit trail yet, or a node acts for itself.
+/// The operation to run a handler [within](sojourn_engine::audit::with_operation); `None` if a
+/// node acts for itself.
 pub fn new_operation(
     api: &ApiContext,
     caller: &Caller,
     name: &str,
     workspace: &str,
 ) -> Option<Arc<Operation>> {
-    // Finishing the upgrade to a level with an audit trail is its first row.
-    let is_audited =
-        api.catalog.level().has(Feature::Audit) || name == rpc::cluster::FinishUpgrade::PATH;
-    (caller.via != AuthMethod::Node && is_audited).then(|| {
+    (caller.via != AuthMethod::Node).then(|| {
         Arc::new(Operation {
             row: new_row(caller, name, workspace),
             key: api.catalog.state().hooks.key().map(<[u8]>::to_vec),

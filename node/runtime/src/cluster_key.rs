@@ -5,7 +5,6 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use rand::RngExt as _;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,9 +34,8 @@ pub async fn ensure_cluster_key(api: &ApiContext, call: &CallContext) -> Result<
         .map_err(errors::catalog_change_status)
 }
 
-/// Creates the key ahead of its first use, as soon as the feature level allows.
-pub async fn create_key_when_supported(api: Arc<ApiContext>) {
-    api.catalog.level().wait_for(Feature::Hooks).await;
+/// Creates the key ahead of its first use.
+pub async fn create_key_in_advance(api: Arc<ApiContext>) {
     while api.catalog.hooks().key().is_none() {
         if api.membership.owns_catalog()
             && let Err(status) = ensure_cluster_key(&api, &CallContext::internal()).await

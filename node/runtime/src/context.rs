@@ -142,25 +142,6 @@ impl ApiContext {
         responder: Responder,
         call: &CallContext,
     ) -> Result<(), RejectedRequest> {
-        let needs = match &*input {
-            CustomerInput::Signal { sent, .. } if sent.backfill.is_some() => {
-                Some(Feature::Backfill)
-            }
-            CustomerInput::Signal { signal, .. } if signal.address_time.is_some() => {
-                Some(Feature::HookPeople)
-            }
-            CustomerInput::Signal { signal, .. } if signal.history => Some(Feature::HistoryImport),
-            _ => None,
-        };
-        if let Some(Err(status)) = needs.map(|feature| self.require_feature(feature)) {
-            return Err(RejectedRequest {
-                customer,
-                input,
-                responder,
-                reply: Reply::Error(errors::item_error(&status)),
-            });
-        }
-
         if !call.forwarded {
             if self.topology.is_suspended() {
                 return Err(RejectedRequest { customer, input, responder, reply: SUSPENDED_REPLY });

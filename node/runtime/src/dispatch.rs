@@ -16,16 +16,14 @@ pub use rehearsal::DryRunDispatcher;
 pub use table::{Handler, Reply, Respond, RpcFuture, RpcTableRow};
 
 use crate::context::ApiContext;
-use crate::forward::context::{CallContext, FromPeer};
-use crate::forward::erased::{HandlerFuture, OutgoingRequest, erase_handler_type};
+use crate::forward::context::FromPeer;
 use crate::metrics::measure_rpc;
 use axum::body::Body;
 use futures::stream::BoxStream;
-use sojourn_journey::feature::Feature;
-use sojourn_proto::rpc::{self, Rpc, Unary};
+use sojourn_proto::rpc;
 use std::sync::Arc;
+use tonic::Status;
 use tonic::service::Routes;
-use tonic::{Code, Status};
 
 /// The responses of a streaming RPC.
 pub type Responses<T> = BoxStream<'static, Result<T, Status>>;
@@ -36,7 +34,6 @@ pub mod names {
     pub use crate::access::Rule;
     pub use crate::limits::{MAX_MESSAGE_BYTES, MAX_SMALL_MESSAGE_BYTES};
     pub use sojourn_engine::access::Permission;
-    pub use sojourn_journey::feature::Feature;
     pub use sojourn_proto::rpc;
 }
 
@@ -67,56 +64,6 @@ pub(crate) fn routes(api: &Arc<ApiContext>, rows: &[RpcTableRow]) -> Routes {
         *router = std::mem::take(router).route_service(row.spec.path, service);
     }
     routes
-}
-
-/// Runs a handler on the catalog's owner, if the cluster has the feature that it `needs`. The owner
-/// decides that, because this node's copy of the feature level may be behind.
-///
-/// # Errors
-/// The feature level is too low, the handler fails, or no owner responds in time.
-pub async fn at_catalog_owner<R, F>(
-    api: &ApiContext,
-    call: &CallContext,
-    _: R,
-    needs: Option<Feature>,
-    request: &R::Request,
-    handler: impl Fn() -> F + Sync,
-) -> Result<R::Response, Status>
-where
-    R: Rpc<Shape = Unary>,
-    F: Future<Output = Result<R::Response, Status>> + Send,
-{
-    let path = R::PATH;
-    let encode = &|| R::encode_request(request);
-    let handler = || erase_handler_type(handler());
-    run_at_catalog_owner_if_supported(api, call, needs, OutgoingRequest { path, encode }, &handler)
-        .await?
-        .into_typed::<R>()
-}
-
-fn run_at_catalog_owner_if_supported<'a, 'h: 'a>(
-    api: &'a ApiContext,
-    call: &'a CallContext,
-    needs: Option<Feature>,
-    request: OutgoingRequest<'a>,
-    handler: &'a (dyn Fn() -> HandlerFuture<'h> + Sync),
-) -> HandlerFuture<'a> {
-    Box::pin(async move {
-        let require = || needs.map_or(Ok(()), |feature| api.require_feature(feature));
-        let here = || -> HandlerFuture<'h> {
-            match require() {
-                Ok(()) => handler(),
-                Err(status) => Box::pin(std::future::ready(Err(status))),
-            }
-        };
-        api.owners.boxed_at_catalog_owner(call, request, &here).await.or_else(|status| {
-            // An owner that has not been upgraded does not know the RPC at all.
-            if status.code() == Code::Unimplemented {
-                require()?;
-            }
-            Err(status)
-        })
-    })
 }
 
 /// Declares the type on which a feature's handlers run. It holds the feature's own state, if there

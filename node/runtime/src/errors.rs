@@ -96,6 +96,18 @@ pub fn invalid_field(field: &str, description: impl Into<String>) -> Status {
     invalid_fields(&[Violation { field: field.into(), description: description.into() }])
 }
 
+/// Reports one invalid field, with a reason and metadata from which a program can offer a remedy.
+pub fn invalid_field_with_reason(
+    field: &str,
+    text: &str,
+    reason: &str,
+    metadata: HashMap<String, String>,
+) -> Status {
+    let mut details = ErrorDetails::with_error_info(reason, ERROR_DOMAIN, metadata);
+    details.add_bad_request_violation(field, shorten(text, MAX_TEXT_BYTES));
+    truncated_status(Code::InvalidArgument, &format!("{field}: {text}"), details)
+}
+
 /// An error with a machine-readable reason.
 pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status {
     let details = ErrorDetails::with_error_info(reason, ERROR_DOMAIN, HashMap::new());

@@ -9,7 +9,6 @@ use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use sojourn_engine::access::{ALL_WORKSPACES, Permission};
 use sojourn_engine::secrets::{stored_secret_name, validate_name};
-use sojourn_journey::feature::Feature;
 use std::path::{Component, Path};
 use tonic::{Code, Status};
 
@@ -54,7 +53,7 @@ pub fn authorize(
             let why = "expected either a stored secret or an environment variable, not both";
             return Err(errors::invalid_field(field, why));
         }
-        return api.require_feature(Feature::StoredSecrets);
+        return Ok(());
     }
 
     let home = api.secrets_dir.as_ref().zip(workspace).map(|(dir, workspace)| dir.join(workspace));

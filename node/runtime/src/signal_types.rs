@@ -32,7 +32,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use store::Store;
 
-/// The file in the data directory. Earlier releases ignore it.
+/// The file in the data directory.
 const FILE_NAME: &str = "signal-catalogue";
 /// The number of signal shapes that can be recognised without a lock.
 const SHAPE_CACHE_SLOTS: usize = 4_096;

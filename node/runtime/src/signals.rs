@@ -14,8 +14,7 @@ use sojourn_engine::request::{
     CustomerInput, CustomerKey, InFlightCounter, RejectedRequest, Reply, Responder,
 };
 use sojourn_journey::customers::contact::consent::opts_out;
-use sojourn_journey::data::signal::{FEEDBACK, IMPORTED, MEMBER_EMAIL, MESSAGE_REQUESTED, TAGGED};
-use sojourn_journey::feature::Feature;
+use sojourn_journey::data::signal::{MEMBER_EMAIL, MESSAGE_REQUESTED};
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -48,17 +47,6 @@ pub fn validate_and_authorize(
     if signal.r#type == MEMBER_EMAIL && !access.is_forwarded() {
         let why = "only Sojourn can use this type; to email members, use an `email` action";
         return Err(errors::invalid_field("signal.type", why));
-    }
-    if signal.r#type == IMPORTED {
-        api.require_feature(Feature::CustomerImport)?;
-    } else if signal.r#type == FEEDBACK {
-        api.require_feature(Feature::MessageRecords)?;
-    }
-    if signal.r#type == TAGGED || signal.edit_lists {
-        api.require_feature(Feature::Tags)?;
-    }
-    if !signal.member_of.is_empty() {
-        api.require_feature(Feature::AccountMembers)?;
     }
     CustomerInput::signal(space, signal).map_err(|wrong| invalid_fields(&wrong))
 }

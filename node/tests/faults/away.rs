@@ -41,17 +41,21 @@ async fn send(client: &Client, kind: &str, name: &str, id: &str) -> (&'static st
 }
 
 impl Server {
-    async fn metric(&self, what: &str) -> u64 {
+    async fn metric(&self, name: &str) -> u64 {
         let metrics = self.http_get("/metrics").await;
-        let name = format!("sojourn_node{{what=\"{what}\"}} ");
-        let line = metrics.lines().find_map(|line| line.strip_prefix(&name));
-        line.and_then(|n| n.parse().ok()).unwrap_or_else(|| panic!("no {what}: {metrics}"))
+        let prefix = format!("{name} ");
+        let line = metrics.lines().find_map(|line| line.strip_prefix(&prefix));
+        line.and_then(|n| n.parse().ok()).unwrap_or_else(|| panic!("no {name}: {metrics}"))
     }
 
     async fn wait_for_evicted(&self, count: u64) {
         let until = Instant::now() + WAIT_TIMEOUT;
-        while self.metric("customers_away").await != count {
-            assert!(Instant::now() < until, "{} are away", self.metric("customers_away").await);
+        while self.metric("sojourn_customers_evicted").await != count {
+            assert!(
+                Instant::now() < until,
+                "{} are away",
+                self.metric("sojourn_customers_evicted").await
+            );
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
         }
     }
@@ -125,7 +129,7 @@ async fn finish_and_evict_all(server: &Server) {
 
 async fn assert_customers_return(server: &Server) {
     for name in CUSTOMERS {
-        let before = server.metric("customers").await;
+        let before = server.metric("sojourn_customers").await;
         assert_eq!(
             send(&server.client, "shop.closed", name, &format!("out-{name}")).await,
             ("moved", true),
@@ -148,7 +152,7 @@ async fn assert_customers_return(server: &Server) {
         };
         let e = server.client.get(&of, Read::default()).await.expect("it is found").execution;
         assert_eq!(e.map(|e| (e.run, e.stage)), Some((2, "inside".to_owned())));
-        assert_eq!(server.metric("customers").await, before, "{name} is not somebody new");
+        assert_eq!(server.metric("sojourn_customers").await, before, "{name} is not somebody new");
     }
 
     server.wait_for_evicted(0).await;
@@ -170,7 +174,7 @@ async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
     server.kill();
 
     let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
-    assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
+    assert_eq!(server.metric("sojourn_customers_evicted").await, CUSTOMERS.len() as u64);
     assert_eq!(before, query_results(&server.client).await, "after a kill");
     server.wait_for_checkpoint().await;
     assert_eq!(before, query_results(&server.client).await, "after a checkpoint");
@@ -178,14 +182,14 @@ async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
 
     remove_folder(&dir, "checkpoints");
     let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
-    assert_eq!(server.metric("customers_away").await, CUSTOMERS.len() as u64);
+    assert_eq!(server.metric("sojourn_customers_evicted").await, CUSTOMERS.len() as u64);
     assert_eq!(before, query_results(&server.client).await, "without checkpoints");
     assert_customers_return(&server).await;
     let here = query_results(&server.client).await;
     server.kill();
 
     let server = Server::expect_start(&dir, SHORT_DEDUP_WINDOW).await;
-    assert_eq!(server.metric("customers_away").await, 0);
+    assert_eq!(server.metric("sojourn_customers_evicted").await, 0);
     assert_eq!(here, query_results(&server.client).await, "after they came back");
     // and once more
     for name in CUSTOMERS {

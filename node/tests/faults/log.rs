@@ -3,13 +3,13 @@
 
 use super::support::*;
 use sojourn_cluster::repair::inspect;
-use sojourn_cluster::{FileScan, Row};
+use sojourn_cluster::{FileQueue, FileScan};
 use std::path::Path;
 
 /// The newest file of the log.
 fn newest_log_file(dir: &Path) -> FileScan {
     let report = inspect(dir).expect("inspects");
-    let mut of_row = report.files.into_iter().filter(|f| f.row == Row::Append);
+    let mut of_row = report.files.into_iter().filter(|f| f.row == FileQueue::Append);
     of_row.next_back().expect("a file")
 }
 

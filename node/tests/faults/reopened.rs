@@ -1,8 +1,8 @@
 //! A replica that closed itself is opened again.
 
 use sojourn_cluster::{GroupId, Role, ShardId};
-use sojourn_node::config::Config;
 use sojourn_node::node::Node;
+use sojourn_node_runtime::config::Config;
 use std::net::SocketAddr;
 use std::time::Duration;
 

@@ -155,7 +155,7 @@ impl Server {
         let until = Instant::now() + WAIT_TIMEOUT;
         loop {
             let metrics = self.http_get("/metrics").await;
-            let waiting = "sojourn_node{what=\"history_waiting_bytes\"} 0";
+            let waiting = "sojourn_history_waiting_bytes 0";
             if metrics.lines().any(|line| line == waiting) {
                 return;
             }

@@ -1,7 +1,7 @@
 //! Nodes in this process, and calls to their API.
 
-use sojourn_node::config::Config;
 use sojourn_node::node::Node;
+use sojourn_node_runtime::config::Config;
 use sojourn_proto::v1;
 use sojourn_proto::v1::cluster_client::ClusterClient;
 use sojourn_proto::v1::customers_client::CustomersClient;

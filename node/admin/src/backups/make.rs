@@ -5,7 +5,6 @@ use super::manifest::{self, Group, Manifest, Segment};
 use super::{BackupError, timestamp};
 use futures::{StreamExt, TryStreamExt};
 use jiff::SignedDuration;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::config;
 use sojourn_proto::v1;
 use sojourn_sdk::Client;
@@ -56,15 +55,8 @@ pub async fn make(
     let status = client.cluster_status().await?;
     let client = client.with_deadline(crate::limits::MAX_REQUEST_DEADLINE);
 
-    let key = archive.keys.recipient().map(|key| key.to_string());
-    let level = sojourn_sdk::feature_level(&status);
-    if key.is_some() && !Feature::EncryptedBackups.is_available_at(level) {
-        // Nodes of an earlier release would add unencrypted files.
-        let why = Feature::EncryptedBackups.unavailable_at(level);
-        return Err(BackupError::Usage(why));
-    }
-
     // A forgotten or wrong key must not silently change how a location is encrypted.
+    let key = archive.keys.recipient().map(|key| key.to_string());
     let newest = archive.newest_backup().await?;
     if let Some(newest) = &newest {
         archive.keys.require_key_for(newest)?;
@@ -225,11 +217,7 @@ impl BackupAttempt<'_> {
         group.map_or(&[], |group| &group.history)
     }
 
-    async fn mark_backup_point(
-        &self,
-        shard: Option<u32>,
-        paused: bool,
-    ) -> Result<GroupMark, AttemptError> {
+    async fn mark_backup_point(&self, shard: Option<u32>) -> Result<GroupMark, AttemptError> {
         let history_after =
             self.previous_history_segments(shard).last().map_or(0, |segment| segment.up_to);
         let mark = self
@@ -238,7 +226,7 @@ impl BackupAttempt<'_> {
                 session: self.session,
                 shard,
                 history_after,
-                paused,
+                paused: shard.is_some(),
                 backup_at: manifest::time_from_backup_id(&self.id)
                     .map_or(0, jiff::Timestamp::as_microsecond),
             })
@@ -256,13 +244,12 @@ impl BackupAttempt<'_> {
         status: &v1::ClusterStatus,
     ) -> Result<Vec<GroupMark>, AttemptError> {
         let shards = 0..status.shards.len() as u32;
-        let pauses = Feature::Linking.is_available_at(sojourn_sdk::feature_level(status));
         for _ in 0..MAX_MARK_ROUNDS {
-            let paused = futures::stream::iter(shards.clone().filter(|_| pauses))
-                .map(|shard| self.client.backup_pause(shard));
+            let paused =
+                futures::stream::iter(shards.clone()).map(|shard| self.client.backup_pause(shard));
             let steps: Vec<u64> = paused.buffered(CONCURRENT_SHARD_MARKS).try_collect().await?;
             let marks = futures::stream::iter(shards.clone())
-                .map(|shard| self.mark_backup_point(Some(shard), pauses));
+                .map(|shard| self.mark_backup_point(Some(shard)));
             let marks: Vec<GroupMark> =
                 marks.buffered(CONCURRENT_SHARD_MARKS).try_collect().await?;
             let mut compared = marks.iter().zip(steps);
@@ -282,11 +269,10 @@ impl BackupAttempt<'_> {
         }
         let marks = self.mark_shards(status).await?;
         // Mark the catalog last, so that it has every version that a shard has used.
-        let catalog = self.mark_backup_point(None, false).await?;
+        let catalog = self.mark_backup_point(None).await?;
 
         let at = timestamp(marks.iter().map(|(_, mark)| mark.at).fold(catalog.1.at, i64::min));
-        // the mark of a server before level 8 has no level
-        let level = catalog.1.feature_level.max(sojourn_sdk::feature_level(status));
+        let level = catalog.1.feature_level.max(status.feature_level);
         let keep_days = u16::try_from(catalog.1.keep_days).unwrap_or(u16::MAX);
 
         let catalog = self.copy(catalog).await?;

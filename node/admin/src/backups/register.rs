@@ -9,7 +9,6 @@ use super::shipped::progress::Progress;
 use super::shipped::protection;
 use super::shipped::shipper::Shipper;
 use super::{metrics, schedule};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -93,10 +92,9 @@ fn register_shipping(registry: &mut Registry<'_>) -> Arc<Progress> {
     let node = Arc::downgrade(&node);
     let plan = registry.config.backup.clone();
     let is_trial = registry.config.is_trial;
-    registry.add_notices(Box::new(move |state| {
+    registry.add_notices(Box::new(move |_| {
         let status = node.upgrade().and_then(|node| node.shipping.lock().status.clone());
-        let may_offer = !is_trial && Feature::ContinuousBackup.is_available_at(state.cluster.level);
-        Vec::from_iter(status.and_then(|status| protection::notice(&plan, &status, may_offer)))
+        Vec::from_iter(status.and_then(|status| protection::notice(&plan, &status, !is_trial)))
     }));
     progress
 }

@@ -6,7 +6,6 @@ use parking_lot::Mutex;
 use sojourn_engine::backup::export::{self, BackupPages};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::owner::merge_pause::{pause_merges, resume_merges};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::fields::validate_shard;
@@ -162,7 +161,7 @@ impl BackupsService {
             let here = || async {
                 signal_types::sync::pull_from_peers(&api.membership, DISCARDED_TYPES_TIMEOUT).await;
                 let discarded = api.shards.signal_types.discarded_types();
-                let anchor = self.anchor_for(&request);
+                let anchor = Self::anchor_for(&request);
                 let (mark, pages) =
                     export::begin_catalog_backup(&api.catalog, &discarded, anchor, call.until)
                         .await
@@ -192,11 +191,10 @@ impl BackupsService {
 
     /// The mark from which the shipped log continues a backup. Its time names a folder of that log,
     /// and one in the future would never be deleted.
-    fn anchor_for(&self, request: &v1::MarkBackupRequest) -> Option<BackupMark> {
+    fn anchor_for(request: &v1::MarkBackupRequest) -> Option<BackupMark> {
         let backup_at = request.backup_at;
         let is_usable = backup_at > 0 && !super::shipped::is_misdated(backup_at);
-        (is_usable && self.api.catalog.level().has(Feature::ContinuousBackup))
-            .then_some(BackupMark { backup_at, at: 0, session: request.session })
+        is_usable.then_some(BackupMark { backup_at, at: 0, session: request.session })
     }
 
     async fn mark_local_shard(
@@ -212,7 +210,7 @@ impl BackupsService {
         let (mut mark, pages) = export::begin_shard_backup(
             &shard,
             request.history_after,
-            self.anchor_for(request),
+            Self::anchor_for(request),
             Instant::now() + limits::DEFAULT_REQUEST_DEADLINE,
         )
         .await
@@ -220,8 +218,8 @@ impl BackupsService {
         mark.merge_steps = resume_merges(&shard);
         if mark.merge_steps > 0 && !request.paused {
             return Err(refusal_status(
-                "this cluster links identifiers, and an earlier version of `sojourn backup` could lose merged \
-                 customers; use the cluster's version"
+                "this cluster links identifiers, so a backup could lose merged customers unless it pauses \
+                 every shard before it marks any; use `sojourn backup`"
                     .into(),
             ));
         }
@@ -319,7 +317,6 @@ impl BackupsService {
         }
 
         let here = || async {
-            api.require_feature(Feature::Backups)?;
             api.catalog
                 .change_cluster("", call.time_left(), |_| Ok(Some(Change::Backup(made.clone()))))
                 .await

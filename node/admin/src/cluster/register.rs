@@ -13,13 +13,13 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Apply => ClusterService::apply, CatalogOwner, ClusterChange;
         Control => ClusterService::control, CatalogOwner, ClusterChange;
         Transfer => ClusterService::transfer, Receiver, ClusterChange;
-        RepairTime => ClusterService::repair_time, Receiver, ClusterChange, needs TimeRepair;
+        RepairTime => ClusterService::repair_time, Receiver, ClusterChange;
         Verify => ClusterService::verify, Receiver, ClusterChange;
         FinishUpgrade => ClusterService::finish_upgrade, CatalogOwner, ClusterChange, check ClusterService::check_upgrade;
     });
     rpcs!(registry, SetupService::from(registry.api.clone()) => setup {
         Init => SetupService::init, Receiver, ClusterChange, limit MAX_SMALL_MESSAGE_BYTES;
         BeginRestored => SetupService::begin_restored, CatalogOwner, ClusterChange, limit MAX_SMALL_MESSAGE_BYTES;
-        AcceptRestored => SetupService::accept_restored, CatalogOwner, ClusterChange, needs ChangedDefinitions;
+        AcceptRestored => SetupService::accept_restored, CatalogOwner, ClusterChange;
     });
 }

@@ -3,7 +3,6 @@
 
 use sojourn_engine::catalog::undecided::is_same_definition;
 use sojourn_engine::request::{CustomerInput, Reply};
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -49,7 +48,6 @@ impl SetupService {
         if !state.cluster.is_suspended() {
             return Ok(v1::BeginRestoredResponse::default());
         }
-        self.api.require_feature(Feature::Backups)?;
 
         // Resend these in order, before any client's signals. If this call is retried, they are
         // deduplicated.

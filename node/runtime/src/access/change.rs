@@ -11,7 +11,6 @@ use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::access::{AccessState, credential_expires_at};
 use sojourn_engine::catalog::staff;
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{AccessChange, Credential};
 use sojourn_proto::{rpc, v1};
@@ -37,20 +36,13 @@ pub async fn commit_access_change(
     actor: &str,
     prepare: impl FnOnce(&AccessState) -> Result<Option<AccessChange>, Status>,
 ) -> Result<Arc<AccessState>, Status> {
-    api.require_feature(Feature::AccessControl)?;
-    let keeps_names = api.catalog.level().has(Feature::Offboarding);
-
     let mut refusal = None;
     let changed = api.catalog.change_without_awaiting_view(actor, call.time_left(), |state| {
         let check = |mut change: AccessChange| {
-            if keeps_names && !change.delete_principals.is_empty() {
+            if !change.delete_principals.is_empty() {
                 change.deleted_at = Some(clock::wall().0);
             }
-            if Feature::FormerStaff.is_available_at(state.cluster.level) {
-                staff::add_departures(&state.access, &mut change)
-            } else {
-                change.departures.clear()
-            }
+            staff::add_departures(&state.access, &mut change);
             crate::workspaces::check_people_quota(state, &change)?;
             purge_and_validate(&state.access, change)
         };

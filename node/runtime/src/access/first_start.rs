@@ -10,7 +10,6 @@ use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::access::{ALL_WORKSPACES, AccessState, SUPER_ADMIN};
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{AccessChange, Account, Credential, Principal};
 use sojourn_proto::v1;
@@ -95,9 +94,8 @@ pub async fn apply_access_config(
 ) -> Result<(), NodeError> {
     let state = catalog.state();
     let marker = config.data.dir.join(GUARD_MARKER_FILE);
-    let is_alone = state.cluster.members().count() == 1
-        && catalog.group().members().voters.iter().eq([&me])
-        && Feature::AccessControl.is_available_at(catalog.level().get());
+    let is_alone =
+        state.cluster.members().count() == 1 && catalog.group().members().voters.iter().eq([&me]);
 
     if is_alone && !state.access.guarded {
         let mut change = AccessChange {

@@ -9,7 +9,6 @@ use crate::forward::to_owner::Owners;
 use crate::serve;
 use sojourn_engine::audit::query;
 use sojourn_engine::catalog::batcher::{Backlog, Batcher};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::cluster::audit_chains_server::{AuditChains, AuditChainsServer};
 use sojourn_proto::cluster::{
     AppendRowsRequest, AppendRowsResponse, ReadChainRequest, ReadChainResponse,
@@ -83,7 +82,6 @@ pub(super) type AppendBatcher = Batcher<Vec<AuditRow>, Result<(), Status>>;
 /// # Errors
 /// The catalog cannot be changed.
 pub async fn append(api: &ApiContext, rows: Vec<AuditRow>) -> Result<(), Status> {
-    api.require_feature(Feature::Audit)?;
     let serve = |backlog| forward_row_batches(api.owners.clone(), backlog);
     let until = CallContext::internal().until;
     api.audit
@@ -153,7 +151,6 @@ impl ChainsService {
         request: Request<AppendRowsRequest>,
     ) -> Result<Response<AppendRowsResponse>, Status> {
         let call = CallContext::from_request(&request)?;
-        self.api.require_feature(Feature::Audit)?;
         let response = append_at_owner(&self.api.owners, &call, request.get_ref()).await;
         response.map(Response::new)
     }

@@ -8,7 +8,6 @@ use crate::errors;
 use parking_lot::Mutex;
 use sojourn_engine::clock;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::audit::hashed_text;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1::AuditRow;
@@ -167,7 +166,6 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
     if rows.is_empty() {
         return Ok(());
     }
-    api.require_feature(Feature::Audit)?;
     rows.sort_by_key(|(_, row)| row.at);
     for batch in rows.chunks(MAX_ROWS_PER_BATCH) {
         chains::append(api, batch.iter().map(|(_, row)| with_time_in_detail(row)).collect())
@@ -196,9 +194,8 @@ fn with_time_in_detail(row: &AuditRow) -> AuditRow {
 
 /// Appends this node's rows once a minute, until the node stops.
 pub async fn run(api: Arc<ApiContext>) {
-    api.catalog.level().wait_for(Feature::Audit).await;
     // Pseudonyms need the key.
-    crate::cluster_key::create_key_when_supported(api.clone()).await;
+    crate::cluster_key::create_key_in_advance(api.clone()).await;
     let mut due = Instant::now() + FLUSH_INTERVAL;
     loop {
         let is_due = tokio::time::timeout_at(due, api.audit.full.notified()).await.is_err();

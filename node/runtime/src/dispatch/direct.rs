@@ -106,7 +106,6 @@ impl RpcTableRow {
                     let headers = (&metadata, &extensions);
                     let admission = authorise(&api, &call, &spec, headers, input.workspace())?;
                     drop((metadata, extensions));
-                    spec.needs.map_or(Ok(()), |feature| api.require_feature(feature))?;
 
                     let output = handler(call, input).await?;
                     Ok(Response::new(match admission {

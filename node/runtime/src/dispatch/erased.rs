@@ -1,8 +1,8 @@
 //! Serves every RPC that has a single request message, without knowing its types.
 
+use super::Responses;
 use super::admit::{authorise, end_when_access_lapses, fill_default_workspace, workspace_of};
 use super::table::{DecodedRequest, HttpResponse, PreparedCall, Reply, RpcSpec, RpcTableRow};
-use super::{Responses, run_at_catalog_owner_if_supported};
 use crate::audit::{AuditedCall, downloads};
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
@@ -101,10 +101,7 @@ pub(super) async fn run(
     prepared: PreparedCall,
 ) -> Result<Reply, Status> {
     match prepared {
-        PreparedCall::Receiver(handler) => {
-            spec.needs.map_or(Ok(()), |feature| api.require_feature(feature))?;
-            handler.await
-        }
+        PreparedCall::Receiver(handler) => handler.await,
         PreparedCall::CatalogOwner { encoded, attempt } => {
             let path = spec.path;
             let encode = &|| encoded.clone();
@@ -113,8 +110,7 @@ pub(super) async fn run(
                 Box::pin(async move { attempt.await.map(Response::Encoded) })
             };
             let request = OutgoingRequest { path, encode };
-            let response =
-                run_at_catalog_owner_if_supported(api, call, spec.needs, request, &here).await?;
+            let response = api.owners.boxed_at_catalog_owner(call, request, &here).await?;
             response.into_encoded().map(Reply::Message)
         }
     }

@@ -8,7 +8,6 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::BoxFuture;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc::{Rpc, ServerStreaming, Unary};
 use sojourn_proto::scope::{Scope, Scoped};
 use std::sync::Arc;
@@ -18,7 +17,7 @@ use tonic::Status;
 ///
 /// ```text
 /// rpcs!(registry, service => views {
-///     Put => ViewsService::save, CatalogOwner, ReportsWrite, needs SavedViews;
+///     Put => ViewsService::save, CatalogOwner, ReportsWrite;
 /// });
 /// ```
 ///
@@ -26,7 +25,6 @@ use tonic::Status;
 /// have in the request's workspace, or another variant of [`Rule`]. These may follow, in this
 /// order:
 ///
-/// - `needs Feature`: refuse the request until the cluster's feature level has this feature.
 /// - `check function`: run this first, on the receiving node. Use it for whatever an older owner
 ///   would not check.
 /// - `limit BYTES`: the size limit for a request message, if it is not `MAX_MESSAGE_BYTES`.
@@ -40,37 +38,36 @@ use tonic::Status;
 macro_rules! rpcs {
     ($registry:expr, $service:expr => $module:ident {$(
         $method:ident => $handler:path, $route:ident, $rule:ident
-            $(, needs $feature:ident)? $(, check $check:path)? $(, limit $limit:expr)?;
+            $(, check $check:path)? $(, limit $limit:expr)?;
     )*}) => {{
         use $crate::dispatch::names::*;
         let service = std::sync::Arc::new($service);
         $({
             type Method = rpc::$module::$method;
             const RULE: Rule = $crate::rpcs!(@rule $rule);
-            let needs = $crate::rpcs!(@or None $(, Some(Feature::$feature))?);
             let limit = $crate::rpcs!(@or MAX_MESSAGE_BYTES $(, $limit)?);
-            let row = $crate::rpcs!(@row $route, Method, RULE, needs, limit, service, $handler $(, $check)?);
+            let row = $crate::rpcs!(@row $route, Method, RULE, limit, service, $handler $(, $check)?);
             $registry.add_rpc(row);
         })*
     }};
-    (@row Direct, $method:ty, $rule:ident, $needs:ident, $limit:ident, $service:ident, $handler:path) => {{
+    (@row Direct, $method:ty, $rule:ident, $limit:ident, $service:ident, $handler:path) => {{
         const _: () = assert!(
             matches!($rule, Rule::Needs(Permission::SignalsSend | Permission::ActionsWork)),
             "a direct RPC is not audited",
         );
         let service = $service.clone();
-        $crate::dispatch::RpcTableRow::direct::<$method, _, _>(($rule, $needs, $limit), move |call, request| {
+        $crate::dispatch::RpcTableRow::direct::<$method, _, _>(($rule, $limit), move |call, request| {
             let service = service.clone();
             async move { $handler(&service, call, request).await }
         })
     }};
-    (@row $route:ident, $method:ty, $rule:ident, $needs:ident, $limit:ident, $service:ident, $handler:path $(, $check:path)?) => {{
+    (@row $route:ident, $method:ty, $rule:ident, $limit:ident, $service:ident, $handler:path $(, $check:path)?) => {{
         const _: () = assert!(
             $rule.applies_to_scope($crate::dispatch::RpcTableRow::scope_of::<$method>()),
             "a workspace permission needs a request with a `workspace` field",
         );
         $crate::dispatch::RpcTableRow::new::<$method, _>(
-            ($rule, $needs, $limit),
+            ($rule, $limit),
             &$service,
             $crate::rpcs!(@or None $(, Some(|service, call, request| Box::pin($check(service, call, request))))?),
             $crate::rpcs!(@$route $method, $service, $handler),
@@ -102,8 +99,8 @@ macro_rules! rpcs {
 
 /// The eventual result of a handler or a check.
 pub type RpcFuture<'a, T> = BoxFuture<'a, Result<T, Status>>;
-/// A row's access rule, required feature and size limit.
-pub(super) type RpcRequirements = (Rule, Option<Feature>, usize);
+/// A row's access rule and size limit.
+pub(super) type RpcRequirements = (Rule, usize);
 pub(super) type HttpResponse = BoxFuture<'static, http::Response<tonic::body::Body>>;
 pub(super) type ServeFn =
     Arc<dyn Fn(Arc<ApiContext>, http::Request<Body>) -> HttpResponse + Send + Sync>;
@@ -115,18 +112,13 @@ pub(crate) struct RpcSpec {
     pub path: &'static str,
     pub rule: Rule,
     pub scope: Scope,
-    pub needs: Option<Feature>,
     /// The size limit for a request message.
     pub limit: usize,
 }
 
 impl RpcSpec {
-    pub(super) fn new(
-        path: &'static str,
-        scope: Scope,
-        (rule, needs, limit): RpcRequirements,
-    ) -> RpcSpec {
-        RpcSpec { path, rule, scope, needs, limit }
+    pub(super) fn new(path: &'static str, scope: Scope, (rule, limit): RpcRequirements) -> RpcSpec {
+        RpcSpec { path, rule, scope, limit }
     }
 }
 

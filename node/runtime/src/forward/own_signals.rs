@@ -7,7 +7,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use sojourn_engine::actions::signal::SignalSender;
 use sojourn_engine::catalog::Catalog;
-use sojourn_engine::linking::Records;
+use sojourn_engine::request::linking::Records;
 use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply, Responder};
 use sojourn_engine::spans::Tracer;
 use std::sync::{Arc, Weak};

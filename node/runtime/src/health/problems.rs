@@ -169,7 +169,7 @@ fn check_cluster(status: &ClusterStatus, problems: &mut Problems) {
         .nodes
         .iter()
         .filter(|node| node.reachable)
-        .map(|node| if node.program.is_empty() { "an earlier one" } else { &node.program })
+        .map(|node| node.program.as_str())
         .collect();
     if versions.len() > 1 {
         let text =

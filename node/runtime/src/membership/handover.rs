@@ -206,7 +206,6 @@ async fn announce_stop(membership: &ClusterContext, node: NodeId) {
     };
     let mut client = NodesClient::new(channel);
     tokio::select! {
-        // A node of an earlier release does not know the request.
         _ = client.prepare_stop(PrepareStopRequest { node: membership.me }) => {}
         () = unreachable => {}
     }

@@ -75,6 +75,7 @@ pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
         shards: membership.shards.count().into(),
         replicas_rebuilding: count_replicas(membership, LogTrust::Rebuilding),
         replicas_rebuilt: count_replicas(membership, LogTrust::Rebuilt),
+        // Nodes of 0.6.0 read these two flags.
         takes_calls: true,
         knows_drafts: true,
         events: NEWEST_LEVEL,
@@ -239,7 +240,7 @@ pub async fn propose_verify(
 /// invalidate a layout that has been derived since.
 fn belongs_to_current_change(cluster: &ClusterState, request: &wire::StepRequest) -> bool {
     let change = cluster.change_in_progress().filter(|c| c.id == request.change);
-    // Manual steps and those from older versions name no change.
+    // Manual steps name no change.
     request.change.is_empty()
         || change.is_some_and(|change| {
             state_of_change(change) == v1::ChangeState::Running || request.cancelling

@@ -114,23 +114,6 @@ impl Topology {
         away
     }
 
-    /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is
-    /// assumed to.
-    pub fn accepts_forwarded_calls(&self, node: NodeId) -> bool {
-        let heard = self.peers.lock();
-        heard.get(&node).and_then(|h| h.status.as_ref()).is_none_or(|s| s.takes_calls)
-    }
-
-    /// The nodes that are too old to store drafts, version notes and tests. One that has not
-    /// responded yet is assumed to be current.
-    pub fn nodes_without_drafts(&self) -> Vec<NodeId> {
-        let heard = self.peers.lock();
-        let earlier = heard
-            .iter()
-            .filter(|(_, heard)| heard.status.as_ref().is_some_and(|s| !s.knows_drafts));
-        earlier.map(|(node, _)| *node).collect()
-    }
-
     /// A shard's owner according to the local replica, unless another node claims a later term. A
     /// replica outside its group does not learn of new leaders.
     pub fn owner(&self, number: u16) -> Owner {

@@ -3,7 +3,6 @@
 use crate::limits;
 use crate::membership::ClusterContext;
 use sojourn_engine::clock;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::stored::UsageReport;
 use sojourn_proto::stored::catalog_change::Change;
@@ -53,7 +52,7 @@ fn is_metered(cluster: &ClusterContext) -> bool {
 /// After a failure the node keeps counting on its own, and its next report includes everything.
 async fn exchange(cluster: &ClusterContext) {
     // A report with a wrong date would start that day on every node.
-    if !cluster.catalog.level().has(Feature::Workspaces) || !*cluster.may_own.borrow() {
+    if !*cluster.may_own.borrow() {
         return;
     }
     let meters = cluster.catalog.newest_view().meters.clone();

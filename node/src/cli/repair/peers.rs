@@ -135,7 +135,8 @@ fn assess_peer_copies(
         .flat_map(|peer| peer.groups.iter().filter(is_whole_owner))
         .map(|group| GroupId(group.group))
         .collect();
-    let shard_count = peers.iter().map(shard_count).max().unwrap_or(0);
+    let shard_count =
+        peers.iter().filter_map(|peer| u16::try_from(peer.shards).ok()).max().unwrap_or(0);
     let unowned: Vec<u16> = (0..shard_count)
         .filter(|shard| !owned.contains(&GroupId::of_shard(ShardId(*shard))))
         .collect();
@@ -154,11 +155,4 @@ fn assess_peer_copies(
         ));
     }
     PeerCopies { healthy: false, answered, problems }
-}
-
-/// Releases up to 0.4.0 do not report the count, so it is also derived from the peer's replicas.
-fn shard_count(peer: &StatusResponse) -> u16 {
-    let replicas = peer.groups.iter().filter_map(|group| GroupId(group.group).shard());
-    let reported = u16::try_from(peer.shards).unwrap_or(u16::MAX);
-    replicas.map(|shard| shard.0 + 1).fold(reported, u16::max)
 }

@@ -8,7 +8,6 @@ use crate::backups::BackupError;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::config::{self, Location};
 use sojourn_node_runtime::membership::ClusterContext;
 use std::collections::BTreeMap;
@@ -87,9 +86,6 @@ impl Recorder {
 
     /// The locations that the catalog and the configuration name now.
     fn target_locations(&self) -> Vec<Arc<TargetLocation>> {
-        if !self.node.catalog.level().has(Feature::ConsentLog) {
-            return Vec::new();
-        }
         let known = self.node.catalog.state().erasures.locations.clone();
         let places = known.iter().chain(&self.scheduled);
         let mut targets = self.targets.lock();

@@ -7,7 +7,6 @@ use crate::backups::archive::Archive;
 use crate::backups::manifest::Manifest;
 use sojourn_engine::backup::stops;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_proto::stored::Stops;
 use std::collections::BTreeSet;
@@ -41,7 +40,7 @@ impl StopsWriter {
     ) -> Result<(), BackupError> {
         let state = node.catalog.state();
         let index = applied.max(last_change_index(&state));
-        if !Feature::CarriedStops.is_available_at(state.cluster.level) || index == self.index {
+        if index == self.index {
             return Ok(());
         }
         let stops = stops::snapshot(&state);

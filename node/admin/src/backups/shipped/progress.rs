@@ -83,10 +83,9 @@ impl Progress {
 
     /// The status to report if this node does not ship its log.
     fn inactive_status(&self) -> Option<v1::ContinuousBackup> {
-        let catalog = &self.node.catalog;
-        let state = catalog.state();
+        let state = self.node.catalog.state();
         let is_default = state.bootstrap.as_ref().is_some_and(|facts| facts.continuous_backup);
-        protection::inactive_status(&self.plan, is_default, catalog.level().get())
+        protection::inactive_status(&self.plan, is_default)
     }
 
     pub(super) fn is_enabled(&self) -> bool {

@@ -1,7 +1,6 @@
 //! Turns the progress of shipping into the cluster's status and its notices. This module is pure.
 
 use crate::backups::timestamp;
-use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::config;
 use sojourn_node_runtime::health::problems::Kind;
 use sojourn_proto::v1::{ContinuousBackup, ContinuousBackupState as State, HealthProblem};
@@ -24,17 +23,11 @@ pub(super) struct Observed {
 
 /// The status of a node that does not ship its log, or `None` if it does. `is_default` says whether
 /// the cluster was created with continuous backup.
-pub(super) fn inactive_status(
-    plan: &config::Backup,
-    is_default: bool,
-    level: u32,
-) -> Option<ContinuousBackup> {
+pub(super) fn inactive_status(plan: &config::Backup, is_default: bool) -> Option<ContinuousBackup> {
     let (state, why) = if !plan.is_scheduled() {
         (State::Unscheduled, "no backups are scheduled".to_owned())
     } else if plan.continuous == Some(false) {
         (State::Off, "backup.continuous is false".to_owned())
-    } else if !Feature::ContinuousBackup.is_available_at(level) {
-        (State::NotEnabled, Feature::ContinuousBackup.unavailable_at(level))
     } else if plan.continuous.is_none() && !is_default {
         (State::NotEnabled, "the cluster was created before continuous backup existed".to_owned())
     } else {
@@ -63,8 +56,7 @@ pub(super) fn active_status(
     ContinuousBackup { state: state.into(), protected_up_to, why }
 }
 
-/// The notice that a status calls for. A cluster whose upgrade is unfinished cannot act on the
-/// offer yet, and `dev` and `demo` need none.
+/// The notice that a status calls for. `dev` and `demo` need no offer of continuous backup.
 pub(crate) fn notice(
     plan: &config::Backup,
     status: &ContinuousBackup,
@@ -117,17 +109,16 @@ mod tests {
 
     #[test]
     fn only_a_new_cluster_ships_its_log_without_being_asked_to() {
-        let state = |plan: config::Backup, is_new, level| {
-            inactive_status(&plan, is_new, level).map(|status| status.state())
+        let state = |plan: config::Backup, is_new| {
+            inactive_status(&plan, is_new).map(|status| status.state())
         };
-        assert_eq!(state(plan(None), true, 12), None);
-        assert_eq!(state(plan(None), false, 12), Some(State::NotEnabled));
-        assert_eq!(state(plan(Some(true)), false, 12), None);
-        assert_eq!(state(plan(Some(true)), false, 11), Some(State::NotEnabled));
-        assert_eq!(state(plan(Some(false)), true, 12), Some(State::Off));
+        assert_eq!(state(plan(None), true), None);
+        assert_eq!(state(plan(None), false), Some(State::NotEnabled));
+        assert_eq!(state(plan(Some(true)), false), None);
+        assert_eq!(state(plan(Some(false)), true), Some(State::Off));
 
         let unscheduled = config::Backup { every_seconds: 0, ..plan(Some(true)) };
-        assert_eq!(state(unscheduled, true, 12), Some(State::Unscheduled));
+        assert_eq!(state(unscheduled, true), Some(State::Unscheduled));
     }
 
     #[test]
@@ -142,7 +133,7 @@ mod tests {
     fn asking_for_continuous_backup_without_a_schedule_gets_a_notice() {
         for (continuous, has_notice) in [(Some(true), true), (None, false)] {
             let plan = config::Backup { every_seconds: 0, ..plan(continuous) };
-            let status = inactive_status(&plan, true, 12).unwrap();
+            let status = inactive_status(&plan, true).unwrap();
             assert_eq!(notice(&plan, &status, true).is_some(), has_notice);
         }
     }
