@@ -1,38 +1,33 @@
 //! The feature level, with data folders of earlier releases. The trial `loan --only upgrade` runs
-//! their binaries too.
+//! the previous release's binary too.
+
+mod older_peer;
+mod stopped_cluster;
 
 use crate::support::ensure_contains;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
+use older_peer::OlderPeer;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
-use sojourn_chaos_tests::http;
-use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::process::{Addresses, STOP_TIMEOUT, Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::{Outcome, Signal};
-use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
 use sojourn_proto::cluster::identity_client::IdentityClient;
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tonic::transport::server::TcpIncoming;
-use tonic::{Code, Request, Response, Status};
+use tonic::Code;
 
-/// The only `FORMAT` file that releases before level 8 accept.
-const FORMAT_WITHOUT_LEVEL: &str = "sojourn 1\n";
+/// The release whose own level is [`OLDEST_LEVEL`].
+const PREVIOUS_RELEASE: &str = "0.6.0";
 const CHECK_UPGRADE_ARGS: &[&str] = &["cluster", "upgrade", "--check"];
 const FINISH_UPGRADE_ARGS: &[&str] = &["cluster", "upgrade", "--finish"];
 const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email";
-/// `only_in_stage` needs level 8: the previous release would ignore it and send the email anyway.
-const LEVEL_8_JOURNEY: &str = "journey: reminder
-entry: [{ on: shop.cart }]
-stages:
-  - stage: open
-    enter: [{ email: { subject: Your cart, text: It is waiting., only_in_stage: true } }]
-    transitions: [{ to: done, on: shop.paid }]
-  - { stage: done, end: paid }
-";
 
 /// Starts this version on a folder from `chaos-tests/fixtures`.
 pub async fn start_on_fixture(name: &str) -> Result<Server> {
@@ -40,12 +35,39 @@ pub async fn start_on_fixture(name: &str) -> Result<Server> {
 }
 
 pub async fn start_on_fixture_with(name: &str, setup: Setup) -> Result<Server> {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
     let mut server = Server::new(setup)?;
-    let data = GzDecoder::new(std::fs::File::open(kept.join("data.tar.gz"))?);
-    tar::Archive::new(data).unpack(server.data())?;
+    unpack(&fixture(name, "data.tar.gz"), &server.data())?;
     server.restart().await?;
     Ok(server)
+}
+
+fn fixture(release: &str, file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(release).join(file)
+}
+
+fn unpack(archive: &Path, folder: &Path) -> Result<()> {
+    let file = File::open(archive).with_context(|| archive.display().to_string())?;
+    Ok(tar::Archive::new(GzDecoder::new(file)).unpack(folder)?)
+}
+
+/// The contents of every file in a folder and its subfolders.
+fn files_in(folder: &Path) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
+    let mut files = BTreeMap::new();
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            files.extend(files_in(&path)?);
+        } else if path.is_file() {
+            files.insert(path.clone(), std::fs::read(&path)?);
+        }
+    }
+    Ok(files)
+}
+
+async fn timeline(cli: &Cli, customer: &str) -> Result<serde_json::Value> {
+    let command = format!("execution timeline --customer id={customer} --json");
+    let lines = run_until_success(cli, &command).await?;
+    Ok(lines.lines().map(serde_json::from_str::<serde_json::Value>).collect::<Result<_, _>>()?)
 }
 
 fn format_with_level(level: u32) -> String {
@@ -56,7 +78,7 @@ fn format_of(server: &Server) -> Result<String> {
     Ok(std::fs::read_to_string(server.data().join("FORMAT"))?)
 }
 
-/// Checks the level that a node reports, and whether its folder locks out the released binaries.
+/// Checks the level that a node reports, and that its folder locks out the releases below it.
 async fn assert_at_level(server: &Server, level: u32) -> Result<()> {
     let status = server.commands().json(&["cluster", "status"]).await?;
     let pending = level < NEWEST_LEVEL;
@@ -66,11 +88,7 @@ async fn assert_at_level(server: &Server, level: u32) -> Result<()> {
     let pending_metric = format!("\nsojourn_upgrade_pending {}\n", u8::from(pending));
     ensure_contains(&metrics, &pending_metric)?;
     let format = format_of(server)?;
-    let expected = match level {
-        LAST_AUTOMATIC_LEVEL => FORMAT_WITHOUT_LEVEL.to_owned(),
-        _ => format_with_level(level),
-    };
-    ensure!(format == expected, "{format}");
+    ensure!(format == format_with_level(level), "{format}");
     Ok(())
 }
 
@@ -101,18 +119,80 @@ async fn restart_without_third_node(
 }
 
 /// Backs a cluster up, and checks the level in the manifest and the level of the restored cluster.
-async fn assert_backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
+async fn assert_backup_keeps_level(cli: &Cli, level: u32) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let place = folder.path().display().to_string();
-    let cli = cluster.commands();
     let backup = cli.json(&["backup", "now", "--to", &place]).await?;
     let id = backup["id"].as_str().context("the backup has no id")?;
     let manifest = std::fs::read(folder.path().join(id).join("manifest.json"))?;
     let manifest: serde_json::Value = serde_json::from_slice(&manifest)?;
     ensure!(manifest["level"] == level, "{}", manifest["level"]);
-    let (server, summary) = restore_server(&place, Setup::default()).await?;
+    assert_restores_at_level(folder.path(), level).await
+}
+
+async fn assert_restores_at_level(source: &Path, level: u32) -> Result<()> {
+    let (server, summary) = restore_server(&source.display().to_string(), Setup::default()).await?;
     ensure!(summary["feature_level"] == level, "{summary}");
     assert_at_level(&server, level).await
+}
+
+async fn finish_upgrade(cli: &Cli) -> Result<()> {
+    until("the upgrade can be finished", HEALTHY_TIMEOUT, async || {
+        Ok((cli.json(CHECK_UPGRADE_ARGS).await?["can_finish"] == true).then_some(()))
+    })
+    .await?;
+    let finished = cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?;
+    ensure_contains(&finished, &format!("rose from {OLDEST_LEVEL} to {NEWEST_LEVEL}"))
+}
+
+/// Launches a server that must exit because of an older peer, and name `cause` and both remedies.
+async fn expect_refusal_to_start(server: &mut Server, cause: &str) -> Result<()> {
+    server.launch()?;
+    let status = server.wait_for_exit(STOP_TIMEOUT).await?;
+    ensure!(status.code() == Some(1), "{status}:\n{}", server.stderr());
+
+    let expected = format!(
+        "{cause}; no data has been changed. Either upgrade every node to {PREVIOUS_RELEASE} and run \
+         `sojourn cluster upgrade --finish` first, or stop all nodes"
+    );
+    // Another thread copies the output, and may not have finished.
+    until(&expected, STOP_TIMEOUT, async || Ok(server.stderr().contains(&expected).then_some(())))
+        .await
+        .with_context(|| server.stderr())
+}
+
+/// Introduces node 3 as a release that supports `level`. Returns why it must stop, if it must.
+async fn refusal_of_introduction(
+    server: &Server,
+    cluster: &str,
+    level: u32,
+    peer: SocketAddr,
+) -> Result<String> {
+    let introduction = wire::Introduction {
+        cluster: cluster.to_owned(),
+        node: 3,
+        level,
+        starts: vec![wire::Start { number: 1, id: 1, beats: 0, peer: peer.to_string() }],
+        ..Default::default()
+    };
+    let mut identity = IdentityClient::connect(peer_url(server)).await?;
+    Ok(identity.introduce(introduction).await?.into_inner().refusal)
+}
+
+/// The request with which the previous release joins.
+fn previous_release_join_request(peer: SocketAddr) -> wire::JoinRequest {
+    wire::JoinRequest {
+        peer: peer.to_string(),
+        grpc: peer.to_string(),
+        format: 1,
+        level: OLDEST_LEVEL,
+        token: vec![7; 16].into(),
+        ..Default::default()
+    }
+}
+
+fn peer_url(server: &Server) -> String {
+    format!("http://{}", server.addresses().peer)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -135,42 +215,17 @@ async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() -> Result<()> {
-    let mut cluster =
-        Cluster::grow(start_on_fixture("0.1.0+7").await?, 3, Setup::default()).await?;
+async fn an_upgraded_cluster_keeps_the_previous_level_until_the_upgrade_is_finished() -> Result<()>
+{
+    let first = start_on_fixture(PREVIOUS_RELEASE).await?;
+    let mut cluster = Cluster::grow(first, 3, Setup::default()).await?;
     let cli = cluster.node(1).commands();
     run_until_success(&cli, PUT_HOOK).await?;
     let status = run_until_success(&cli, "cluster status").await?;
     ensure_contains(&status, "sojourn cluster upgrade --finish")?;
-    let journey = cluster.node(1).scratch().join("reminder.yaml");
-    std::fs::write(&journey, LEVEL_8_JOURNEY)?;
-    let journey = journey.display().to_string();
-    let level_8_commands =
-        [["journey", "publish", &journey], ["suppression", "add", "ann@example.org"]];
-    for command in &level_8_commands {
-        let refusal = cli.expect_exit(1, command).await?;
-        ensure_contains(&refusal, "feature level 8 is required")?;
-        ensure_contains(&refusal, "sojourn cluster upgrade --finish")?;
-    }
-    let level_9_commands =
-        ["execution daily", "execution list --batch 1", "execution count --batch 1"];
-    for command in level_9_commands {
-        let refusal = cli.expect_exit(1, &Vec::from_iter(command.split(' '))).await?;
-        ensure_contains(&refusal, "feature level 9 is required")?;
-    }
-    // The server checks too, for callers without the SDK.
-    let api = cluster.node(1).http_address();
-    let body = r#"{"filter": {"batches": [1]}}"#;
-    for method in ["list", "count"] {
-        let url = format!("http://{api}/api/v1/executions/{method}");
-        let refusal = http::post(&url, &[], body).await?;
-        ensure_contains(&refusal.body, "feature level 9 is required")?;
-    }
-    assert_backup_keeps_level(&cluster, 7).await?;
+    assert_backup_keeps_level(&cluster.commands(), OLDEST_LEVEL).await?;
 
-    // The level 7 release leaves no `level` file, so this is how the first start after it goes.
-    restart_without_third_node(&mut cluster, |data| std::fs::remove_file(data.join("level")))
-        .await?;
+    restart_without_third_node(&mut cluster, |_| Ok(())).await?;
     run_until_success(&cli, "hook renew shop --now").await?;
     ensure_contains(&cli.expect_exit(1, CHECK_UPGRADE_ARGS).await?, "cannot reach node 3")?;
     let third = cluster.names(0).await?.node(3);
@@ -181,30 +236,17 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     cluster.restart(2).await?;
     cluster.wait_until_healthy(3).await?;
     for place in 0..3 {
-        assert_at_level(cluster.node(place), 7).await?;
+        assert_at_level(cluster.node(place), OLDEST_LEVEL).await?;
     }
 
-    until("the upgrade can be finished", HEALTHY_TIMEOUT, async || {
-        Ok((cli.json(CHECK_UPGRADE_ARGS).await?["can_finish"] == true).then_some(()))
-    })
-    .await?;
-    ensure_contains(
-        &cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?,
-        &format!("rose from 7 to {NEWEST_LEVEL}"),
-    )?;
+    finish_upgrade(&cli).await?;
     for place in 0..3 {
         ensure!(
             format_of(cluster.node(place))? == format_with_level(NEWEST_LEVEL),
             "place {place}"
         );
     }
-    for command in &level_8_commands {
-        cli.expect_exit(0, command).await?;
-    }
-    for command in level_9_commands {
-        run_until_success(&cli, command).await?;
-    }
-    assert_backup_keeps_level(&cluster, NEWEST_LEVEL).await?;
+    assert_backup_keeps_level(&cluster.commands(), NEWEST_LEVEL).await?;
 
     // The catalog has the level, even if every node loses its own record of it.
     restart_without_third_node(&mut cluster, |data| std::fs::remove_file(data.join("level")))
@@ -216,95 +258,63 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_out() -> Result<()> {
-    let server = start_on_fixture("0.1.0").await?;
-    let cli = server.commands();
-    run_until_success(&cli, PUT_HOOK).await?;
-    ensure!(format_of(&server)? == "sojourn 1 level 7\n");
-    ensure_contains(
-        &cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?,
-        &format!("rose from 7 to {NEWEST_LEVEL}"),
-    )?;
-    assert_at_level(&server, NEWEST_LEVEL).await
-}
+async fn an_older_folder_rises_to_the_previous_level_when_it_is_opened() -> Result<()> {
+    for release in ["0.1.0", "0.5.0"] {
+        let server = start_on_fixture(release).await?;
+        assert_at_level(&server, OLDEST_LEVEL).await.context(release)?;
+        run_until_success(&server.commands(), PUT_HOOK).await?;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_at_level_9_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
--> Result<()> {
-    let cluster = Cluster::grow(start_on_fixture("0.3.0").await?, 1, Setup::default()).await?;
-    let cli = cluster.commands();
-    // Today's example needs a later level, so publish the one from that release.
-    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/0.3.0/examples.tar.gz");
-    let release = cluster.node(0).scratch().join("release");
-    tar::Archive::new(GzDecoder::new(std::fs::File::open(archive)?)).unpack(&release)?;
-    let publish = format!("journey publish {}/examples/cart/journey.yaml", release.display());
-
-    for command in [
-        "execution daily",
-        "template put brand examples/brand.md",
-        "template put cart_saved examples/cart/cart_saved.md",
-        "template put cart_reminder examples/cart/cart_reminder.md",
-        "template put cart_price_drop examples/cart/cart_price_drop.md",
-        publish.as_str(),
-        "sending pause --reason upgrade",
-    ] {
-        run_until_success(&cli, command).await?;
+        finish_upgrade(&server.commands()).await?;
+        assert_at_level(&server, NEWEST_LEVEL).await.context(release)?;
     }
-    assert_at_level(cluster.node(0), 9).await?;
-    assert_backup_keeps_level(&cluster, 9).await?;
-    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 9 to")?;
-    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_at_level_10_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
--> Result<()> {
-    let cluster = Cluster::grow(start_on_fixture("0.4.0").await?, 1, Setup::default()).await?;
-    let cli = cluster.commands();
-    for command in ["customer messages id=waits", "journey deactivate aufnahme --mode pause"] {
-        run_until_success(&cli, command).await?;
+async fn an_older_backup_or_folder_rises_to_the_previous_level_when_it_is_restored() -> Result<()> {
+    for (release, archive) in [("0.1.0+7", "backup.tar.gz"), ("0.5.0", "data.tar.gz")] {
+        let source = tempfile::tempdir()?;
+        unpack(&fixture(release, archive), source.path())?;
+        assert_restores_at_level(source.path(), OLDEST_LEVEL).await.context(release)?;
     }
-    assert_at_level(cluster.node(0), 10).await?;
-    assert_backup_keeps_level(&cluster, 10).await?;
-
-    let edit = Signal::new("crm.synced").source("crm").customer("id", "waits").edit_lists();
-    let outcome = cluster.client()?.send(edit).await?;
-    let Outcome::Refused(refusal) = outcome else { bail!("expected a refusal, got {outcome:?}") };
-    ensure_contains(&refusal.to_string(), "feature level 11 is required")?;
-
-    // A node of 0.4.0 would ignore the option, so an import stops instead of sending such rows.
-    let events = cluster.node(0).scratch().join("edits.jsonl");
-    let event = serde_json::json!({
-        "specversion": "1.0", "id": "1", "source": "crm", "type": "crm.synced",
-        "subject": "waits", "customerattributes": { "tags": { "$add": ["vip"] } },
-        "editlists": true,
-    });
-    std::fs::write(&events, event.to_string())?;
-    let import = ["signal", "import", &events.display().to_string(), "--customer", "id=subject"];
-    ensure_contains(&cli.expect_exit(1, &import).await?, "error: cannot use tags")?;
-
-    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 10 to")?;
-    cli.expect_exit(0, &import).await?;
-    ensure!(
-        cli.json(&["customer", "show", "id=waits"]).await?["tags"] == serde_json::json!(["vip"])
-    );
-    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_at_level_11_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
--> Result<()> {
-    let cluster = Cluster::grow(start_on_fixture("0.5.0").await?, 1, Setup::default()).await?;
-    let cli = cluster.commands();
-    run_until_success(&cli, "customer show id=waits").await?;
-    let edit = Signal::new("crm.synced").source("crm").customer("id", "waits").edit_lists();
-    let outcome = cluster.client()?.send(edit).await?;
-    ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
-    assert_at_level(cluster.node(0), 11).await?;
-    assert_backup_keeps_level(&cluster, 11).await?;
+async fn a_folder_survives_kills_while_it_rises() -> Result<()> {
+    let mut server = Server::new(Setup::default())?;
+    let data = server.data();
+    unpack(&fixture("0.5.0", "data.tar.gz"), &data)?;
+    // A node that remembers a time long ago waits ten seconds before it trusts its clock.
+    std::fs::remove_file(data.join("clock"))?;
+    let before = files_in(&data)?;
 
-    ensure_contains(&cli.expect_exit(0, FINISH_UPGRADE_ARGS).await?, "rose from 11 to")?;
-    assert_at_level(cluster.node(0), NEWEST_LEVEL).await
+    // Each process lives longer than the last, until one has recorded the new level.
+    let mut lifetime = Duration::from_millis(5);
+    while std::fs::read_to_string(data.join("level"))?.trim() != OLDEST_LEVEL.to_string() {
+        ensure!(lifetime < HEALTHY_TIMEOUT, "the level did not rise:\n{}", server.stderr());
+        server.launch()?;
+        tokio::time::sleep(lifetime).await;
+        ensure!(server.is_alive(), "{}", server.stderr());
+        server.kill()?;
+        lifetime = lifetime * 3 / 2;
+
+        if format_of(&server)? != format_with_level(OLDEST_LEVEL) {
+            let mut files = files_in(&data)?;
+            files.remove(&data.join("FORMAT.part"));
+            ensure!(files == before, "the folder changed before its release was locked out");
+        }
+    }
+
+    server.restart().await?;
+    assert_at_level(&server, OLDEST_LEVEL).await?;
+    let timelines = File::open(fixture("0.5.0", "timelines.json"))?;
+    let timelines: serde_json::Value = serde_json::from_reader(timelines)?;
+    for customer in ["waits", "größe"] {
+        let now = timeline(&server.commands(), customer).await?;
+        ensure!(now == timelines[customer], "{now}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -316,57 +326,31 @@ async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     server.expect_start_refused(&format!("it is at feature level {later}")).await
 }
 
-/// The status service of a node that runs the level 7 release.
-struct OldNodeStatus;
-
-impl tonic::server::UnaryService<wire::StatusRequest> for OldNodeStatus {
-    type Response = wire::StatusResponse;
-    type Future = futures::future::BoxFuture<'static, Result<Response<Self::Response>, Status>>;
-
-    fn call(&mut self, _: Request<wire::StatusRequest>) -> Self::Future {
-        Box::pin(async {
-            // the caller asks again at once
-            tokio::time::sleep(Duration::from_millis(100)).await;
-            Ok(Response::new(wire::StatusResponse {
-                node: 2,
-                clock: crate::support::now(),
-                events: 7,
-                program: "0.1.0+7".into(),
-                ..Default::default()
-            }))
-        })
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_node_does_not_join_a_cluster_below_the_previous_level() -> Result<()> {
+    let level = OLDEST_LEVEL - 1;
+    for (supported, cause) in [
+        (level, format!("runs a release of Sojourn before {PREVIOUS_RELEASE}")),
+        (OLDEST_LEVEL, format!("is still at feature level {level}")),
+    ] {
+        let seed = OlderPeer::start(Addresses::free().peer, "old", supported, level).await?;
+        let join = vec![seed.address.to_string()];
+        let mut server = Server::new(Setup { join, ..Setup::default() })?;
+        expect_refusal_to_start(&mut server, &format!("{} {cause}", seed.address)).await?;
+        ensure!(!server.data().join("FORMAT").exists());
     }
-}
-
-/// The request with which the level 7 release joins.
-fn level_7_join_request(peer: &str) -> wire::JoinRequest {
-    wire::JoinRequest {
-        peer: peer.to_owned(),
-        grpc: peer.to_owned(),
-        format: 1,
-        token: vec![7; 16].into(),
-        ..Default::default()
-    }
-}
-
-fn peer_url(server: &Server) -> String {
-    format!("http://{}", server.addresses().peer)
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release() -> Result<()> {
-    let server = start_on_fixture("0.1.0+7").await?;
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let address = listener.local_addr()?.to_string();
-    let status = axum::routing::post(async |request: axum::extract::Request| {
-        let mut grpc = tonic::server::Grpc::new(tonic_prost::ProstCodec::default());
-        grpc.unary(OldNodeStatus, request).await
-    });
-    let routes = axum::Router::new().route("/sojourn.cluster.v1.Nodes/Status", status);
-    let old_node = tonic::transport::Server::builder().add_routes(routes.into());
-    tokio::spawn(old_node.serve_with_incoming(TcpIncoming::from(listener)));
+    let server = start_on_fixture(PREVIOUS_RELEASE).await?;
+    let cluster = server.client()?.cluster_status().await?.cluster;
+    let peer =
+        OlderPeer::start(Addresses::free().peer, &cluster, OLDEST_LEVEL, OLDEST_LEVEL).await?;
     let mut nodes = NodesClient::connect(peer_url(&server)).await?;
-    ensure!(nodes.join(level_7_join_request(&address)).await?.into_inner().level == 7);
+    let joined = nodes.join(previous_release_join_request(peer.address)).await?;
+    ensure!(joined.into_inner().level == OLDEST_LEVEL);
 
     let cli = server.commands();
     until("the old node is named", HEALTHY_TIMEOUT, async || {
@@ -379,7 +363,7 @@ async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release()
         report["nodes_to_upgrade"] == serde_json::json!([2]) && report["can_finish"] == false,
         "{report}"
     );
-    ensure!(format_of(&server)? == FORMAT_WITHOUT_LEVEL);
+    ensure!(format_of(&server)? == format_with_level(OLDEST_LEVEL));
     Ok(())
 }
 
@@ -390,26 +374,24 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
     let cluster = server.client()?.cluster_status().await?.cluster;
     // held by this test, so that no other process can be contacted there
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-    let address = listener.local_addr()?.to_string();
+    let address = listener.local_addr()?;
 
     let mut nodes = NodesClient::connect(peer_url(&server)).await?;
-    let status = wire::StatusRequest { cluster: cluster.clone(), from: 2, ..Default::default() };
-    let joined = nodes.join(level_7_join_request(&address)).await.err();
+    let status = wire::StatusRequest {
+        cluster: cluster.clone(),
+        from: 2,
+        level: OLDEST_LEVEL,
+        ..Default::default()
+    };
+    let joined = nodes.join(previous_release_join_request(address)).await.err();
     for refusal in [joined, nodes.status(status).await.err()] {
         // the code on which the released binaries exit
         let refusal = refusal.context("the request was accepted")?;
         ensure!(refusal.code() == Code::FailedPrecondition, "{refusal}");
         ensure_contains(refusal.message(), &expected)?;
     }
-    let introduction = wire::Introduction {
-        cluster,
-        node: 2,
-        starts: vec![wire::Start { number: 1, id: 1, beats: 0, peer: address }],
-        ..Default::default()
-    };
-    let mut identity = IdentityClient::connect(peer_url(&server)).await?;
-    let answer = identity.introduce(introduction).await?.into_inner();
-    ensure_contains(&answer.refusal, &expected)?;
+    let refusal = refusal_of_introduction(&server, &cluster, OLDEST_LEVEL, address).await?;
+    ensure_contains(&refusal, &expected)?;
     ensure!(server.client()?.cluster_status().await?.nodes.len() == 1);
     Ok(())
 }
