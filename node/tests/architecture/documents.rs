@@ -3,6 +3,7 @@
 use crate::examples::fenced_blocks;
 use crate::{files, read, root};
 use clap::{CommandFactory, Parser};
+use sojourn_journey::feature::OLDEST_LEVEL;
 use sojourn_node::cli::{CommandLine, reference};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -182,6 +183,39 @@ fn every_link_in_the_manual_has_a_target() {
     }
     assert!(missing.is_empty(), "links that lead nowhere: {missing:?}");
     assert!(seen >= 10, "{seen} links");
+}
+
+/// The numbers that follow the word "level" or "levels" in a text.
+fn mentioned_levels(text: &str) -> Vec<u32> {
+    let words = Vec::from_iter(text.split_whitespace());
+    let is_level = |word: &str| {
+        let word = word.trim_matches(['(', '[', ']', '*', '"']).to_lowercase();
+        matches!(word.as_str(), "level" | "levels")
+    };
+    let number = |word: &str| word.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok();
+    words.windows(2).filter(|pair| is_level(pair[0])).filter_map(|pair| number(pair[1])).collect()
+}
+
+#[test]
+fn no_task_or_reference_page_mentions_a_feature_level_that_is_no_longer_supported() {
+    let sample = "Needs [feature level\n9](a.md). Levels 7, at level `x`, top-level 3.";
+    assert_eq!(mentioned_levels(sample), [9, 7]);
+
+    let may_tell_history = [
+        "docs/production/upgrading",
+        "docs/develop/",
+        "docs/decisions/",
+        "CHANGELOG.md",
+        "ARCHITECTURE.md",
+    ];
+    let mut outdated = Vec::new();
+    for (name, page) in documents() {
+        if !may_tell_history.iter().any(|prefix| name.starts_with(prefix)) {
+            let levels = mentioned_levels(&page).into_iter().filter(|level| *level < OLDEST_LEVEL);
+            outdated.extend(levels.map(|level| format!("{name}: level {level}")));
+        }
+    }
+    assert!(outdated.is_empty(), "no cluster runs at these levels any more: {outdated:#?}");
 }
 
 /// Every `sojourn …` in a `sh` block is a command line that the binary takes, and the files that it

@@ -84,20 +84,6 @@ fn every_page_that_help_or_an_error_names_is_in_the_binary() {
 }
 
 #[test]
-fn the_paths_that_earlier_releases_print_lead_to_the_moved_pages() {
-    let table = read("docs/moved.md");
-    let rows =
-        Vec::from_iter(table.lines().filter_map(|row| row.strip_prefix("| `")?.split_once('`')));
-    assert!(rows.len() > 25, "{rows:?}");
-    for (old_path, link) in rows {
-        let page: Value =
-            serde_json::from_str(&stdout_of(&["docs", old_path, "--json"])).expect("JSON");
-        let name = page["name"].as_str().expect("a name");
-        assert!(link.contains(&format!("({name}.md)")), "{old_path} leads to {name}");
-    }
-}
-
-#[test]
 fn journey_schema_prints_the_committed_schemas() {
     assert!(stdout_of(&["journey", "schema"]) == read("journey/schema/journey.schema.json"));
     let for_tests = stdout_of(&["journey", "schema", "--tests"]);

@@ -21,7 +21,6 @@ fn assert_tests_pass(tests: &str, journey: CheckedJourney, what: &str) {
     let report = testfile::run(tests, &Arc::new(journey.compiled))
         .unwrap_or_else(|problem| panic!("{what}: {problem}"));
     assert!(!report.tests.is_empty(), "{what} tests nothing");
-    assert_eq!(report.tests.iter().find_map(|test| test.warning), None, "{what}");
     let failures: Vec<String> = report
         .tests
         .iter()

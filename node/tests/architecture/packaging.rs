@@ -3,9 +3,9 @@
 use crate::{read, root};
 use serde_json::{Value, json};
 use sojourn_node::cli::ServerExit;
-use sojourn_node::config::{BucketCredentials, Config, Flags};
-use sojourn_node::listeners::rules;
 use sojourn_node::node::Node;
+use sojourn_node_runtime::config::{BucketCredentials, Config, Flags};
+use sojourn_node_runtime::listeners::rules;
 use std::time::Duration;
 
 fn config(package: &str) -> Config {

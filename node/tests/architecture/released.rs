@@ -1,33 +1,54 @@
-//! Everything that programs use of a released version must stay: the API, commands and their flags,
-//! and configuration keys. `released/` has a folder for each release, which is never edited.
-//! Metrics, `--json` output and stored data are covered by the tests in `compatibility` in
-//! `chaos-tests`.
+//! The last release's public interface keeps working: the API, commands and their flags, and
+//! configuration keys. `released/` records it, and `released/breaks.txt` lists the deliberate
+//! exceptions. Metrics, `--json` output and stored data are covered by the tests in `compatibility`
+//! in `chaos-tests`.
 
-use crate::read;
-use clap::CommandFactory;
+use crate::{read, root};
+use clap::{ArgAction, CommandFactory};
 use prost::Message;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorSet};
 use sojourn_node::cli::CommandLine;
+use sojourn_node_runtime::config::Config;
 use std::collections::BTreeSet;
-use std::path::Path;
 
-/// The version of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 7] = [
-    ("0.1.0", 35),
-    ("0.1.0+7", 83),
-    ("0.2.0", 198),
-    ("0.3.0", 279),
-    ("0.4.0", 300),
-    ("0.5.0", 314),
-    ("0.6.0", 337),
-];
+const BASELINE_FOLDER: &str = "node/tests/architecture/released";
 
-#[path = "released/0.2.0/node.rs"]
-mod node_modules;
+fn read_baseline(file: &str) -> String {
+    read(&format!("{BASELINE_FOLDER}/{file}"))
+}
 
-fn read_release_file(release: &str, file: &str) -> String {
-    read(&format!("node/tests/architecture/released/{release}/{file}"))
+/// The entries of `breaks.txt` for one file of the baseline.
+fn deliberate_breaks(file: &str) -> BTreeSet<String> {
+    let list = read_baseline("breaks.txt");
+    let mut breaks = BTreeSet::new();
+    for line in list.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        match line.split_once(": ") {
+            Some((name, entry)) if name == file => {
+                breaks.insert(entry.to_owned());
+            }
+            Some(("api.txt" | "commands.txt" | "config.toml" | "sdk.rs", _)) => {}
+            _ => panic!("this entry of breaks.txt names no file of the baseline: {line}"),
+        }
+    }
+    breaks
+}
+
+/// Fails unless the items that are broken are exactly those that `breaks.txt` lists for the file.
+fn assert_breaks_are_listed(file: &str, broken: &BTreeSet<String>) {
+    let listed = deliberate_breaks(file);
+
+    let unlisted = Vec::from_iter(broken.difference(&listed));
+    assert!(
+        unlisted.is_empty(),
+        "restore these items of {file}, or list them in breaks.txt: {unlisted:#?}"
+    );
+
+    let stale = Vec::from_iter(listed.difference(broken));
+    assert!(
+        stale.is_empty(),
+        "these are not breaks of {file}; remove them from breaks.txt: {stale:#?}"
+    );
 }
 
 fn add_message_lines(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto) {
@@ -101,61 +122,67 @@ fn public_api_lines() -> BTreeSet<String> {
 
 #[test]
 fn every_released_rpc_and_field_is_still_in_the_api() {
-    let now = public_api_lines();
-    for (release, rpcs) in RELEASES {
-        let then = read_release_file(release, "api.txt");
-        let gone: Vec<&str> = then.lines().filter(|line| !now.contains(*line)).collect();
-        assert!(gone.is_empty(), "changed or gone since {release}: {gone:#?}");
-        let recorded = then.lines().filter(|line| line.starts_with("rpc "));
-        assert_eq!(recorded.count(), rpcs, "{release}");
-    }
+    let current = public_api_lines();
+    let released = read_baseline("api.txt");
+    assert!(released.lines().filter(|line| line.starts_with("rpc ")).count() > 300);
+
+    let gone = released.lines().filter(|line| !current.contains(*line));
+    assert_breaks_are_listed("api.txt", &gone.map(str::to_owned).collect());
+}
+
+/// The whole command line, built so that every command knows the global flags.
+fn command_line() -> clap::Command {
+    let mut command = CommandLine::command();
+    command.build();
+    command
+}
+
+fn takes_flag(command: &clap::Command, flag: &str) -> bool {
+    command.get_arguments().any(|argument| {
+        let aliases = argument.get_all_aliases().unwrap_or_default();
+        argument.get_long() == Some(flag) || aliases.contains(&flag)
+    })
 }
 
 #[test]
 fn the_released_commands_and_flags_are_still_there() {
-    let mut root = CommandLine::command();
-    // so that global flags are known to every command
-    root.build();
+    let sojourn = command_line();
+    let released = read_baseline("commands.txt");
+    assert!(released.lines().count() > 300);
 
-    let mut gone = Vec::new();
-    let then = RELEASES.map(|(release, _)| read_release_file(release, "commands.txt")).concat();
-    for line in then.lines() {
+    let mut gone = BTreeSet::new();
+    for line in released.lines() {
         let (flags, words): (Vec<&str>, Vec<&str>) =
             line.split(' ').partition(|word| word.starts_with("--"));
+        let name = words.join(" ");
 
-        let mut command = &root;
-        for word in &words[1..] {
-            match command.find_subcommand(word) {
-                Some(found) => command = found,
-                None => gone.push(format!("{}: there is no `{word}`", words.join(" "))),
+        match words[1..].iter().try_fold(&sojourn, |command, word| command.find_subcommand(word)) {
+            Some(command) => {
+                let missing = flags.iter().filter(|flag| !takes_flag(command, &flag[2..]));
+                gone.extend(missing.map(|flag| format!("{name} {flag}")));
+            }
+            None => {
+                gone.insert(name);
             }
         }
-
-        let takes = |flag: &str| {
-            command.get_arguments().any(|a| {
-                let aliases = a.get_all_aliases().unwrap_or_default();
-                a.get_long() == Some(flag) || aliases.contains(&flag)
-            })
-        };
-        for flag in flags.iter().filter(|flag| !takes(&flag[2..])) {
-            gone.push(format!("{} {flag}", words.join(" ")));
-        }
     }
-
-    assert!(gone.is_empty(), "gone: {gone:#?}");
-    assert!(then.lines().count() > 180);
+    assert_breaks_are_listed("commands.txt", &gone);
 }
 
-/// Adds a line with the flags of a command and of each of its subcommands.
+/// Adds a line with the flags of a command, and one for each of its aliases and subcommands.
 fn add_command_lines(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command) {
-    let name = format!("{within}{} ", command.get_name());
     let flags = command
         .get_arguments()
-        .filter(|a| !a.is_hide_set())
-        .filter_map(|a| a.get_long())
-        .filter(|flag| !matches!(*flag, "help" | "version"));
+        .filter(|argument| !argument.is_hide_set())
+        .filter(|argument| !matches!(argument.get_action(), ArgAction::Help | ArgAction::Version))
+        .filter_map(clap::Arg::get_long_and_visible_aliases)
+        .flatten();
     let flags = BTreeSet::from_iter(flags.map(|flag| format!("--{flag}")));
+
+    let name = format!("{within}{} ", command.get_name());
     lines.insert(format!("{name}{}", Vec::from_iter(flags).join(" ")));
+    lines.extend(command.get_visible_aliases().map(|alias| format!("{within}{alias}")));
+
     for inner in command.get_subcommands() {
         if !inner.is_hide_set() && inner.get_name() != "help" {
             add_command_lines(lines, &name, inner);
@@ -163,34 +190,57 @@ fn add_command_lines(lines: &mut BTreeSet<String>, within: &str, command: &clap:
     }
 }
 
-/// With `SOJOURN_KEEP=NAME`, this version's API and commands are saved for later releases.
+/// With `SOJOURN_KEEP` set, this version's API and commands replace those of the baseline.
 #[test]
 fn the_current_api_and_commands_can_be_recorded_as_a_baseline() {
-    let mut root = CommandLine::command();
-    root.build();
-    let mut lines = BTreeSet::new();
-    add_command_lines(&mut lines, "", &root);
-    let erase = "sojourn customer erase --";
-    assert!(lines.iter().any(|l| l.starts_with(erase) && l.contains(" --yes")));
-    if let Ok(name) = std::env::var("SOJOURN_KEEP") {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/architecture/released");
-        std::fs::create_dir_all(folder.join(&name)).expect("a folder");
-        for (file, lines) in [("api.txt", public_api_lines()), ("commands.txt", lines)] {
+    let mut commands = BTreeSet::new();
+    add_command_lines(&mut commands, "", &command_line());
+    let has_flag = |command: &str, flag: &str| {
+        commands.iter().any(|line| line.starts_with(command) && line.contains(flag))
+    };
+    assert!(has_flag("sojourn customer erase --", " --yes"));
+    assert!(has_flag("sojourn journey show --", " --version"));
+    assert!(commands.contains("sojourn token new"));
+
+    if std::env::var_os("SOJOURN_KEEP").is_some() {
+        for (file, lines) in [("api.txt", public_api_lines()), ("commands.txt", commands)] {
             let text = Vec::from_iter(lines).join("\n") + "\n";
-            std::fs::write(folder.join(&name).join(file), text).expect("it can be written");
+            std::fs::write(root().join(BASELINE_FOLDER).join(file), text)
+                .expect("it can be written");
         }
     }
 }
 
-#[test]
-fn a_released_configuration_is_still_read() {
+/// Loads the released configuration without these lines.
+fn load_configuration_without(omitted: &BTreeSet<String>) -> Result<Config, String> {
+    let released = read_baseline("config.toml");
+    let lines = Vec::from_iter(released.lines().filter(|line| !omitted.contains(*line)));
+
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("sojourn.toml");
-    for (release, _) in RELEASES {
-        std::fs::write(&file, read_release_file(release, "config.toml"))
-            .expect("it can be written");
-        let config = sojourn_node::config::Config::load(Some(&file), &Default::default())
-            .unwrap_or_else(|e| panic!("{release}: {e}"));
-        assert_eq!(config.cluster.replace_after_seconds, 300);
-    }
+    std::fs::write(&file, lines.join("\n")).expect("it can be written");
+    Config::load(Some(&file), &Default::default()).map_err(|error| error.to_string())
+}
+
+#[test]
+fn the_released_configuration_is_still_read() {
+    let breaks = deliberate_breaks("config.toml");
+    let config = load_configuration_without(&breaks).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(config.cluster.replace_after_seconds, 300);
+
+    let refused = breaks.iter().filter(|line| {
+        let mut others = breaks.clone();
+        others.remove(*line);
+        load_configuration_without(&others).is_err()
+    });
+    assert_breaks_are_listed("config.toml", &refused.cloned().collect());
+}
+
+/// The compiler checks the rest of `sdk.rs`.
+#[test]
+fn every_sdk_item_that_is_no_longer_checked_is_a_listed_break() {
+    let baseline = read_baseline("sdk.rs");
+    let unchecked =
+        baseline.lines().filter_map(|line| line.trim_start().strip_prefix("// Break: "));
+    assert_breaks_are_listed("sdk.rs", &unchecked.map(str::to_owned).collect());
 }

@@ -1,4 +1,4 @@
-//! Compile-time checks that the SDK of each release is still there. The macros expand a release's
+//! Compile-time checks that the last release's SDK is still there. The macros expand its
 //! list of items into code that uses each item as a program would.
 
 /// Each function accepts these arguments and returns this type. The owner is a type or a module.
@@ -49,20 +49,5 @@ trait Sendable<T>: Future<Output = T> + Send {}
 
 impl<T, F: Future<Output = T> + Send> Sendable<T> for F {}
 
-#[path = "released/0.1.0+7/sdk.rs"]
-mod level_7;
-
-#[path = "released/0.2.0/sdk.rs"]
-mod level_8;
-
-#[path = "released/0.3.0/sdk.rs"]
-mod level_9;
-
-#[path = "released/0.4.0/sdk.rs"]
-mod level_10;
-
-#[path = "released/0.5.0/sdk.rs"]
-mod level_11;
-
-#[path = "released/0.6.0/sdk.rs"]
-mod level_12;
+#[path = "released/sdk.rs"]
+mod baseline;
