@@ -1,7 +1,7 @@
 //! Notes: an execution's internal bookkeeping. Signals cannot set them directly, and expressions
 //! cannot read them.
 //!
-//! They are stored as facts, because replicas of every release apply facts in the same way. Only
+//! They are stored as facts, because replicas of both releases apply facts in the same way. Only
 //! this module knows their paths and values, which must never change.
 
 use crate::data::signal::Signal;

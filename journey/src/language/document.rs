@@ -243,7 +243,7 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
     let length = span.byte_len().and_then(|l| usize::try_from(l).ok());
     let slice =
         start.zip(length).and_then(|(start, length)| text.get(start..start.saturating_add(length)));
-    let word = || slice.map(|s| s.trim_end().to_owned());
+    let word = || slice.map(|s| s.trim_end().trim_matches('"').to_owned());
 
     let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
     let is_number = matches!(raw.value, RawNode::Int(_) | RawNode::TooLarge | RawNode::Double(_));

@@ -115,6 +115,12 @@ pub(crate) fn with_standard_tags(text: &str) -> Cow<'_, str> {
     edit(&text, |node| node.obey_tag()).into()
 }
 
+/// Prepares a test file, whose fields are read by Serde. Numerals that are text in a journey are
+/// quoted, so that they are numbers only in fields that take nothing else.
+pub(crate) fn with_codes_quoted(text: &str) -> String {
+    edit(&with_standard_tags(text), |node| node.quote_numeral(&[Numeral::Padded, Numeral::Code]))
+}
+
 /// Applies at most one edit to each node, up to the first syntax error. Reading the result reports
 /// that error.
 fn edit(text: &str, change: impl Fn(&SourceNode<'_>) -> Option<Edit>) -> String {

@@ -50,7 +50,6 @@ use crate::linking::{MERGED_OUTCOME, Settings};
 use crate::problem::{Problem, Severity, shorten};
 use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation, WatchedEvent};
 use serde_saphyr::Spanned;
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -162,7 +161,7 @@ pub fn schema_text() -> String {
 }
 
 /// Parses a test file, and returns it with the text that its locations refer to.
-fn read(text: &str) -> Result<(form::File, Cow<'_, str>), Problem> {
+fn read(text: &str) -> Result<(form::File, String), Problem> {
     if text.len() > MAX_TEST_FILE_BYTES {
         return Err(problem(
             1,
@@ -170,7 +169,7 @@ fn read(text: &str) -> Result<(form::File, Cow<'_, str>), Problem> {
             format!("{} bytes: expected at most {MAX_TEST_FILE_BYTES}", text.len()),
         ));
     }
-    let text = yaml::with_standard_tags(text);
+    let text = yaml::with_codes_quoted(text);
     Ok((form::read(&text)?, text))
 }
 

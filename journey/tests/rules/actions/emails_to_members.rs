@@ -136,7 +136,7 @@ stages:
 }
 
 #[test]
-fn a_group_is_described_by_its_roles_and_needs_its_feature() {
+fn a_group_is_described_by_its_roles() {
     for (journey, description) in [
         (email_to("{ members: all }"), "members: all"),
         (email_to("{ members: admin }"), "members: admin"),

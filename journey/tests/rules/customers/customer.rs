@@ -285,7 +285,7 @@ fn customer_changes_during_a_hold_apply_on_resume() {
 }
 
 #[test]
-fn a_signal_whose_type_changes_consent_wakes_conditions_from_feature_level_12() {
+fn a_signal_whose_type_changes_consent_wakes_conditions() {
     let cases = [
         ("email.unsubscribed", "email.subscribed", "customer.unsubscribed == false"),
         ("email.subscribed", "email.unsubscribed", "customer.unsubscribed"),

@@ -45,3 +45,23 @@ tests:
     let report = testfile::run(tests, &compile(JOURNEY)).expect("a test file");
     assert!(report.passed(), "{report:#?}");
 }
+
+#[test]
+fn an_expected_message_may_name_a_number_with_a_leading_zero() {
+    let journey = "
+journey: code
+entry: [{ on: code.asked }]
+stages:
+  - stage: sent
+    enter: [{ email: { to: '{{ customer.email }}', subject: '007', text: x } }]
+    end: done
+";
+    let tests = "
+tests:
+  - test: the code
+    customer: { email: ann@example.com }
+    steps: [{ signal: code.asked, expect: { sent: [{ subject: 007 }] } }]
+";
+    let report = testfile::run(tests, &compile(journey)).expect("a test file");
+    assert!(report.passed(), "{report:#?}");
+}
