@@ -69,16 +69,19 @@ impl LogUpload {
         let mapping = preview.mapping.insert(mapping);
         let mut layout = self.detect_layout(mapping);
         if propose && mapping.sheet.is_empty() {
-            // The first sheet is often a cover or a summary.
-            let has_dates =
-                |layout: &Result<Layout, FileError>| layout.as_ref().is_ok_and(Layout::has_dates);
+            // The first sheet is often a cover or a summary. A file that cannot be decoded may be
+            // the log, so it is not passed over.
+            let may_be_log = |layout: &Result<Layout, FileError>| match layout {
+                Ok(layout) => layout.has_dates(),
+                Err(error) => matches!(error, FileError::Encoding(_)),
+            };
             for sheet in preview.sheets.iter().take(super::settings::MAX_SHEETS_TRIED) {
-                if has_dates(&layout) {
+                if may_be_log(&layout) {
                     break;
                 }
                 let other = EventLogMapping { sheet: sheet.clone(), ..mapping.clone() };
                 let found = self.detect_layout(&other);
-                if has_dates(&found) {
+                if may_be_log(&found) {
                     *mapping = other;
                     layout = found;
                 }
@@ -119,6 +122,7 @@ impl LogUpload {
             return self.open_export(shop, mapping);
         }
 
+        let mapping = &propose::with_default_activity(&self.name, &layout, &stages, mapping);
         let mut settings = build_read_settings(mapping, &layout)?;
         let constant = constant_activity(mapping, &layout);
         settings.mapping.constant = constant.map(|activity| type_names.type_of(activity));

@@ -8,7 +8,7 @@ use crate::{
 };
 use bytes::Bytes;
 use sojourn_proto::v1::{EventLogMapping, EventLogPreview, ReadErasureListRequest};
-use std::io::BufReader;
+use std::io::{BufReader, Cursor, Write};
 
 /// The only line of [`western_list`] that is not UTF-8. It is beyond the first buffer.
 const WESTERN_LINE: u64 = 10_002;
@@ -100,6 +100,22 @@ fn an_event_logs_preview_asks_for_the_encoding() {
     assert!(needs_encoding);
     assert!(problem.starts_with("line 10002 is not valid UTF-8") && !problem.contains("--"));
     assert_eq!(open("windows-1252"), (false, None));
+}
+
+#[test]
+fn a_log_in_an_archive_is_not_passed_over_because_of_its_encoding() {
+    let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let other = Bytes::from("Email,Date\nann@example.org,2026-03-01\n");
+    for (name, bytes) in [("a-orders.csv", western_list()), ("b-other.csv", other)] {
+        archive.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        archive.write_all(&bytes).unwrap();
+    }
+    let upload = LogUpload::new("export.zip", archive.finish().unwrap().into_inner().into());
+
+    let mut preview = EventLogPreview::default();
+    let opened = upload.open(EventLogMapping::default(), true, TypeNames::default(), &mut preview);
+    assert!(opened.is_err() && preview.needs_encoding);
+    assert_eq!(preview.mapping.unwrap().sheet, "a-orders.csv");
 }
 
 #[test]

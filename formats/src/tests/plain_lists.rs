@@ -47,17 +47,20 @@ fn an_upload_without_an_activity_column_gets_an_activity_named_after_the_file() 
 }
 
 #[test]
-fn a_mapping_without_an_activity_is_refused() {
-    for text in ["user,date\na,2026-03-01\n", "user,event,date\na,paid,2026-03-01\n"] {
+fn a_mapping_may_omit_the_activity_only_if_the_file_has_no_activity_column() {
+    let send_back = |text: &str| {
         let (mut mapping, _) = upload("orders.csv", text, "");
         mapping.activity.clear();
         mapping.constant_activity.clear();
-
         let file = LogUpload::new("orders.csv", text.to_owned().into());
-        let read = file.open(mapping, false, TypeNames::default(), &mut EventLogPreview::default());
-        let refusal = read.err().unwrap();
-        assert!(refusal.contains("names the activity"), "{refusal}");
-    }
+        file.open(mapping, false, TypeNames::default(), &mut EventLogPreview::default())
+    };
+
+    let mut reader = send_back("user,date\na,2026-03-01\n").unwrap();
+    assert_eq!(reader.next_row().unwrap().unwrap().signal.unwrap().kind(), "orders");
+
+    let refusal = send_back("user,event,date\na,paid,2026-03-01\n").err().unwrap();
+    assert!(refusal.contains("names the activity"), "{refusal}");
 }
 
 #[test]

@@ -190,6 +190,20 @@ pub(super) fn fill_in_mapping(
     order.clone_into(&mut mapping.date_order);
 }
 
+/// Gives a plain list its proposed activity if the mapping names none.
+pub(super) fn with_default_activity(
+    file_name: &str,
+    layout: &Layout,
+    stages: &[Option<String>],
+    mapping: &EventLogMapping,
+) -> EventLogMapping {
+    let mut proposal = mapping.clone();
+    if mapping.activity.is_empty() && mapping.constant_activity.is_empty() {
+        fill_in_mapping(file_name, layout, stages, &mut proposal);
+    }
+    EventLogMapping { constant_activity: proposal.constant_activity, ..mapping.clone() }
+}
+
 /// In a list of orders, a path follows the buyer, because each order has only one event.
 fn buyer_column<'a>(columns: &[&'a Column], orders: &Column) -> Option<&'a Column> {
     let others =

@@ -110,7 +110,17 @@ fn check_fields(form: &PublicForm) -> Result<(), Status> {
         "hook.form.fields",
         "expected up to 32 names made of letters, digits, _, . and -",
     )?;
-    ensure(are_distinct(&form.fields), "hook.form.fields", "a field is listed twice")?;
+
+    // A form without other settings only collects its fields in a map, where a repeat is harmless.
+    let bare = PublicForm {
+        fields: form.fields.clone(),
+        redirect: form.redirect.clone(),
+        per_address: form.per_address,
+        per_source: form.per_source,
+        ..PublicForm::default()
+    };
+    let is_unambiguous = are_distinct(&form.fields) || *form == bare;
+    ensure(is_unambiguous, "hook.form.fields", "a field is listed twice")?;
     ensure(
         !(form.trap && form.fields.iter().any(|name| name == HONEYPOT_FIELD)),
         "hook.form.fields",
