@@ -69,15 +69,13 @@ impl GlobalOpts {
 /// A server ignores the fields that it does not know. An old one could therefore send a broadcast
 /// to too many people, or run the actions of imported history.
 pub(crate) async fn refuse_outdated_cluster(client: &Client) -> Result<(), CliError> {
-    match client.who_am_i().await {
-        Ok(caller) => match outdated_cluster_advice(caller.feature_level) {
-            Some(advice) => Err(CliError::failure(advice)),
-            None => Ok(()),
-        },
-        // The command's own request is refused too, and the audit trail should name that one.
-        Err(error) if error.code() == Code::Denied => Ok(()),
-        Err(error) => Err(CliError::from_query(error)),
-    }
+    let level = match client.who_am_i().await {
+        Ok(caller) => caller.feature_level,
+        // The command's own request is refused too, with an error that names its permission.
+        Err(error) if error.code() == Code::Denied => return Ok(()),
+        Err(error) => return Err(CliError::from_query(error)),
+    };
+    outdated_cluster_advice(level).map_or(Ok(()), |advice| Err(CliError::failure(advice)))
 }
 
 /// Returns a client that waits for long reports, and prints their progress to stderr. A command

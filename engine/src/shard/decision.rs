@@ -64,8 +64,8 @@ pub struct Decision {
     /// The customer's packed bucket, if it had been evicted to disk. The decision carries it so
     /// that replicas can apply the decision without reading their history.
     pub returned: Option<Bytes>,
-    /// Whether the signal is added to the customer's trace. Set only once every node supports
-    /// traces.
+    /// Whether the signal is added to the customer's trace. False in decisions from before
+    /// level 7.
     pub traced: bool,
     /// Set from feature level 8, where every replica counts the decision's messages and
     /// transitions.

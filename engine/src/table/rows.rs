@@ -47,8 +47,6 @@ pub enum Row<'a> {
     Constants(Values<'a>),
     /// A signal. Signals are in time order. `name` is 0 if the signal's type is unknown.
     Signal { name: u32, time: i64, values: Values<'a> },
-    /// Values of signals that an earlier release left out.
-    Omitted { time: i64, values: Values<'a> },
     /// An encoded `v1::MessageEvent`.
     Message(&'a [u8]),
     /// Starts an execution's rows. Version 0 means that a merge moved the execution here, and its
@@ -172,7 +170,6 @@ impl Row<'_> {
                 put(3, &[split, group, version], &[wide(time)], &[])
             }
             Row::Signal { name, time, values } => put(4, &[name], &[wide(time)], &[values.0]),
-            Row::Omitted { time, values } => put(5, &[], &[wide(time)], &[values.0]),
             Row::Message(bytes) => put(6, &[], &[], &[bytes]),
             Row::Execution { journey, id, version, time } => {
                 let numbers = [journey, version, id.run];
@@ -241,7 +238,6 @@ impl<'a> Iterator for Rows<'a> {
                 time: self.read_time()?,
                 values: self.read_values()?,
             },
-            5 => Row::Omitted { time: self.read_time()?, values: self.read_values()? },
             6 => Row::Message(take_bytes(&mut self.0)?),
             7 => Row::Execution {
                 journey: self.read_number()?,

@@ -79,8 +79,7 @@ async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result
         let names = super::node_names(client).await;
         output.data(table);
         if report.level < NEWEST_LEVEL {
-            output
-                .data("\nto see what the upgrade changes, run `sojourn docs production/upgrading`");
+            output.data("\nto see what the upgrade changes, run `sojourn docs changelog`");
         }
         output.data(format_args!(
             "\nfeature level {}: {}",

@@ -108,12 +108,6 @@ fn deliveries_json(deliveries: &[DashboardDelivery]) -> Value {
 
 pub(super) fn run_result(result: &RunDashboardResponse, output: &mut Output) {
     output.warn_missing_shards(&result.missing_shards);
-    if result.dropped > 0 {
-        let dropped = show::count(result.dropped);
-        output.talk(format_args!(
-            "{dropped} events are left out, because only each customer's newest are kept"
-        ));
-    }
 
     if output.json() {
         output.value(&json!({

@@ -8,7 +8,6 @@ use crate::Output;
 use crate::exit::CliError;
 use crate::journey::experiment::print_experiments;
 use crate::options::with_report_progress;
-use crate::path::log_args::warn_about_omitted_events;
 use crate::period::TimeArg;
 use crate::report::Report;
 use serde_json::{Value, json};
@@ -142,7 +141,7 @@ async fn report_on_paths(
         .path_report_within(&format!("{report},warnings"), &config.to_string(), paths, None)
         .await
         .map_err(CliError::from_query)?;
-    warn_about_omitted_events(&response, output);
+    output.warn_missing_shards(&response.missing_shards);
     output.data(response.report);
     Ok(())
 }

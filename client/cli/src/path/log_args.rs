@@ -13,7 +13,6 @@ use sojourn_journey::language::compile::Journey;
 use sojourn_journey::reports::conformance;
 use sojourn_journey::reports::marks::Conditions;
 use sojourn_paths::{Definition, Log, Model, Query, report};
-use sojourn_proto::v1::PathReportResponse;
 use sojourn_sdk::Paths;
 use std::path::{Path, PathBuf};
 
@@ -456,21 +455,11 @@ async fn fetch_from_server(
         client.path_report_within(&asked, &config, paths, audience).await
     };
     let answer = answer.map_err(CliError::from_query)?;
-    warn_about_omitted_events(&answer, output);
+    output.warn_missing_shards(&answer.missing_shards);
 
     serde_json::from_str(&answer.report).map_err(|e| {
         CliError::new(Exit::Bug, format!("the server's report is not valid JSON: {e}"))
     })
-}
-
-pub(crate) fn warn_about_omitted_events(response: &PathReportResponse, output: &mut Output) {
-    output.warn_missing_shards(&response.missing_shards);
-    if response.dropped > 0 {
-        output.talk(format_args!(
-            "{} events are left out, because only each customer's newest are kept",
-            response.dropped
-        ));
-    }
 }
 
 /// Reads a configuration, which is either the whole file or its `config` key.

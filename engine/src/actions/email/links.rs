@@ -106,6 +106,7 @@ impl MailLink {
             Value::Map(self.about.clone()),
             text(&self.url),
         ];
+        // Only the sample links of a preview have no reader.
         let Some(provenance) = self.provenance else {
             return token::sign(cluster_key, kind, &Value::List(fields).to_json());
         };

@@ -49,7 +49,7 @@ fn indexed_lookups_return_the_same_erasures_as_a_full_scan() {
     }
 }
 
-/// Replicas at feature level 8 scan every erasure when they record a backup, so the indexed version
+/// At level 8, replicas scanned every erasure when they recorded a backup, so the indexed version
 /// must produce the same state.
 #[test]
 fn recording_a_backup_by_index_updates_the_same_erasures_as_a_full_scan() {

@@ -111,8 +111,8 @@ impl ShardState {
             self.hourly.since = Some(since);
             self.hourly.add(&decision.workspace, decision.at, new);
         } else if self.hourly.since.is_some() && !new.is_empty() {
-            // This decision is not counted, because its owner had not yet learned of the new
-            // feature level. The hourly counts are therefore complete only from now on.
+            // This decision is not counted, because it was made before level 9. The hourly counts
+            // are therefore complete only from now on.
             self.hourly.since = Some(decision.at);
         }
     }

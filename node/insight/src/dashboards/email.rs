@@ -38,9 +38,6 @@ pub(super) fn render_message(result: &RunDashboardResponse, link: &str) -> Messa
     if !result.missing_shards.is_empty() {
         body.push_note("These numbers are incomplete, because some shards were unavailable.");
     }
-    if result.dropped > 0 {
-        body.push_note("Only the latest 4,096 events of each customer are counted.");
-    }
 
     for card in &result.cards {
         body.push_card(card);

@@ -223,7 +223,6 @@ fn assemble_response(
             for result in own {
                 let report = result.response.ok_or(result.error)?;
                 response.missing_shards.extend(report.missing_shards);
-                response.dropped = response.dropped.max(report.dropped);
                 reports.push(report.report);
             }
             let mut card = calculation.build_result(&reports)?;

@@ -214,12 +214,11 @@ async fn compute_period_metrics(
         return Err(missing_shards_error());
     }
 
-    let dropped = found.dropped;
     let counting = found.fold(paths, call, periods, |periods, slice| {
         periods.iter_mut().for_each(|period| period.add_slice(slice));
     });
     let periods = counting.await?;
-    let compare = move || Ok(periods.into_iter().map(|one| one.into_results(dropped)).collect());
+    let compare = move || Ok(periods.into_iter().map(PeriodTotals::into_results).collect());
     paths.compute_with_permit(call, compare).await
 }
 
@@ -339,7 +338,7 @@ impl PeriodTotals {
         });
     }
 
-    fn into_results(self, dropped: u64) -> v1::ExperimentPeriod {
+    fn into_results(self) -> v1::ExperimentPeriod {
         let mut period = self.period;
         if self.metrics.is_empty() {
             return period;
@@ -354,10 +353,6 @@ impl PeriodTotals {
             let groups = period.metrics.iter().take(1).flat_map(|metric| &metric.groups);
             let measured = groups.map(|group| group.customers);
             warnings = missing_customers_warnings("metrics", &period.groups, measured);
-        }
-        if dropped > 0 {
-            let text = "some customers have more signals than reports keep, so their oldest ones are missing";
-            warnings.push(text.to_owned());
         }
         assess_winner(&mut period, warnings);
         period

@@ -81,7 +81,6 @@ pub(crate) async fn draft(
     };
     Ok(v1::PathDraftResponse {
         missing_shards: coverage.missing_shards,
-        dropped: coverage.dropped,
         used_definition,
         ..generated
     })

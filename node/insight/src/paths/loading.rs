@@ -152,7 +152,6 @@ pub(crate) struct AssignmentLog {
     log: LoadedLog,
     columns: Vec<(String, Column)>,
     pub missing_shards: Vec<u32>,
-    pub dropped: u64,
 }
 
 impl AssignmentLog {
@@ -197,12 +196,7 @@ pub(crate) async fn load_assignments(
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
     let RefreshedLog { log, coverage } = load_log(api, call, space, &wanted).await?;
-    Ok(AssignmentLog {
-        log,
-        columns,
-        missing_shards: coverage.missing_shards,
-        dropped: coverage.dropped,
-    })
+    Ok(AssignmentLog { log, columns, missing_shards: coverage.missing_shards })
 }
 
 /// Calls `add_slice` for each slice of a goal's log, and returns the final state. The log may lack

@@ -260,7 +260,7 @@ async fn attach_log(
         report: String::new(),
         positions: coverage.positions,
         missing_shards: coverage.missing_shards,
-        dropped: if journey.is_empty() { coverage.dropped } else { 0 },
+        dropped: 0,
         journey,
     };
     Ok(LoadedReport { log, question, response })

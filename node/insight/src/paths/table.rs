@@ -112,7 +112,6 @@ pub(super) struct RefreshedLog {
 pub(super) struct RefreshCoverage {
     pub positions: Vec<v1::Position>,
     pub missing_shards: Vec<u32>,
-    pub dropped: u64,
 }
 
 /// Why a refresh failed.
@@ -304,7 +303,6 @@ impl Table {
             let coverage = RefreshCoverage {
                 positions: pages.iter().filter_map(|shard| shard.position).collect(),
                 missing_shards,
-                dropped: pages.iter().map(|shard| shard.dropped).sum(),
             };
             for shard in &pages {
                 match shard.page.as_ref().and_then(|page| page.cursor) {

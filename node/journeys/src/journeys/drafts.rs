@@ -4,7 +4,7 @@ use crate::limits;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{self};
+use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, delete_text};

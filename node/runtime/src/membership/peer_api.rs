@@ -324,21 +324,6 @@ impl PeerApi {
         Ok(Response::new(wire::MarkFolderResponse {}))
     }
 
-    async fn reserve_entry(
-        &self,
-        request: Request<wire::ReserveEntryRequest>,
-    ) -> RpcResult<wire::ReserveEntryResponse> {
-        let reservation = stored::EntryReservation::decode(request.into_inner().reservation)
-            .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
-        let catalog = &self.membership.catalog;
-        let granted = catalog
-            .reserve_entry(reservation, until)
-            .await
-            .map_err(|error| Status::unavailable(error.to_string()))?;
-        Ok(Response::new(wire::ReserveEntryResponse { granted }))
-    }
-
     async fn reserve_entries(
         &self,
         request: Request<wire::ReserveEntriesRequest>,
@@ -448,7 +433,6 @@ serve! {
         fn members(wire::MembersRequest) -> wire::MembersResponse;
         fn counters(wire::CountersRequest) -> wire::CountersResponse;
         fn mark_folder(wire::MarkFolderRequest) -> wire::MarkFolderResponse;
-        fn reserve_entry(wire::ReserveEntryRequest) -> wire::ReserveEntryResponse;
         fn reserve_entries(wire::ReserveEntriesRequest) -> wire::ReserveEntriesResponse;
         fn use_broadcast_limit(stored::BroadcastLimitUse) -> stored::BroadcastLimitUse;
         fn exchange_usage(stored::UsageReport) -> stored::UsageReport;

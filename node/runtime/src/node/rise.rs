@@ -92,8 +92,9 @@ impl Rise<'_> {
             }
             if let Err(why) = self.try_to_raise(&role, timekeeper).await
                 && started.elapsed() >= REPORT_AFTER
+                && let Some(level) = self.missing_level(&self.catalog.state().cluster)
             {
-                notice.report(&why);
+                notice.report(level, &why);
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
@@ -108,10 +109,16 @@ impl Rise<'_> {
                 "the node at {address} runs an earlier version of Sojourn; stop it, and start it with this one"
             ));
         }
-        if !matches!(role, Role::Owner { .. }) {
-            return Err(
-                "that needs a majority of the nodes; start the others with this version".to_owned()
-            );
+        match role {
+            Role::Owner { .. } => {}
+            Role::Leading => return Err("it is applying the catalog's log".to_owned()),
+            Role::Follower { leader: Some(leader) } => {
+                return Err(format!("node {leader} leads the catalog; see its log if this lasts"));
+            }
+            Role::Follower { leader: None } | Role::Closed { .. } => {
+                let why = "that needs a majority of the nodes; start the others with this version";
+                return Err(why.to_owned());
+            }
         }
 
         // The entry's time decides which visits read values by the earlier rules.
@@ -160,9 +167,9 @@ impl WaitingNotice {
         WaitingNotice { pages, grpc: Some(grpc), dropped: CancellationToken::new() }
     }
 
-    fn report(&mut self, why: &str) {
+    fn report(&mut self, level: u32, why: &str) {
         let message = format!(
-            "this node is starting: it is waiting for the cluster to reach feature level {OLDEST_LEVEL}: {why}"
+            "this node is starting: it is waiting for the cluster to reach feature level {level}: {why}"
         );
         if message == self.pages.starting_message() {
             return;
