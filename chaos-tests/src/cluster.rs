@@ -7,6 +7,7 @@
 mod chaos;
 
 use crate::cli::Cli;
+use crate::faults::Faults;
 use crate::links::{self, Links};
 use crate::process::{Server, Setup};
 use crate::wait::until;
@@ -35,6 +36,8 @@ pub struct Cluster {
     setup: Setup,
     nodes: Vec<Server>,
     links: Option<Links>,
+    /// The microseconds by which new nodes' clocks are set ahead, to match the first node's.
+    clock_ahead: Option<i64>,
 }
 
 impl Cluster {
@@ -50,7 +53,9 @@ impl Cluster {
 
     /// Grows a running server into a cluster of `count` nodes.
     pub async fn grow(first: Server, count: usize, setup: Setup) -> Result<Cluster> {
-        let mut cluster = Cluster { setup, nodes: vec![first], links: None };
+        let now = first.faults().ok().filter(|_| setup.faults).map(Faults::now).transpose()?;
+        let clock_ahead = now.map(|now| now - jiff::Timestamp::now().as_microsecond());
+        let mut cluster = Cluster { setup, nodes: vec![first], links: None, clock_ahead };
         for _ in 1..count {
             cluster.add().await?;
         }
@@ -64,7 +69,7 @@ impl Cluster {
     }
 
     async fn begin(count: usize, setup: Setup, links: Option<Links>) -> Result<Cluster> {
-        let mut cluster = Cluster { setup, nodes: Vec::new(), links };
+        let mut cluster = Cluster { setup, nodes: Vec::new(), links, clock_ahead: None };
         for _ in 0..count {
             cluster.launch().await?;
         }
@@ -85,6 +90,9 @@ impl Cluster {
             setup.advertise = Some(std::net::Ipv4Addr::from(links::HOST).to_string());
         }
         let mut server = Server::new(setup)?;
+        if let Some(ahead) = self.clock_ahead {
+            server.faults()?.set_clock_ahead(ahead)?;
+        }
         server.launch()?;
         self.nodes.push(server);
         if place == 0 {

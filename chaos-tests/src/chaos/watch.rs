@@ -80,8 +80,8 @@ impl Inner {
                 place,
                 process,
                 at: u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX),
-                conflicts: value(&text, "owner_conflicts")?,
-                ignored: value(&text, "decisions_ignored")?,
+                conflicts: value(&text, "sojourn_owner_conflicts_total")?,
+                ignored: value(&text, "sojourn_decisions_ignored_total")?,
             })
         });
         let seen = futures::future::join_all(asked).await;
@@ -90,10 +90,9 @@ impl Inner {
     }
 }
 
-/// Reads one value of the `sojourn_node` metric.
-fn value(metrics: &str, what: &str) -> Option<u64> {
-    let name = format!("sojourn_node{{what=\"{what}\"}} ");
-    let found = metrics.lines().find_map(|line| line.strip_prefix(&name));
+/// Reads a metric that has no labels.
+fn value(metrics: &str, name: &str) -> Option<u64> {
+    let found = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     found?.trim().parse().ok()
 }
 
@@ -103,8 +102,8 @@ mod tests {
 
     #[test]
     fn parses_a_node_metric() {
-        let text = "# HELP x\nsojourn_node{what=\"may_own\"} 1\nsojourn_node{what=\"owner_conflicts\"} 3\n";
-        assert_eq!(value(text, "owner_conflicts"), Some(3));
-        assert_eq!(value(text, "owner"), None);
+        let text = "# HELP x\nsojourn_may_own 1\nsojourn_owner_conflicts_total 3\n";
+        assert_eq!(value(text, "sojourn_owner_conflicts_total"), Some(3));
+        assert_eq!(value(text, "sojourn_owner"), None);
     }
 }

@@ -17,5 +17,4 @@ mod paths;
 mod shop;
 mod signal_goals;
 mod slices;
-mod step_order;
 mod weeks;

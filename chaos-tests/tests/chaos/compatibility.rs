@@ -2,6 +2,6 @@
 
 mod fixtures;
 mod liquid;
+pub mod recordings;
 pub mod upgrade;
-mod upgrade_impact;
 mod upgrade_pending;

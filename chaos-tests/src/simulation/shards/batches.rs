@@ -13,10 +13,10 @@ use sojourn_cluster::runtime::Rng;
 use sojourn_cluster::sim::Dice;
 use sojourn_cluster::{GroupId, NodeId};
 use sojourn_engine::batch::coordinator::{self, BatchUpdateFn, Cluster};
-use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{BatchControl, has_ended};
 use sojourn_engine::owner::Shard;
+use sojourn_engine::owner::batches;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{BatchAnswer, BatchRequest, CatalogBatch, batch_request::Step};
@@ -293,7 +293,10 @@ impl Cluster for SharedSimulationState {
             async move {
                 let until = Instant::now() + CALL_TIMEOUT;
                 shard.group.read_index(until).await.ok()?;
-                Some(owner::handle_batch_request(&shard, &request, &Semaphore::new(1), until).await)
+                Some(
+                    batches::handle_batch_request(&shard, &request, &Semaphore::new(1), until)
+                        .await,
+                )
             }
         };
 

@@ -11,7 +11,7 @@ use sojourn_cluster::runtime::Rng;
 use sojourn_engine::actions::attempt::{ActionRunner, Attempt};
 use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, QueueTicket};
 use sojourn_engine::clock::Clock;
-use sojourn_engine::linking::Records;
+use sojourn_engine::request::linking::Records;
 use sojourn_engine::shard::leader::context::ClusterServices;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::decide::AttemptResult;

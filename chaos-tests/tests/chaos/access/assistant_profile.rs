@@ -1,7 +1,7 @@
 //! The limits of the `assistant` profile, and custom profiles of the same name.
 
 use super::permissions::{refusal, rpcs};
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::support::guarded::{GuardedCluster, connect, new_token};
 use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -163,9 +163,14 @@ async fn an_assistant_cannot_replace_someone_elses_draft_even_with_its_revision(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_custom_profile_named_assistant_overrides_the_built_in_one_after_an_upgrade() -> Result<()>
-{
-    let server = start_on_fixture("0.4.0").await?;
+async fn a_custom_profile_named_assistant_from_level_10_overrides_the_built_in_one() -> Result<()> {
+    if recordings::is_wanted() {
+        let server = recordings::start("0.4.0", Setup::default()).await?;
+        let put = ["profile", "put", "assistant", "--permission", "executions.read"];
+        server.commands().expect_exit(0, &put).await?;
+        return recordings::save("assistant", server, serde_json::Value::Null).await;
+    }
+    let (server, _) = recordings::open("assistant", Setup::default()).await?;
     let cli = server.commands();
     let run =
         async |code, line: &str| cli.expect_exit(code, &Vec::from_iter(line.split(' '))).await;
@@ -173,17 +178,7 @@ async fn a_custom_profile_named_assistant_overrides_the_built_in_one_after_an_up
         Ok(connect(&server.url(), token)?.who_am_i().await?.workspaces.remove(0).permissions)
     };
 
-    ensure!(!run(0, "profile list").await?.contains("assistant"));
-    for line in [
-        "account create early --profile assistant",
-        "profile put early --permission journeys.propose",
-    ] {
-        ensure_contains(&run(1, line).await?, "upgrade --finish")?;
-    }
-    run(0, "profile put assistant --permission executions.read").await?;
     let clerk = new_token(&server.client()?, "clerk", "assistant").await?;
-
-    run(0, "cluster upgrade --finish").await?;
     ensure!(permissions_of(&clerk).await? == ["executions.read"]);
     ensure!(!run(0, "profile list").await?.contains("AI assistant"));
     run(0, "profile put assistant --permission journeys.draft").await?;

@@ -109,7 +109,6 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     let curl = format!("curl -fsS --noproxy '*' http://{HOST}:7411/metrics");
     let metrics = machine.exits(0, &curl).await?;
     ensure_contains(&metrics, "\nsojourn_open_to_all 1")?;
-    ensure_contains(&metrics, "\nsojourn_node{what=\"open_to_all\"} 1")?;
 
     let list = format!("sojourn --server http://{HOST}:7410 journey list");
     machine.exits(0, &list).await?;

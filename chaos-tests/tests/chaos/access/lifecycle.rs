@@ -56,9 +56,6 @@ async fn a_cluster_from_an_earlier_release_stays_open_until_access_control_is_en
     let cli = server.commands();
     let ann = customer("ann");
     send(&open, signal("a.b", &ann, "before")).await?;
-    let create = ["account", "create", "early", "--profile", "sender"];
-    ensure_contains(&cli.expect_exit(1, &create).await?, "upgrade --finish")?;
-    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     send(&open, signal("a.b", &ann, "after")).await?;
 
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;

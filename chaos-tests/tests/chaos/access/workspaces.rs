@@ -73,14 +73,11 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finished() -> Result<()>
-{
+async fn a_released_data_folder_lists_its_workspaces_without_records() -> Result<()> {
     let server = start_on_fixture("0.1.0-dev").await?;
     let cli = server.commands();
     let before = names(&cli).await?;
     ensure!(before.contains(&json!("default")), "{before:?}");
-    ensure_contains(&run(&cli, 1, "workspace update --title Old").await?, "feature level 8")?;
-    run(&cli, 0, "cluster upgrade --finish").await?;
     run(&cli, 0, "workspace update --title Old").await?;
     ensure!(names(&cli).await? == before);
     Ok(())

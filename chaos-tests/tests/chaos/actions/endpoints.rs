@@ -173,11 +173,7 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     let (_, metrics) = server.http("/metrics").await?;
     let waiting: u64 = metrics
         .lines()
-        .find(|l| {
-            l.starts_with("sojourn_endpoint{")
-                && l.contains("endpoint=\"hook\"")
-                && l.contains("what=\"waiting\"")
-        })
+        .find(|l| l.starts_with("sojourn_webhook_waiting{") && l.contains("webhook=\"hook\""))
         .and_then(|l| l.rsplit(' ').next())
         .and_then(|n| n.parse().ok())
         .with_context(|| metrics.clone())?;

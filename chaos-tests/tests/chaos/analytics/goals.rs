@@ -1,7 +1,6 @@
 //! The timing of goals in commands and exports, across an upgrade and a restore.
 
-use crate::analytics::exports::read_all;
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -9,7 +8,6 @@ use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::Client;
-use sojourn_client::wire::{ExportSelection, ExportTable};
 
 const JOURNEY: &str = "journey: invoice
 goal: { stage: paid, within: 7d }
@@ -57,23 +55,16 @@ async fn check_outputs(cli: &Cli) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn outputs_distinguish_late_on_time_and_pre_upgrade_goals() -> Result<()> {
-    let mut server = start_on_fixture("0.2.0").await?;
+    if recordings::is_wanted() {
+        let server = recordings::start("0.2.0", Setup::default()).await?;
+        let client = server.client()?;
+        publish(&client, JOURNEY).await?;
+        pay(&client, "former", 8).await?;
+        return recordings::save("goals", server, Value::Null).await;
+    }
+    let (mut server, _) = recordings::open("goals", Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    publish(&client, JOURNEY).await?;
-    pay(&client, "former", 8).await?;
-    let selection = ExportSelection {
-        table: ExportTable::Executions.into(),
-        journeys: vec!["invoice".to_owned()],
-        ..Default::default()
-    };
-    let export = client.start_export(selection, None).await?;
-    ensure!(export.columns.iter().all(|c| c.name != "goal_in_time"));
-
-    run(&cli, "cluster upgrade --finish").await?;
-    // An export keeps the columns that it started with.
-    let rows = read_all(&client, export.cursor, 10).await?;
-    ensure!(rows.len() == 1 && rows[0].values.len() == export.columns.len(), "{rows:?}");
     pay(&client, "prompt", 6).await?;
     pay(&client, "tardy", 8).await?;
     check_outputs(&cli).await?;

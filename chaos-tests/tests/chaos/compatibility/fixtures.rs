@@ -16,6 +16,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
+use sojourn_journey::feature::OLDEST_LEVEL;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -43,7 +44,7 @@ stages:
 /// one has two instances and a pattern that saw its first signal.
 const CUSTOMERS: [&str; 4] = ["waits", "größe", "ended", "two"];
 
-fn fixtures_dir() -> PathBuf {
+pub(super) fn fixtures_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures")
 }
 
@@ -76,10 +77,11 @@ const COMMANDS: [&[&str]; 8] = [
 ];
 
 /// What differs from one start to the next; of these only the kind of value is compared.
-const VOLATILE_FIELDS: [&str; 17] = [
+const VOLATILE_FIELDS: [&str; 18] = [
     "age_ms",
     "applied",
     "at",
+    "catalog",
     "catalog_position",
     "clock_offset_us",
     "cluster",
@@ -129,6 +131,13 @@ fn expect_backup_notice(answers: &mut serde_json::Value) {
     let problems = answers["cluster status"][0].get_mut("problems");
     if let Some(problems) = problems.filter(|problems| **problems == serde_json::json!([])) {
         *problems = serde_json::json!([{ "kind": "no_backup", "level": "notice" }]);
+    }
+}
+
+/// Older data rises to the oldest level at which this version runs.
+fn expect_raised_level(answers: &mut serde_json::Value) {
+    if let Some(level) = answers["cluster status"][0].get_mut("feature_level") {
+        *level = level.as_u64().max(Some(OLDEST_LEVEL.into())).into();
     }
 }
 
@@ -187,13 +196,21 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
     Ok(names)
 }
 
+/// Whether a recorded metric must still exist. The changelog lists the replacements of the others.
+fn is_current_metric(line: &str) -> bool {
+    const REMOVED: [&str; 4] =
+        ["sojourn_endpoint", "sojourn_node", "sojourn_peer", "sojourn_shard"];
+    !line.split(['{', ' ']).next().is_some_and(|name| REMOVED.contains(&name))
+}
+
 /// Waits until the server has every metric in `expected`, which lists one per line. Some appear
 /// only after a complete check for alerts, and a skipped check is not repeated for 15 seconds.
 async fn wait_for_metrics(server: &Server, expected: &str) -> Result<()> {
     let mut missing: Vec<String> = Vec::new();
     let waited = until("every recorded metric exists", Duration::from_secs(60), async || {
         let now = metrics(server).await?;
-        missing = expected.lines().map(str::to_owned).filter(|name| !now.contains(name)).collect();
+        let current = expected.lines().filter(|line| is_current_metric(line));
+        missing = current.map(str::to_owned).filter(|name| !now.contains(name)).collect();
         Ok(missing.is_empty().then_some(()))
     })
     .await;
@@ -249,8 +266,7 @@ async fn check_fixture(place: &Path) -> Result<()> {
     // A checkpoint would expire the receipts, which are older than the window for duplicates.
     let setup = Setup::default().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600");
     let mut server = Server::new(setup)?;
-    let data = GzDecoder::new(File::open(place.join("data.tar.gz"))?);
-    tar::Archive::new(data).unpack(server.data())?;
+    unpack(&place.join("data.tar.gz"), &server.data())?;
     server.restart().await?;
 
     let then: serde_json::Value =
@@ -271,6 +287,7 @@ async fn check_fixture(place: &Path) -> Result<()> {
     if let Ok(then) = File::open(place.join("answers.json")) {
         let mut then = correct_known_errors(serde_json::from_reader(then)?);
         expect_backup_notice(&mut then);
+        expect_raised_level(&mut then);
         let gone = missing_values("", &then, &command_outputs(&server).await?);
         ensure!(gone.is_empty(), "{gone:#?}");
     }
@@ -327,7 +344,12 @@ async fn record_fixture(place: &Path) -> Result<()> {
     pack(&backups, &place.join("backup.tar.gz"))
 }
 
-fn pack(folder: &Path, file: &Path) -> Result<()> {
+pub(super) fn unpack(archive: &Path, folder: &Path) -> Result<()> {
+    let file = File::open(archive).with_context(|| archive.display().to_string())?;
+    Ok(tar::Archive::new(GzDecoder::new(file)).unpack(folder)?)
+}
+
+pub(super) fn pack(folder: &Path, file: &Path) -> Result<()> {
     let mut archive = tar::Builder::new(GzEncoder::new(File::create(file)?, Compression::best()));
     archive.append_dir_all(".", folder)?;
     archive.into_inner()?.finish()?;

@@ -1,16 +1,13 @@
 //! Journeys and templates from before Liquid keep their parser until they are edited, and formats
 //! follow the workspace.
 
-use super::upgrade::start_on_fixture;
+use super::recordings;
 use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{ensure_contains, publish};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use flate2::read::GzDecoder;
-use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
-use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::wait::until;
 
 /// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the
 /// subjects below, and `refund` with `Total {{- 40 }}`.
@@ -39,8 +36,6 @@ async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> R
     ensure!(offer.literal_tags);
     ensure!(shop.client.publish(&offer.text, "test").await?.unchanged);
     let edited = format!("{}\n# edited", offer.text);
-    let refused = shop.client.publish(&edited, "test").await.err();
-    ensure_contains(&refused.context("a refusal")?.to_string(), "feature level 9")?;
     let other = |subject| {
         offer
             .text
@@ -51,11 +46,6 @@ async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> R
     let without_tags = other("{{ customer.email }}");
     publish(&shop.client, &without_tags).await?;
 
-    until("the upgrade is finished", HEALTHY_TIMEOUT, async || {
-        let finished = shop.server.run(["cluster", "upgrade", "--finish"]).await?;
-        Ok(finished.status.success().then_some(()))
-    })
-    .await?;
     for name in ["offer", "broken", "refund"] {
         let text = shop.client.journey(name, None).await?.text;
         ensure!(shop.client.validate(&text).await?.valid);
@@ -89,37 +79,19 @@ async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> R
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() -> Result<()> {
     const TEXT: &str = "Subject: {{ vars.items.size | default: 'some' }} items\n\nHello";
-    let server = start_on_fixture("0.2.0").await?;
+    if recordings::is_wanted() {
+        let server = recordings::start("0.2.0", Setup::default()).await?;
+        server.client()?.put_template("cart", TEXT, None, "test").await?;
+        return recordings::save("template", server, serde_json::Value::Null).await;
+    }
+    let (server, _) = recordings::open("template", Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    client.put_template("cart", TEXT, None, "test").await?;
-    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     let preview = ["template", "preview", "cart", "--vars", r#"{"items":[1,2]}"#];
     for (edit, subject) in [("", "some items"), ("!", "2 items"), ("", "some items")] {
         let text = format!("{TEXT}{edit}");
         client.put_template("cart", &text, None, "test").await?;
         ensure_contains(&cli.expect_exit(0, &preview).await?, subject)?;
-    }
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn mail_relay_tags_are_rejected_only_at_feature_level_9() -> Result<()> {
-    const JOURNEY: &str = include_str!("fixtures/programs/relay.yaml");
-    const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
-    for (release, is_refused) in [("0.2.0", false), ("0.3.0", true)] {
-        let server = start_on_fixture(release).await?;
-        let client = server.client()?;
-        let cli = server.commands();
-        let receiver = Hook::listen(b"").await?;
-        cli.expect_exit(0, &["endpoint", "put", "crm", "--url", receiver.url()]).await?;
-        client.put_template("relay", "Subject: Hi\n\nHi", None, "test").await?;
-        let saved = client.put_template("relay", TEMPLATE, None, "test").await;
-        for refusal in [saved.err(), client.publish(JOURNEY, "test").await.err()] {
-            let names_level =
-                refusal.as_ref().map(|why| why.to_string().contains("feature level 10"));
-            ensure!(names_level == is_refused.then_some(true), "{refusal:?}");
-        }
     }
     Ok(())
 }

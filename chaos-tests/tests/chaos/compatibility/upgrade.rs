@@ -4,9 +4,9 @@
 mod older_peer;
 mod stopped_cluster;
 
+use super::fixtures::{fixtures_dir, unpack};
 use crate::support::ensure_contains;
 use anyhow::{Context, Result, ensure};
-use flate2::read::GzDecoder;
 use older_peer::OlderPeer;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
@@ -31,23 +31,14 @@ const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email"
 
 /// Starts this version on a folder from `chaos-tests/fixtures`.
 pub async fn start_on_fixture(name: &str) -> Result<Server> {
-    start_on_fixture_with(name, Setup::default()).await
-}
-
-pub async fn start_on_fixture_with(name: &str, setup: Setup) -> Result<Server> {
-    let mut server = Server::new(setup)?;
+    let mut server = Server::new(Setup::default())?;
     unpack(&fixture(name, "data.tar.gz"), &server.data())?;
     server.restart().await?;
     Ok(server)
 }
 
 fn fixture(release: &str, file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(release).join(file)
-}
-
-fn unpack(archive: &Path, folder: &Path) -> Result<()> {
-    let file = File::open(archive).with_context(|| archive.display().to_string())?;
-    Ok(tar::Archive::new(GzDecoder::new(file)).unpack(folder)?)
+    fixtures_dir().join(release).join(file)
 }
 
 /// The contents of every file in a folder and its subfolders.

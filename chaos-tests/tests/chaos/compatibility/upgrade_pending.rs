@@ -2,17 +2,16 @@
 //! upgrade.
 
 use crate::actions::task_outcomes::tasks;
-use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::compatibility::recordings;
 use crate::support::mailing::{eventually, with_relay};
 use crate::support::{
     customer, ensure_contains, execution, publish, send, signal, until_execution,
 };
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
-use sojourn_chaos_tests::cluster::{Cluster, HEALTHY_TIMEOUT};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
-use sojourn_chaos_tests::wait::until;
 
 /// A customer who submits again gets a second task with the same `await` name.
 const REVIEW_JOURNEY: &str = r#"
@@ -34,17 +33,11 @@ stages:
 "#;
 const PEOPLE: [&str; 4] = ["ann", "bo", "cy", "di"];
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> Result<()> {
-    let relay = MailRelay::listen(0).await?;
-    let setup = || with_relay(Setup::default(), &relay.url());
-    let first = start_on_fixture_with("0.2.0", setup()).await?;
-    let mut cluster = Cluster::grow(first, 3, setup()).await?;
-    let client = cluster.client()?;
-    let cli = cluster.commands();
-    ensure!(cli.json(&["cluster", "status"]).await?["feature_level"] == 8);
-    let quiet = crate::messaging::sending::current_quiet_hours("email")?;
-    client.put_contact_policy(&quiet, "test").await?;
+async fn record(setup: Setup) -> Result<()> {
+    let server = recordings::start("0.2.0", setup).await?;
+    let client = server.client()?;
+    let quiet = "quiet: [{ of: email, from: '11:00', to: '14:00' }]";
+    client.put_contact_policy(quiet, "test").await?;
     // Publishing waits until every shard has caught up with the catalog, and so has the policy.
     publish(&client, REVIEW_JOURNEY).await?;
     for name in PEOPLE {
@@ -52,26 +45,35 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
         let address = format!("{name}@example.org");
         let submitted = signal("loan.submitted", &who, name);
         send(&client, submitted.attributes(&json!({ "email": address }))?).await?;
-        until_execution(&client, &who, "review", "waits for the morning", |e| {
+        until_execution(&client, &who, "review", "waits for the quiet hours to end", |e| {
             e.owed.iter().any(|action| action.next.is_some())
         })
         .await?;
     }
     send(&client, signal("loan.changed", &customer("di"), "again")).await?;
-    let before = tasks(&cli, "clerks", 5).await?;
+    let open = tasks(&server.commands(), "clerks", 5).await?;
+    recordings::save("pending", server, open.into()).await
+}
 
-    until("the upgrade is finished", HEALTHY_TIMEOUT, async || {
-        let finished = cli.run(["cluster", "upgrade", "--finish"]).await?;
-        Ok(finished.status.success().then_some(()))
-    })
-    .await?;
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = with_relay(Setup::default().with_faults(), &relay.url());
+    if recordings::is_wanted() {
+        return record(setup).await;
+    }
+    let (first, before) = recordings::open("pending", setup.clone()).await?;
+    let before: Vec<Value> = serde_json::from_value(before)?;
+    let mut cluster = Cluster::grow(first, 3, setup).await?;
+    let client = cluster.client()?;
+    let cli = cluster.commands();
     cluster.kill(0)?;
     cluster.restart(0).await?;
     cluster.wait_until_healthy(3).await?;
     ensure!(tasks(&cli, "clerks", 5).await? == before);
     ensure!(relay.received().is_empty(), "{:?}", relay.received());
 
-    // A retry by hand saves waiting for the morning.
+    // A retry by hand saves waiting for the quiet hours to end.
     client.put_contact_policy("quiet: []", "test").await?;
     for name in PEOPLE {
         let run = execution(&client, &customer(name), "review").await?;

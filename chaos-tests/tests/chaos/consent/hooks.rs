@@ -3,7 +3,7 @@
 
 mod unacknowledged;
 
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::consent::vendors::{OptOutScope, Vendors, new_id, preset_of, section, vendor_opt_outs};
 use crate::support::mock_api::{EndpointFixture, MockApi};
 use crate::support::senders::{post, put_hook};
@@ -370,20 +370,15 @@ async fn a_number_that_twilio_rejects_as_unsubscribed_is_suppressed() -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -> Result<()> {
-    let server = start_on_fixture("0.2.0").await?;
+    if recordings::is_wanted() {
+        return Vendors::record("integrations", "0.2.0").await;
+    }
+    let (server, vendors) = Vendors::open("integrations").await?;
     let client = server.client()?;
-    let vendors = Vendors::connect(&server, "default").await?;
     let stored = run(&server, "hook show shopify_events --document").await?;
     ensure!(!stored.contains("suppress:"), "{stored}");
     every_opt_out_is_listed(&client, &vendors).await?;
-    let file = workspace().join("formats/presets/shopify/hook.yaml");
-    let flags = format!("own --secret-env SECRET --file {}", file.display());
-    ensure_contains(
-        &format!("{:?}", put_hook(&server.commands(), &flags).await),
-        "feature level 9",
-    )?;
 
-    run(&server, "cluster upgrade --finish").await?;
     let update = "integration add shopify_events";
     ensure_contains(&run(&server, "integration list").await?, update)?;
     ensure_contains(&run(&server, "hook show shopify_events").await?, update)?;

@@ -1,6 +1,7 @@
 //! Every opt-out, complaint and bounce that a preset understands, as the signed requests that its
 //! vendor sends.
 
+use crate::compatibility::recordings;
 use crate::support::now;
 use crate::support::senders::{FORM, Response, request};
 use anyhow::{Context, Result, bail};
@@ -9,7 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use rcgen::{KeyPair, SigningKey as _};
 use ring::hmac;
 use serde_json::{Value, json};
-use sojourn_chaos_tests::process::Server;
+use sojourn_chaos_tests::process::{Server, Setup};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -76,6 +77,24 @@ fn mac(algorithm: hmac::Algorithm, text: &str) -> String {
     BASE64_STANDARD.encode(hmac::sign(&key, text.as_bytes()))
 }
 
+fn setup_with_secrets(sendgrid_key: &KeyPair) -> Setup {
+    Setup::default()
+        .env("VENDOR_SECRET", SECRET)
+        .env("SENDGRID_KEY", &sendgrid_key.public_key_pem())
+}
+
+/// Installs a preset's hook, with the option that names its secret. Returns its URL.
+async fn install(server: &Server, workspace: &str, preset: &str, secret: &str) -> Result<String> {
+    let add = format!(
+        "--workspace {workspace} integration add {preset}_events --preset {preset} --only incoming"
+    );
+    let args: Vec<&str> = add.split(' ').chain([secret]).collect();
+    let added = server.commands().json(&args).await?;
+    Ok(added["hook_url"].as_str().context("no URL")?.to_owned())
+}
+
+const PRESETS: [&str; 6] = ["hubspot", "sendgrid", "shopify", "stripe", "twilio", "zoho_crm"];
+
 /// The vendors, connected to one workspace.
 pub struct Vendors {
     /// The URL of each preset's hook.
@@ -88,21 +107,43 @@ impl Vendors {
     pub async fn connect(server: &Server, workspace: &str) -> Result<Vendors> {
         let sendgrid_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let mut urls = BTreeMap::new();
-        for preset in ["hubspot", "sendgrid", "shopify", "stripe", "twilio", "zoho_crm"] {
+        for preset in PRESETS {
             let file = server.scratch().join(format!("{workspace}-{preset}.key"));
             match preset {
                 "sendgrid" => std::fs::write(&file, sendgrid_key.public_key_pem())?,
                 _ => std::fs::write(&file, SECRET)?,
             }
-            let secret = format!("webhook_secret={}", file.display());
-            let add = format!(
-                "--workspace {workspace} integration add {preset}_events --preset {preset} --only incoming --credential"
-            );
-            let args: Vec<&str> = add.split(' ').chain([secret.as_str()]).collect();
-            let added = server.commands().json(&args).await?;
-            urls.insert(preset, added["hook_url"].as_str().context("no URL")?.to_owned());
+            let secret = format!("--credential=webhook_secret={}", file.display());
+            urls.insert(preset, install(server, workspace, preset, &secret).await?);
         }
         Ok(Vendors { urls, sendgrid_key })
+    }
+
+    /// Records the hooks as `release` installs them. Their secrets are environment variables,
+    /// because files would be gone when the recording is opened.
+    pub async fn record(name: &str, release: &str) -> Result<()> {
+        let sendgrid_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+        let server = recordings::start(release, setup_with_secrets(&sendgrid_key)).await?;
+        let mut notes = json!({ "sendgrid_key": sendgrid_key.serialize_pem() });
+        for preset in PRESETS {
+            let variable = if preset == "sendgrid" { "SENDGRID_KEY" } else { "VENDOR_SECRET" };
+            let secret = format!("--credential-env=webhook_secret={variable}");
+            notes[preset] = install(&server, "default", preset, &secret).await?.into();
+        }
+        recordings::save(name, server, notes).await
+    }
+
+    /// Starts a server on what [`Vendors::record`] saved.
+    pub async fn open(name: &str) -> Result<(Server, Vendors)> {
+        let notes = recordings::notes(name)?;
+        let sendgrid_key = KeyPair::from_pem(notes["sendgrid_key"].as_str().context("no key")?)?;
+        let (server, _) = recordings::open(name, setup_with_secrets(&sendgrid_key)).await?;
+        let mut urls = BTreeMap::new();
+        for preset in PRESETS {
+            let recorded = notes[preset].as_str().context("no URL")?;
+            urls.insert(preset, recordings::current_url(&server, recorded));
+        }
+        Ok((server, Vendors { urls, sendgrid_key }))
     }
 
     /// Delivers an opt-out for a new person at the vendor. It is in force when this returns.

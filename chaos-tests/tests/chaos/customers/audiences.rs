@@ -216,21 +216,9 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn audiences_are_refused_until_the_upgrade_is_finished() -> Result<()> {
+async fn a_new_audience_includes_the_customers_of_an_earlier_release() -> Result<()> {
     let server = start_on_fixture("0.2.0").await?;
     let cli = server.commands();
-    let path = write_audience_file(&server, "pro", PRO_CONDITION)?;
-    for command in [
-        &["audience", "put", &path][..],
-        &["audience", "preview", &path],
-        &["execution", "count", "--audience", "pro"],
-        &["alert", "set", "ceiling", "--off"],
-    ] {
-        ensure_contains(&cli.expect_exit(1, command).await?, "cluster upgrade --finish")?;
-    }
-    ensure!(cli.json(&words("audience list")).await? == json!([]));
-    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
-    // Customers created by the earlier release are included in new audiences.
     let all = cli.json(&words("customer list --count")).await?["count"].clone();
     ensure!(all.as_u64() > Some(0));
     ensure!(save_audience(&server, "all", "!happened(never.sent)").await? == all);

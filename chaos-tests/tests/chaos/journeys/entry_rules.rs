@@ -10,6 +10,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Fate, Outcome};
 use std::ops::Range;
+use std::time::Duration;
 
 const LAUNCH_JOURNEY: &str = "
 journey: launch
@@ -157,20 +158,24 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported() -> Result<()> {
-    let server = start_on_fixture("0.1.0-dev").await?;
+    let mut server = start_on_fixture("0.1.0-dev").await?;
     let client = server.client()?;
-    let before = client.report("aufnahme", None).await?;
-    let flows: Vec<_> = before.flows.iter().map(|f| (f.count, f.uncounted)).collect();
-    ensure!(flows == [(2, 1), (1, 1)], "{before:?}");
-    let finish = ["cluster", "upgrade", "--finish"];
-    server.commands().expect_exit(0, &finish).await?;
-    // After the upgrade, the replicas adopt the owner's transition counts through a log entry. That
-    // must not change the report.
-    let after = until("the counts are adopted", HEALTHY_TIMEOUT, async || {
+    let first = client.report("aufnahme", None).await?;
+    // Soon after the start, the replicas adopt the owner's transition counts through a log entry.
+    // The wait runs out only if that entry preceded the first report.
+    let adopted = until("the counts are adopted", Duration::from_secs(10), async || {
         let report = client.report("aufnahme", None).await?;
-        Ok((report.positions != before.positions).then_some(report))
-    })
-    .await?;
-    ensure!(after.flows == before.flows, "{after:?}");
+        Ok((report.positions != first.positions).then_some(()))
+    });
+    drop(adopted.await);
+
+    for restarts in [false, true] {
+        if restarts {
+            server.kill_and_restart().await?;
+        }
+        let report = server.client()?.report("aufnahme", None).await?;
+        let flows: Vec<_> = report.flows.iter().map(|f| (f.count, f.uncounted)).collect();
+        ensure!(flows == [(2, 1), (1, 1)], "{report:?}");
+    }
     Ok(())
 }

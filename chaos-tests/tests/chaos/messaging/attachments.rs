@@ -1,7 +1,7 @@
 //! Attachments, copies, invitations and untracked email, as the relay receives them.
 
 use super::transactional::until_finished;
-use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::compatibility::recordings;
 use crate::support::mailing::{OFFER_JOURNEY, Shop, eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -360,20 +360,20 @@ async fn only_marketing_offers_to_unsubscribe_and_a_bad_copy_stops_nobody() -> R
 #[ignore = "slow"]
 async fn a_copy_that_was_ignored_before_the_upgrade_is_sent_only_after_an_edit() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let server = start_on_fixture_with("0.5.0", with_relay(Setup::default(), &relay.url())).await?;
-    server.commands().expect_exit(0, &["workspace", "create", "outlet"]).await?;
-    let client = server.client()?.with_workspace("outlet");
-    let shop = Shop { server, relay, client };
+    let setup = with_relay(Setup::default(), &relay.url());
     let journey =
         OFFER_JOURNEY.replace("text: x", "text: x, required: true, bcc: books@example.org");
+    if recordings::is_wanted() {
+        let server = recordings::start("0.5.0", setup).await?;
+        server.commands().expect_exit(0, &["workspace", "create", "outlet"]).await?;
+        publish(&server.client()?.with_workspace("outlet"), &journey).await?;
+        return recordings::save("ignored-copy", server, serde_json::Value::Null).await;
+    }
+    let (server, _) = recordings::open("ignored-copy", setup).await?;
+    let client = server.client()?.with_workspace("outlet");
+    let shop = Shop { server, relay, client };
     let has_copy = || shop.relay.attempted_recipients().iter().any(|to| to == "books@example.org");
-    publish(&shop.client, &journey).await?;
 
-    until("the upgrade is finished", Duration::from_secs(60), async || {
-        let output = shop.server.commands().run(["cluster", "upgrade", "--finish"]).await?;
-        Ok(output.status.success().then_some(()))
-    })
-    .await?;
     for (who, edit, expected) in [("ann", "", false), ("bo", "# Checked\n", true)] {
         publish(&shop.client, &format!("{journey}{edit}")).await?;
         shop.send_with_address("shop.offer", who).await?;

@@ -1,14 +1,14 @@
 //! Which customer an email's tracking and unsubscribe links affect. Links from before an erasure
 //! must not recreate the customer.
 
-use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::compatibility::recordings;
 use crate::privacy::erasure::is_refused;
 use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use jiff::{SignedDuration, Timestamp};
-use serde_json::json;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::mail::{Mail, MailRelay, Step};
 use sojourn_chaos_tests::process::Setup;
@@ -43,23 +43,47 @@ fn journey(name: &str, keys: &str) -> String {
     )
 }
 
-/// Starts on data from release 0.2.0 (feature level 8), so that emails initially use the old link
-/// format.
-async fn open() -> Result<Shop> {
-    let relay = MailRelay::listen(0).await?;
-    let setup = with_relay(Setup::default(), &relay.url())
+fn setup(relay: &MailRelay) -> Setup {
+    with_relay(Setup::default(), &relay.url())
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
-        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-    let server = start_on_fixture_with("0.2.0", setup).await?;
-    let client = server.client()?;
-    publish(&client, LISTENER_JOURNEY).await?;
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost")
+}
+
+/// Sends emails at feature level 8, whose links are not encrypted, to customers whose IDs end in 8.
+async fn record() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let server = recordings::start("0.2.0", setup(&relay)).await?;
+    let shop = Shop { client: server.client()?, server, relay };
+    publish(&shop.client, LISTENER_JOURNEY).await?;
     for (name, keys, ..) in READERS {
-        publish(&client, &journey(name, &format!("{keys}, {CONTENT}"))).await?;
+        publish(&shop.client, &journey(name, &format!("{keys}, {CONTENT}"))).await?;
     }
-    let shop = Shop { server, relay, client };
     run(&shop, "identity put id email").await?;
-    Ok(shop)
+
+    let readers = READERS.map(|(name, ..)| (name, name));
+    let mut sent = json!({});
+    for (journey, name) in readers.into_iter().chain([("own", "gone"), ("own", "back")]) {
+        let who = format!("{name}8");
+        sent[&who] = mail(&shop, journey, &who).await?.context("an email")?.raw.into();
+    }
+    recordings::save("links", shop.server, sent).await
+}
+
+/// Starts on the data from [`record`], and returns its emails by customer.
+async fn open() -> Result<(Shop, Value)> {
+    let relay = MailRelay::listen(0).await?;
+    let (server, recorded) = recordings::open("links", setup(&relay)).await?;
+    Ok((Shop { client: server.client()?, server, relay }, recorded))
+}
+
+/// The `recorded` email to a customer, or else a new one from a journey.
+async fn old_or_new_mail(shop: &Shop, recorded: &Value, journey: &str, who: &str) -> Result<Mail> {
+    let to = format!("{who}@example.org");
+    match recorded[who].as_str() {
+        Some(raw) => Ok(Mail { to, raw: raw.to_owned(), offered: None }),
+        None => mail(shop, journey, who).await?.context("an email"),
+    }
 }
 
 async fn run(shop: &Shop, command: &str) -> Result<String> {
@@ -113,15 +137,15 @@ async fn has_opted_out(shop: &Shop, who: &Identifier) -> Result<bool> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn links_act_for_the_person_who_received_them() -> Result<()> {
-    let shop = open().await?;
+    if recordings::is_wanted() {
+        return record().await;
+    }
+    let (shop, recorded) = open().await?;
     let mut sent = Vec::new();
     for level in [8, 9] {
-        if level == 9 {
-            run(&shop, "cluster upgrade --finish").await?;
-        }
         for reader @ (name, ..) in READERS {
             let who = format!("{name}{level}");
-            let mail = mail(&shop, name, &who).await?.context("an email")?;
+            let mail = old_or_new_mail(&shop, &recorded, name, &who).await?;
             for token in ["o", "c", "u"].iter().filter_map(|kind| token(&mail, kind)) {
                 let bytes =
                     BASE64_URL_SAFE_NO_PAD.decode(token.split('.').next().unwrap_or_default())?;
@@ -174,7 +198,7 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()> {
-    let shop = open().await?;
+    let (shop, recorded) = open().await?;
     let client = &shop.client;
     let before = Timestamp::now();
     publish(client, REFERRAL_JOURNEY).await?;
@@ -182,10 +206,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
     let mut sent = Vec::new();
     let readers = ["gone8", "back8", "gone9", "back9", "gone-merged"];
     for who in readers {
-        if who == "gone9" {
-            run(&shop, "cluster upgrade --finish").await?;
-        }
-        sent.push(mail(&shop, "own", who).await?.context("an email")?);
+        sent.push(old_or_new_mail(&shop, &recorded, "own", who).await?);
     }
     let others =
         ["gone-survivor", "gone-by-key", "gone-by-address", "gone-earlier", "gone-bounced"];

@@ -1,5 +1,5 @@
-//! Emails and signals to an account's members. `journey/tests/rules/emails_to_members.rs` has the
-//! rules, and `customers/account_lists/seeded.rs` adds merges, failovers and a restore.
+//! Emails and signals to an account's members. `journey/tests/rules/actions/emails_to_members.rs`
+//! has the rules, and `customers/account_lists/seeded.rs` adds merges, failovers and a restore.
 
 use super::sending::current_quiet_hours;
 use crate::privacy::erasure::{erase, is_complete, until_receipt};

@@ -12,8 +12,8 @@ const FILE: &[u8] = b"Requests in March\r\n\r\nName;E-Mail\r\nM\xfcller;Ann@Exam
 
 /// Each row's line and result.
 async fn results(cli: &Cli, file: &str, flags: &[&str]) -> Result<String> {
-    let output =
-        cli.run([&["customer", "erase", "--json", "--file", file], flags].concat()).await?;
+    let erase = ["customer", "erase", "--json", "--encoding", "windows-1252", "--file", file];
+    let output = cli.run([&erase, flags].concat()).await?;
     ensure!(output.status.code() == Some(1), "{output:?}");
     let mut rows = Vec::new();
     for line in String::from_utf8(output.stdout)?.lines() {
@@ -48,7 +48,10 @@ async fn each_row_gets_a_result_and_a_second_run_erases_nothing() -> Result<()> 
     };
 
     let unconfirmed = ["customer", "erase", "--file", &file, "--reason", "ticket 7"];
-    ensure_contains(&cli.expect_exit(2, &unconfirmed).await?, "--yes")?;
+    let refusal = cli.run([&unconfirmed[..], &["--yes"]].concat()).await?;
+    ensure_contains(&String::from_utf8(refusal.stderr)?, "line 4 is not valid UTF-8")?;
+    let decoded = [&unconfirmed[..], &["--encoding", "windows-1252"]].concat();
+    ensure_contains(&cli.expect_exit(2, &decoded).await?, "--yes")?;
     expect(&["--dry-run"], "would_erase", "would_erase", "4").await?;
     let flags = ["--reason", "ticket 7", "--yes"];
     expect(&flags, "erased", "erased", "2").await?;

@@ -1,7 +1,7 @@
 //! Export, erasure and verification agree on which records belong to a person, and leave other
 //! people's alone.
 
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::privacy::erasure::{is_complete, until_receipt};
 use crate::privacy::erasure_by_address::{erase, keys, open, run};
@@ -10,12 +10,11 @@ use crate::support::mock_api::Files;
 use crate::support::senders::{post, put_hook};
 use crate::support::{ensure_contains, publish, send};
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_client::{Command, EraseOptions};
-use sojourn_journey::feature::Feature;
 
 const HOOK: &str = r#"
 each: body
@@ -213,50 +212,21 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> Result<()> {
-    let server = start_on_fixture("0.3.0").await?;
-    let cli = server.commands();
-    let files = Files::new()?;
-    let arguments = format!("refunds --file {}", files.write("hook.yaml", HOOK)?);
-    let events = json!([
-        { "id": "a", "of": 1, "requested_by": 70412 },
-        { "id": "b", "of": 2, "requested_by": 70413 },
-    ]);
-    post(&put_hook(&cli, &arguments).await?, &[], &events).await?.with_status(200)?;
-    let erase = |key: &'static str| ["customer", "erase", key, "--reason", "asked", "--yes"];
-    cli.json(&erase("member=70412")).await?;
-    ensure!(cli.json(&["hook", "events", "refunds"]).await?["waiting"] == 1);
+/// An address, two records that share it, the erasure's flag, and the exit code of its verification.
+const HOUSEHOLDS: [(&str, [&str; 2], &str, i32); 2] = [
+    ("email=home@example.org", ["member=1", "member=2"], "--yes", 0),
+    ("email=solo@example.org", ["trip=1", "trip=2"], "--key-only", 1),
+];
 
-    let place = server.scratch().join("backups").display().to_string();
-    cli.expect_exit(0, &["backup", "now", "--to", &place]).await?;
-    cli.expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
-    let receipt = cli.json(&[&erase("member=70413")[..], &["--now"]].concat()).await?;
-    let id = receipt["id"].as_str().unwrap_or_default();
-    until_receipt(&cli, id, |receipt| is_complete(receipt) || receipt["state"] == "action_needed")
-        .await?;
-    let (_new, summary) = restore_server(&place, Setup::default()).await?;
-    // The restore raises the level only as far as the later erasure requires.
-    let required = Feature::ErasureMatching.min_level();
-    ensure!(summary["feature_level"] == required, "{summary}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
-    let server = start_on_fixture("0.3.0").await?;
+async fn record_erasures_in_households() -> Result<()> {
+    let server = recordings::start("0.3.0", Setup::default()).await?;
     let cli = server.commands();
     let client = server.client()?;
-    publish(
-        &client,
-        "journey: kept\nentry: [{ on: club.joined }]\nstages: [{ stage: s, end: done }]",
-    )
-    .await?;
+    let journey = "journey: kept\nentry: [{ on: club.joined }]\nstages: [{ stage: s, end: done }]";
+    publish(&client, journey).await?;
 
-    for (address, others, flag, code) in [
-        ("email=home@example.org", ["member=1", "member=2"], "--yes", 0),
-        ("email=solo@example.org", ["trip=1", "trip=2"], "--key-only", 1),
-    ] {
+    let mut erasures = json!({});
+    for (address, others, flag, _) in HOUSEHOLDS {
         for key in ["", others[0], others[1]] {
             let both = format!("{key} {address}");
             send(&client, signal("club.joined", both.trim(), both.trim())).await?;
@@ -265,10 +235,26 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
         let receipt =
             cli.json(&["customer", "erase", address, "--reason", "asked", "--now", flag]).await?;
         let id = receipt["id"].as_str().unwrap_or_default();
-        let settled = until_receipt(&cli, id, |receipt| {
-            is_complete(receipt) || receipt["state"] == "action_needed"
-        })
-        .await?;
+        until_receipt(&cli, id, is_settled).await?;
+        erasures[address] = id.into();
+    }
+    recordings::save("households", server, erasures).await
+}
+
+fn is_settled(receipt: &Value) -> bool {
+    is_complete(receipt) || receipt["state"] == "action_needed"
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_that_spared_a_household_at_level_9_can_be_verified() -> Result<()> {
+    if recordings::is_wanted() {
+        return record_erasures_in_households().await;
+    }
+    let (server, erasures) = recordings::open("households", Setup::default()).await?;
+    let cli = server.commands();
+    for (address, others, _, code) in HOUSEHOLDS {
+        let id = erasures[address].as_str().unwrap_or_default();
+        let settled = until_receipt(&cli, id, is_settled).await?;
         ensure!(!settled["todo"].to_string().contains("records"), "{settled}");
         let verified =
             cli.expect_exit(code, &["customer", "erasure", id, "--verify", address]).await?;

@@ -1,7 +1,6 @@
 //! `signal import --history` rebuilds state without acting on the past, and an ordinary import
 //! warns before it does.
 
-use crate::compatibility::upgrade::start_on_fixture;
 use crate::support::{
     customer, ensure_contains, execution, now, publish, send, signal, until_execution,
 };
@@ -12,8 +11,7 @@ use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::wire::signals_client::SignalsClient;
-use sojourn_client::{Client, History, Signal, wire};
+use sojourn_client::{Client, History, Signal};
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -194,32 +192,6 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
         ensure!((e.visit, e.entered_at, e.owed.len()) == (visit, old + days * DAY, 0), "{e:?}");
     }
     expect_mail(&relay, &["returned Thanks"]).await
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
-    const ADVICE: &str = "sojourn cluster upgrade --finish";
-    let server = start_on_fixture("0.1.0+7").await?;
-    let rows = [(now() - 900 * DAY, "web.signup", "ann")];
-    let file = write(server.scratch(), "rows.csv", &rows)?;
-    let args = import(&["--history", &file]);
-    ensure_contains(&server.commands().expect_exit(1, &args).await?, ADVICE)?;
-
-    // The server refuses it too, for clients that don't check.
-    let signal = wire::Signal {
-        id: "1".into(),
-        source: "test".into(),
-        r#type: "web.signup".into(),
-        identifiers: vec![wire::Identifier { name: "id".into(), value: "ann".into() }],
-        history: wire::History::Last.into(),
-        ..Default::default()
-    };
-    let request = wire::SendRequest { workspace: String::new(), signal: Some(signal) };
-    let sent = SignalsClient::connect(server.url()).await?.send(request).await;
-    ensure_contains(sent.err().context("it was accepted")?.message(), ADVICE)?;
-
-    server.commands().expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
-    server.commands().expect_exit(0, &args).await.map(drop)
 }
 
 /// Starts an import, and returns once the cluster has answered `receipts` more signals.

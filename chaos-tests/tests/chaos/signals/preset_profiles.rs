@@ -1,7 +1,7 @@
 //! A connected shop fills in its customers' names and consent, and an opt-out without an address
 //! raises an alert.
 
-use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::compatibility::recordings;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::post;
 use crate::support::{ensure_contains, now, publish};
@@ -246,15 +246,20 @@ async fn an_opt_out_raises_an_alert_until_its_address_arrives() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_asked() -> Result<()> {
-    let server = start_on_fixture_with("0.5.0", Setup::default().env("VENDOR", SECRET)).await?;
+    let setup = Setup::default().env("VENDOR", SECRET);
+    let put = "--workspace shop integration put shopify";
+    if recordings::is_wanted() {
+        let server = recordings::start("0.5.0", setup).await?;
+        let add = format!("{put} --only incoming --credential-env webhook_secret=VENDOR");
+        let added = server.commands().json(&Vec::from_iter(add.split(' '))).await?;
+        return recordings::save("shopify", server, added["hook_url"].clone()).await;
+    }
+    let (server, url) = recordings::open("shopify", setup).await?;
+    let url = &recordings::current_url(&server, url.as_str().context("no URL")?);
     let commands = server.commands();
     let run = async |code: i32, line: &str| {
         commands.expect_exit(code, &Vec::from_iter(line.split(' '))).await
     };
-    let put = "--workspace shop integration put shopify";
-    let add = format!("{put} --only incoming --credential-env webhook_secret=VENDOR");
-    let added = commands.json(&Vec::from_iter(add.split(' '))).await?;
-    let url = added["hook_url"].as_str().context("no URL")?;
     let stores_name = async |id: usize| -> Result<bool> {
         let customer =
             json!({ "id": id, "email": format!("c{id}@example.org"), "first_name": "Ann" });
@@ -265,8 +270,6 @@ async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_aske
     };
 
     let turn_on = format!("{put} --set profiles=true");
-    ensure_contains(&run(1, &turn_on).await?, "feature level 12")?;
-    run(0, "cluster upgrade --finish").await?;
     ensure!(!run(0, "--workspace shop integration list").await?.contains("older"));
     ensure!(!stores_name(1).await?);
 

@@ -124,6 +124,7 @@ async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_fil
     ensure_contains(&cli.expect_exit(2, &restore[..4]).await?, "no key was given")?;
     let summary = cli.json(&restore).await?;
     ensure!(summary["consent_gaps"] == json!([]), "{summary}");
+    ensure!(summary["feature_level"] == sojourn_journey::feature::OLDEST_LEVEL, "{summary}");
 
     let server = started(server).await?;
     let cli = server.commands();

@@ -1,6 +1,6 @@
 //! A server with a mail relay, for tests that send email.
 
-use crate::support::{customer, send, signal, until_execution};
+use crate::support::{customer, now, send, signal, until_execution};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::mail::MailRelay;
@@ -92,8 +92,9 @@ impl Shop {
         who: &str,
         attributes: Value,
     ) -> Result<String> {
+        // The time keeps an ID apart from those in a recorded folder.
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-        let id = NEXT_ID.fetch_add(1, Ordering::Relaxed).to_string();
+        let id = format!("{}-{}", now(), NEXT_ID.fetch_add(1, Ordering::Relaxed));
         let receipt =
             send(&self.client, signal(kind, &customer(who), &id).attributes(&attributes)?).await?;
         Ok(receipt.notes.join("\n"))

@@ -4,7 +4,7 @@
 use super::exchange::Exchange;
 use futures::future::BoxFuture;
 use sojourn_cluster::{GroupId, NodeId};
-use sojourn_engine::linking::Records;
+use sojourn_engine::request::linking::Records;
 use sojourn_engine::request::{CustomerInput, CustomerKey, MergeStep, Reply};
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,7 +2,6 @@
 //! raw events.
 
 use super::rows;
-use crate::compatibility::upgrade::start_on_fixture;
 use crate::support::mailing::Shop;
 use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result};
@@ -288,49 +287,6 @@ pub(super) async fn check_against_raw_events(shop: &Shop) -> Result<()> {
         ensure_contains(&body, "Compared with 2024-02-01 to 2024-02-29")?;
     }
     yesterday_is_cut_at_this_time(client).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn saving_newer_dashboard_keys_requires_their_feature_level() -> Result<()> {
-    let server = start_on_fixture("0.2.0").await?;
-    let client = server.client()?;
-    client.put_dashboard(super::SALES_DASHBOARD, None, "test").await?;
-
-    for keys in [
-        "compare: year",
-        "compare: null",
-        "cards: [{ title: T, type: number, terms: {} }]",
-        "cards: [{ title: T, type: number, unit: null }]",
-        "cards: [{ title: T, type: number, formula: null }]",
-        "cards: [{ title: T, type: number, compare: none }]",
-        "cards: [{ title: T, type: number, metric: customers }]",
-        "cards: [{ title: T, type: number, unit: { suffix: x } }]",
-        "cards: [{ title: T, type: number, formula: a, terms: { a: {} } }]",
-        "filters: []",
-        "cards: [{ title: T, type: number, where: {} }]",
-        "cards: [{ title: T, type: number, messages: false }]",
-        "cards: [{ title: T, type: number, filter: { where: { vars.a: 1 } } }]",
-        "cards: [{ title: T, type: number, metric: sum, variable: vars.a }]",
-        "cards: [{ title: T, type: bar, by: customer.country }]",
-        "cards: [{ title: T, type: funnel, steps: [{ is: a }] }]",
-        "cards: [{ title: T, type: cohort, by: day }]",
-        "cards: [{ title: T, type: cohort, of: paths }]",
-        "cards: [{ title: T, type: time_to_convert, steps: [a, b] }]",
-        "cards: [{ title: T, type: emails }]",
-    ] {
-        let text = format!("dashboard: a\n{keys}");
-        let refusal = client.put_dashboard(&text, None, "test").await.err();
-        ensure_contains(&refusal.context(keys)?.to_string(), "feature level 9")?;
-    }
-
-    for keys in
-        ["exclude: []", "cards: [{ title: T, type: number, filter: { vars: { a: { not: b } } } }]"]
-    {
-        let text = format!("dashboard: a\n{keys}");
-        let refusal = client.put_dashboard(&text, None, "test").await.err();
-        ensure_contains(&refusal.context(keys)?.to_string(), "feature level 10")?;
-    }
-    Ok(())
 }
 
 /// Checks that today is compared with yesterday up to the same time of day. The 26 cards also need

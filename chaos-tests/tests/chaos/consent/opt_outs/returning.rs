@@ -1,6 +1,6 @@
 //! An erased customer's opt-out holds until they consent again, whichever address they return with.
 
-use crate::compatibility::upgrade::start_on_fixture_with;
+use crate::compatibility::recordings;
 use crate::consent::vendors::{Vendors, new_id};
 use crate::support::mailing::{OFFER_JOURNEY, Shop, with_relay};
 use crate::support::{ensure_contains, publish};
@@ -136,14 +136,17 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_opt_out_erased_at_level_9_covers_a_new_address() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let server = start_on_fixture_with("0.3.0", with_relay(Setup::default(), &relay.url())).await?;
-    let client = server.client()?;
-    let shop = &Shop { server, relay, client };
-    publish(&shop.client, OFFER_JOURNEY).await?;
-    shop.send_with_address("email.unsubscribed", "zed").await?;
-    erase(shop, "zed").await?;
-    ensure!(!is_reached(shop, "zed", "example.net").await?);
-    run(shop, "cluster upgrade --finish").await?;
+    let setup = with_relay(Setup::default(), &relay.url());
+    if recordings::is_wanted() {
+        let server = recordings::start("0.3.0", setup).await?;
+        let shop = Shop { client: server.client()?, server, relay };
+        publish(&shop.client, OFFER_JOURNEY).await?;
+        shop.send_with_address("email.unsubscribed", "zed").await?;
+        erase(&shop, "zed").await?;
+        return recordings::save("erased-opt-out", shop.server, serde_json::Value::Null).await;
+    }
+    let (server, _) = recordings::open("erased-opt-out", setup).await?;
+    let shop = &Shop { client: server.client()?, server, relay };
     ensure!(!is_reached(shop, "zed", "example.net").await?);
     run(shop, "customer subscribe id=zed").await?;
     ensure!(is_reached(shop, "zed", "example.net").await?);

@@ -373,13 +373,10 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn history_retention_requires_the_upgrade_and_is_never_shorter_than_a_frequency_cap()
--> Result<()> {
+async fn history_retention_is_never_shorter_than_a_frequency_cap() -> Result<()> {
     let server = start_on_fixture("0.3.0").await?;
     let cli = server.commands();
     let dry_run = words("customer history-retention set 30 --dry-run");
-    ensure_contains(&cli.expect_exit(1, &dry_run).await?, "cluster upgrade --finish")?;
-    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     let policy = server.scratch().join("contact.yaml").display().to_string();
     std::fs::write(&policy, "caps: [{ of: email, at_most: 3, within: 60d }]")?;
     cli.expect_exit(0, &["contact", "put", &policy]).await?;

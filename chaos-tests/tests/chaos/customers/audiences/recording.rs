@@ -1,7 +1,7 @@
 //! Which signals from unknown customers are stored, and the warnings about those that are not.
 
 use super::write_audience_file;
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::journeys::batches::words;
 use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Result, ensure};
@@ -97,19 +97,19 @@ async fn publishing_warns_if_happened_would_miss_discarded_signals() -> Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dashboard_from_before_the_upgrade_records_its_types() -> Result<()> {
-    let server = start_on_fixture("0.3.0").await?;
+    if recordings::is_wanted() {
+        let server = recordings::start("0.3.0", Setup::default()).await?;
+        server.client()?.put_dashboard(SALES_DASHBOARD, None, "test").await?;
+        let saved = server.commands().json(&words("dashboard list")).await?;
+        return recordings::save("dashboard", server, saved).await;
+    }
+    let (server, saved) = recordings::open("dashboard", Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
-    let path = server.scratch().join("sales.yaml").display().to_string();
-    std::fs::write(&path, SALES_DASHBOARD)?;
-    cli.expect_exit(0, &["dashboard", "put", &path]).await?;
-    let saved = cli.json(&words("dashboard list")).await?;
     let is_recorded = async || {
         let receipt = send(&client, signal("shop.refunded", &customer("new"), "1")).await?;
         anyhow::Ok((!receipt.decision.is_empty()).then_some(()))
     };
-    ensure!(is_recorded().await?.is_none());
-    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     until("a refund is recorded", HEALTHY_TIMEOUT, is_recorded).await?;
     ensure!(cli.json(&words("dashboard list")).await? == saved);
     Ok(())

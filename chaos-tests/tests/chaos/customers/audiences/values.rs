@@ -2,6 +2,7 @@
 //! evaluation rules.
 
 use super::*;
+use crate::compatibility::recordings;
 
 const LARGE_SALE_CONDITION: &str = "count(till.sale, 90d, signal.data.total > 100) >= 1";
 
@@ -44,26 +45,31 @@ async fn previews_report_unreadable_values_and_unset_attributes() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn finishing_the_upgrade_corrects_audiences_and_starts_no_journey() -> Result<()> {
-    let server = start_on_fixture("0.3.0").await?;
+async fn the_upgrade_from_level_9_corrects_audiences_and_starts_no_journey() -> Result<()> {
+    let setup = Setup::default().with_faults();
+    if recordings::is_wanted() {
+        let server = recordings::start("0.3.0", setup).await?;
+        let client = server.client()?;
+        save_audience(&server, "large", LARGE_SALE_CONDITION).await?;
+        let thanks = "{ journey: thanks, entry: [{ joins: large, per_day: 9 }], stages: [{ stage: a, end: done }] }";
+        publish(&client, thanks).await?;
+        for who in ["ada", "bob"] {
+            let sale = signal("till.sale", &customer(who), "recorded");
+            send(&client, sale.data(&json!({ "total": "150.00" }))?).await?;
+        }
+        wait_for_members(&server.commands(), "large", &[]).await?;
+        return recordings::save("audience", server, Value::Null).await;
+    }
+    let (server, _) = recordings::open("audience", setup).await?;
     let client = server.client()?;
     let cli = server.commands();
-    save_audience(&server, "large", LARGE_SALE_CONDITION).await?;
-    let thanks = "{ journey: thanks, entry: [{ joins: large, per_day: 9 }], stages: [{ stage: a, end: done }] }";
-    publish(&client, thanks).await?;
-    for who in ["ada", "bob"] {
-        buy(&client, who, "150.00").await?;
-    }
-    wait_for_members(&cli, "large", &[]).await?;
-    let with_key = "{ audience: fresh, when: 'true', new_customers: include }";
-    ensure!(client.put_audience(with_key, None, "test").await.is_err());
 
-    cli.expect_exit(0, &words("cluster upgrade --finish")).await?;
     buy(&client, "ada", "200.00").await?;
     wait_for_members(&cli, "large", &["id=ada", "id=bob"]).await?;
     for who in ["id=ada", "id=bob"] {
         ensure_contains(&why(&cli, "large", who).await?.to_string(), "started no journey")?;
     }
+    let with_key = "{ audience: fresh, when: 'true', new_customers: include }";
     ensure!(client.put_audience(with_key, None, "test").await?.changed);
     buy(&client, "cy", "150.00").await?;
     until("only the new member to enter", HEALTHY_TIMEOUT, async || {

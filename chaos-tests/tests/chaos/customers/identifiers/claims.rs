@@ -1,8 +1,8 @@
-//! Linking identifiers that have no record yet: before and after level 9, and with audiences,
+//! Linking identifiers that have no record yet: after an upgrade from level 8, and with audiences,
 //! imported history, an erasure and a restore.
 
 use super::{IDENTITY_PUT_COMMAND, LEAD, emit, id, key_of, run, signal};
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::recordings;
 use crate::privacy::erasure::{erase, is_refused};
 use crate::support::{execution, publish, send};
 use anyhow::{Result, ensure};
@@ -46,16 +46,20 @@ async fn is_unknown(client: &Client, identifier: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_restore() -> Result<()> {
-    let server = start_on_fixture("0.2.0").await?;
+    if recordings::is_wanted() {
+        let server = recordings::start("0.2.0", Setup::default()).await?;
+        let client = server.client()?;
+        run(&server.commands(), 0, IDENTITY_PUT_COMMAND).await?;
+        // Level 8 does not allow `reorder_within`.
+        publish(&client, &LEAD.replace("reorder_within:", "# reorder_within:")).await?;
+        emit(&client, VIEWED, "crm_id=early visitor=early").await?;
+        is_linked(&client, "early", "browsing").await?;
+        return recordings::save("linked", server, serde_json::Value::Null).await;
+    }
+    let (server, _) = recordings::open("linked", Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
     let scratch = server.scratch().display().to_string();
-    run(&cli, 0, IDENTITY_PUT_COMMAND).await?;
-    // Level 8 does not allow `reorder_within`.
-    publish(&client, &LEAD.replace("reorder_within:", "# reorder_within:")).await?;
-    emit(&client, VIEWED, "crm_id=early visitor=early").await?;
-    is_linked(&client, "early", "browsing").await?;
-    run(&cli, 0, "cluster upgrade --finish").await?;
 
     // Imported and live customers both become members, but only the live one starts a journey.
     std::fs::write(format!("{scratch}/pro.yaml"), AUDIENCE)?;
@@ -90,7 +94,10 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     let (copy, _) = restore_server(&place, Setup::default()).await?;
     run(&copy.commands(), 0, "cluster begin-restored").await?;
     let client = copy.client()?;
-    for (name, stage) in [("early", "browsing"), ("past", "lost"), ("live", "browsing")] {
+    // The recorded lead's stage depends on today's date.
+    assert_eq!(key_of(&client, "visitor=early").await?, "crm_id=early");
+    ensure!(execution(&client, &id("visitor=early"), "lead").await?.run == 1);
+    for (name, stage) in [("past", "lost"), ("live", "browsing")] {
         is_linked(&client, name, stage).await?;
     }
     for identifier in ["crm_id=erased", "visitor=erased"] {

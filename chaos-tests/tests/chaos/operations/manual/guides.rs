@@ -13,7 +13,6 @@ use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::binary;
 use sojourn_chaos_tests::wait::until;
 use std::fs;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -64,14 +63,6 @@ async fn the_team_guide_honours_each_administrators_consent_and_erasure() -> Res
     check_team(&reader)
 }
 
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_files_of_the_earlier_team_guide_still_work_with_their_worker() -> Result<()> {
-    let folder = binary::workspace().join("chaos-tests/tests/chaos/operations/manual");
-    let reader = follow_in(&folder, "team-accounts-0.5.0.md", &[]).await?;
-    check_team(&reader)
-}
-
 /// Checks that Cleo stays erased, that the account has no personal data, and that only Ada has mail.
 fn check_team(reader: &Reader) -> Result<()> {
     let cleo = reader.run("! sojourn customer show user_id=3")?;
@@ -108,12 +99,9 @@ fn output_matching_tolerates_only_ellipses_and_spacing() {
     assert!(!matches("a … a", "a"));
 }
 
-async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
-    follow_in(&binary::workspace().join("docs/guides"), guide, downloads).await
-}
-
 /// Runs a guide's commands in a new directory that contains only the files in `downloads`.
-async fn follow_in(guides: &Path, guide: &str, downloads: &[&str]) -> Result<Reader> {
+async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
+    let guides = binary::workspace().join("docs/guides");
     let page = fs::read_to_string(guides.join(guide))?;
     let mut reader = Reader::start().await?;
     for name in downloads {
