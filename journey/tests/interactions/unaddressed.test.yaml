@@ -132,9 +132,3 @@ tests:
       - { signal: contact.created, data: { name: Ann }, expect: { withdrawn: [email] } }
       - { after: 1s, signal: crm.updated, attributes: { email: "" }, expect: { sent: [] } }
       - { after: 1s, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [a@x.test] } }
-
-  - test: a test that was written for 0.5.0 can still expect the incident
-    customer: { crm_id: c }
-    steps:
-      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email, sent: [] } }
-      - { after: 2h, expect: { incident: "stage/new/enter/0: action not owed: customer.email has never arrived" } }

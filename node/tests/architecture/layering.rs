@@ -64,9 +64,10 @@ const PURE_LIBRARIES: [&str; 14] = [
 ];
 
 /// The libraries that email templates may use. Of `lettre`, they use only the address types.
-const TEMPLATE_LIBRARIES: [&str; 14] = [
+const TEMPLATE_LIBRARIES: [&str; 15] = [
     "bytes",
     "hex",
+    "htmlize",
     "imagesize",
     "lettre",
     "mailparse",

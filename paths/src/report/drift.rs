@@ -102,10 +102,10 @@ fn compare_periods(
         changed: changed as u64,
         follows,
         stalls,
-        steps: Some(totals),
+        steps: totals,
         least_steps: MIN_SAMPLE_SIZE,
-        tests: Some(results.test_count() as u64),
-        too_few_steps: Some(too_few_steps),
-        ignored_events: Some(periods.stray_events as u64),
+        tests: results.test_count() as u64,
+        too_few_steps,
+        ignored_events: periods.stray_events as u64,
     }
 }

@@ -102,6 +102,6 @@ fn parsing_a_report_fails_on_a_missing_key_and_ignores_an_unknown_one() {
         error(json!({ "cases": { "count": 3, "cases": [] } })),
         "the report cases has an unexpected format: missing field `total`"
     );
-    let newer = json!({ "cases": { "total": 3, "cases": [], "added": true } });
+    let newer = json!({ "cases": { "total": 3, "customers": 2, "cases": [], "added": true } });
     assert_eq!(key::CASES.read(&newer).unwrap().total, 3);
 }

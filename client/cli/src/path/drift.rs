@@ -55,13 +55,9 @@ fn print_drift_report(found: &Drift, changed: bool, output: &mut Output) {
         return output.talk("there are no events to compare");
     };
 
-    let steps = [0, 1].map(|side| {
-        let steps = found.steps.map(|steps| steps[side]);
-        steps.map_or_else(String::new, |steps| format!(" ({} steps)", count(steps)))
-    });
+    let [first, second] = found.steps.map(count);
     let periods = format!(
-        "first: {before} to {since} UTC{}\nsecond: {since} to {until} UTC{}",
-        steps[0], steps[1]
+        "first: {before} to {since} UTC ({first} steps)\nsecond: {since} to {until} UTC ({second} steps)"
     );
     if changed {
         output.data(format_args!("{periods}\n\n{}", period_differences(found)))
@@ -69,20 +65,21 @@ fn print_drift_report(found: &Drift, changed: bool, output: &mut Output) {
         output.talk(periods)
     }
 
-    if let Some(strays) = found.ignored_events.filter(|strays| *strays > 0) {
+    let strays = found.ignored_events;
+    if strays > 0 {
         output.talk(format_args!(
             "ignored {strays} of the newest events, dated long after all the others; use --as-of to choose when the \
              second period ends"
         ));
     }
     let least = found.least_steps;
-    if found.tests == Some(0) {
+    if found.tests == 0 {
         return output.talk(format_args!(
             "too few steps to judge: an activity needs {least} in each period; try a higher --days or --before"
         ));
     }
 
-    let skipped = found.too_few_steps.as_deref().unwrap_or_default();
+    let skipped = &found.too_few_steps;
     if !skipped.is_empty() {
         let more = match skipped.len().saturating_sub(MAX_ACTIVITIES_IN_NOTE) {
             0 => String::new(),

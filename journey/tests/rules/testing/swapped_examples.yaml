@@ -46,14 +46,6 @@
   signals: [{ signal: account.trial.started }, { signal: team.member.trained }]
   outcome: converted
 
-- file: chaos-tests/tests/chaos/operations/manual/team-accounts-0.5.0.md
-  journey: team_admin
-  signals:
-    - { signal: team.admin.added, data: { account: acme } }
-    - { signal: team.trial.ending, data: { account: acme } }
-    - { signal: team.trial.paid, data: { account: acme } }
-  outcome: neutral
-
 - file: docs/journeys/event-order.md
   journey: order
   signals:

@@ -112,12 +112,13 @@ impl Rise<'_> {
         match role {
             Role::Owner { .. } => {}
             Role::Leading => return Err("it is applying the catalog's log".to_owned()),
-            Role::Follower { leader: Some(leader) } => {
-                return Err(format!("node {leader} leads the catalog; see its log if this lasts"));
-            }
-            Role::Follower { leader: None } | Role::Closed { .. } => {
-                let why = "that needs a majority of the nodes; start the others with this version";
-                return Err(why.to_owned());
+            // A follower remembers its leader from before the stop, so it cannot tell which applies.
+            Role::Follower { .. } | Role::Closed { .. } => {
+                return Err(
+                    "that needs a majority of the nodes; start the others with this version, \
+                            or see their logs if they are running"
+                        .to_owned(),
+                );
             }
         }
 

@@ -80,8 +80,7 @@ pub struct StepDifference {
     pub approximate: bool,
 }
 
-/// The period from `since` to `until`, compared with the one from `before` to `since`. Older
-/// servers omit the optional keys.
+/// The period from `since` to `until`, compared with the one from `before` to `since`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Drift {
@@ -94,19 +93,15 @@ pub struct Drift {
     #[serde(default)]
     pub stalls: Vec<Stall>,
     /// The number of steps in each period.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub steps: Option<[u64; 2]>,
+    pub steps: [u64; 2],
     /// The number of steps that an activity needs in each period for a test.
     pub least_steps: u64,
     /// The number of tests that had enough steps.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub tests: Option<u64>,
+    pub tests: u64,
     /// The activities with too few steps for a test.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub too_few_steps: Option<Vec<String>>,
+    pub too_few_steps: Vec<String>,
     /// The number of events that were ignored because they are dated long after all others.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub ignored_events: Option<u64>,
+    pub ignored_events: u64,
 }
 
 /// How often an activity had no next step within the usual time, in two periods.
