@@ -190,6 +190,7 @@ test("enrolling from an Excel export shows how many people will be contacted, an
 
   await user.open(`/w/${workspace}/customers/enrol#journey=webinar`);
   await upload(user, file);
+  await user.page.getByLabel("Encoding", { exact: true }).selectOption("windows-1252");
   await user.click(user.button("Review"));
   await user.sees("There is nobody new to enrol.");
   await user.sees("2 people skipped: already in this journey.");
