@@ -268,7 +268,7 @@ fn to_node(raw: Spanned<RawNode>, text: &str) -> Node {
         }
         RawNode::Double(d) => {
             node.plain = word();
-            let whole = node.plain.as_deref().is_some_and(|w| {
+            let whole = slice.map(str::trim_end).is_some_and(|w| {
                 w.trim_start_matches(['-', '+']).chars().all(|c| c.is_ascii_digit())
             });
             if whole { NodeKind::TooLarge } else { NodeKind::Double(d) }
@@ -456,6 +456,7 @@ mod tests {
             ("a: 0xa3f5c2d19b7e4f60a1", "{a@1:1 \"0xa3f5c2d19b7e4f60a1\"@1:4}@1:1"),
             ("a: !str 5\nb: 6", "{a@1:1 \"5\"@1:10 b@2:1 6@2:4}@1:1"),
             ("a: !!int 1_0", "{a@1:1 10@1:10}@1:1"),
+            ("a: !!float \"3\"", "{a@1:1 3.0@1:12}@1:1"),
             ("a: !!null x", "{a@1:1 null@1:11}@1:1"),
             ("<<: {a: 1}", "{<<@1:1 {a@1:6 1@1:9}@1:5}@1:1"),
         ];

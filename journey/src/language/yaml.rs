@@ -116,7 +116,8 @@ pub(crate) fn with_standard_tags(text: &str) -> Cow<'_, str> {
 }
 
 /// Prepares a test file, whose fields are read by Serde. Numerals that are text in a journey are
-/// quoted, so that they are numbers only in fields that take nothing else.
+/// quoted, so that they are numbers only in fields that take nothing else. Each moves the later
+/// columns of its line by two.
 pub(crate) fn with_codes_quoted(text: &str) -> String {
     edit(&with_standard_tags(text), |node| node.quote_numeral(&[Numeral::Padded, Numeral::Code]))
 }
