@@ -2,12 +2,13 @@
 //!
 //! Each test starts with the steps that made its folder in `fixtures/0.6.0/older-levels`. They ran
 //! on 0.6.0, which stays at the level of the earlier release's folder that it opens. To record one
-//! again, run its test with `SOJOURN_KEEP=older-levels` and that release in `SOJOURN_BIN`.
+//! again, run its test with `SOJOURN_KEEP=older-levels` and 0.6.0 in `SOJOURN_BIN`.
 
 use super::fixtures::{fixtures_dir, pack, unpack};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_journey::feature::OLDEST_LEVEL;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -29,6 +30,10 @@ pub async fn start(release: &str, setup: Setup) -> Result<Server> {
     let archive = fixtures_dir().join(release).join("data.tar.gz");
     let mut server = unpacked(&archive, setup, RECORDED_AT)?;
     server.restart().await?;
+
+    let status = server.commands().json(&["cluster", "status"]).await?;
+    let is_old = status["feature_level"].as_u64() < Some(OLDEST_LEVEL.into());
+    ensure!(is_old, "this binary has raised the level; set SOJOURN_BIN to 0.6.0");
     Ok(server)
 }
 

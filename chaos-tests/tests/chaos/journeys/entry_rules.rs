@@ -10,7 +10,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Fate, Outcome};
 use std::ops::Range;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const LAUNCH_JOURNEY: &str = "
 journey: launch
@@ -163,11 +163,12 @@ async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported(
     let first = client.report("aufnahme", None).await?;
     // Soon after the start, the replicas adopt the owner's transition counts through a log entry.
     // The wait runs out only if that entry preceded the first report.
-    let adopted = until("the counts are adopted", Duration::from_secs(10), async || {
+    let patience = Instant::now() + Duration::from_secs(10);
+    until("the counts are adopted", HEALTHY_TIMEOUT, async || {
         let report = client.report("aufnahme", None).await?;
-        Ok((report.positions != first.positions).then_some(()))
-    });
-    drop(adopted.await);
+        Ok((report.positions != first.positions || Instant::now() > patience).then_some(()))
+    })
+    .await?;
 
     for restarts in [false, true] {
         if restarts {

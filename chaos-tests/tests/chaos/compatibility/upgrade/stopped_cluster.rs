@@ -28,6 +28,7 @@ const RELEASE_LEVEL: u32 = 11;
 const ARCHIVE: &str = "cluster.tar.gz";
 const ANSWERS: &str = "answers.json";
 const CUSTOMERS: [&str; 8] = ["ann", "bo", "cy", "dee", "eve", "fay", "gus", "hal"];
+/// The recorded timers are due from November 2036. Record the folders again before then.
 const JOURNEY: &str = "
 journey: trial
 entry: [{ on: trial.started }]
