@@ -70,7 +70,7 @@ impl LogUpload {
         let mut layout = self.detect_layout(mapping);
         if propose && mapping.sheet.is_empty() {
             // The first sheet is often a cover or a summary. A file that cannot be decoded may be
-            // the log, so it is not passed over.
+            // the log, so it is not skipped.
             let may_be_log = |layout: &Result<Layout, FileError>| match layout {
                 Ok(layout) => layout.has_dates(),
                 Err(error) => matches!(error, FileError::Encoding(_)),

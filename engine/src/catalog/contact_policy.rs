@@ -1,4 +1,4 @@
-//! Answers what a workspace's contact policy is.
+//! Looks up a workspace's contact policy.
 //!
 //! A policy is validated when it is saved, but a later release may be unable to parse the stored
 //! text. Treating that as no policy would lift its caps, quiet hours and consent rule, so the
