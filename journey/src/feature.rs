@@ -13,7 +13,42 @@ pub const OLDEST_LEVEL: u32 = NEWEST_LEVEL - 1;
 
 /// A capability of [`NEWEST_LEVEL`], which every node must support before any node uses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Feature {}
+pub enum Feature {
+    /// A message that is due because a customer had not acted is withdrawn when they do.
+    AnsweredMessages,
+    /// A journey catches up with early signals unless it turns that off.
+    DefaultCatchUp,
+    /// A signal about an email neither overwrites a variable nor ends another email's wait.
+    SafeEmailSignals,
+    /// An email to members carries only the account's values that it reads.
+    ScopedMemberValues,
+    /// A broadcast needs consent and a choice of topic, and sends one email per address.
+    BroadcastDefaults,
+    /// A broadcast has a title, apart from its name.
+    BroadcastTitles,
+    /// The subjects of a scheduled test can be edited.
+    EditedSubjects,
+    /// A cluster requires credentials unless `access.open` is set.
+    GuardedByDefault,
+    /// Messages that fell due in a restore's gap wait for the operator.
+    RestoreHolds,
+    /// A cluster with a backup location ships its log unless that is turned off.
+    DefaultContinuousBackup,
+    /// A request to a customer's address is a message, whatever its endpoint.
+    WebhookMessages,
+    /// A required email waits for a relay.
+    WaitingRequiredEmail,
+    /// Every integration protects addresses and fills in profiles unless it says otherwise.
+    IntegrationDefaults,
+    /// An opt-out without an address is stored until it is resolved.
+    StoredUnmatchedOptOuts,
+    /// A merge remembers both records' last answers about tracking.
+    MergedTrackingAnswers,
+    /// A journey's version fixes the revisions of its own emails.
+    VersionedEmails,
+    /// Uploaded event logs stay apart.
+    SeparateEventLogs,
+}
 
 impl Feature {
     /// The lowest cluster level at which the feature may be used.
@@ -23,7 +58,25 @@ impl Feature {
 
     /// The feature's name in messages.
     pub fn name(self) -> &'static str {
-        match self {}
+        match self {
+            Self::AnsweredMessages => "withdrawing answered messages",
+            Self::DefaultCatchUp => "catching up by default",
+            Self::SafeEmailSignals => "waits for a particular email",
+            Self::ScopedMemberValues => "scoped values in emails to members",
+            Self::BroadcastDefaults => "the new options of broadcasts",
+            Self::BroadcastTitles => "titles of broadcasts",
+            Self::EditedSubjects => "editing the subjects of a test",
+            Self::GuardedByDefault => "guarding a cluster by default",
+            Self::RestoreHolds => "holding the messages of a restore's gap",
+            Self::DefaultContinuousBackup => "continuous backup by default",
+            Self::WebhookMessages => "messages by webhook",
+            Self::WaitingRequiredEmail => "waiting for a relay",
+            Self::IntegrationDefaults => "the defaults of integrations",
+            Self::StoredUnmatchedOptOuts => "stored opt-outs without an address",
+            Self::MergedTrackingAnswers => "merged answers about tracking",
+            Self::VersionedEmails => "emails that are published with their journey",
+            Self::SeparateEventLogs => "separate event logs",
+        }
     }
 
     /// Whether a cluster at `level` may use the feature.
