@@ -3,8 +3,10 @@
 //! Every kind is stored as a [`CatalogDraft`], whose name is in a field called `journey`. Only the
 //! code that reads or writes the stored form should need to know that.
 
-use crate::stored::{CatalogDraft, DraftChange};
+use crate::stored::{CatalogDraft, DraftChange, TemplatePin};
+use crate::v1::JourneyEmail;
 use bytes::Bytes;
+use std::sync::Arc;
 
 /// A text in the catalog. It converts to and from [`CatalogDraft`] without loss.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,7 +26,7 @@ pub struct SavedText {
     /// Whether a template is parsed as Liquid, and may be an HTML document.
     pub liquid: bool,
     /// A template's earlier revisions, newest first.
-    pub earlier: Vec<SavedText>,
+    pub earlier: Vec<Arc<SavedText>>,
     /// How many earlier revisions to keep when this one is saved.
     pub keep_earlier: u32,
     /// The signal types that a dashboard needs recorded for every customer.
@@ -33,6 +35,24 @@ pub struct SavedText {
     pub data: Bytes,
     /// Whether a template is compiled as MJML.
     pub mjml: bool,
+    /// The journey versions that send one of a template's earlier revisions.
+    pub pins: Vec<TemplatePin>,
+    /// The edits to templates that belong to a journey's draft.
+    pub edited_emails: Vec<JourneyEmail>,
+}
+
+impl SavedText {
+    /// The earlier revision that a version of a journey sends instead of this template.
+    pub fn pinned_revision(&self, journey: &str, version: u32) -> Option<&Arc<SavedText>> {
+        let pin = self.pins.iter().find(|pin| pin.version == version && pin.journey == journey)?;
+        self.earlier.iter().find(|earlier| earlier.revision == pin.revision)
+    }
+
+    /// The bytes of what its author wrote, without earlier revisions.
+    pub fn written_bytes(&self) -> usize {
+        let emails = self.edited_emails.iter().map(|email| email.template.len() + email.text.len());
+        self.text.len() + self.tests.len() + emails.sum::<usize>()
+    }
 }
 
 impl From<CatalogDraft> for SavedText {
@@ -52,6 +72,8 @@ impl From<CatalogDraft> for SavedText {
             signal_types,
             data,
             mjml,
+            pins,
+            edited_emails,
         } = record;
         SavedText {
             workspace,
@@ -63,7 +85,9 @@ impl From<CatalogDraft> for SavedText {
             at,
             actor,
             liquid,
-            earlier: earlier.into_iter().map(SavedText::from).collect(),
+            earlier: earlier.into_iter().map(SavedText::from).map(Arc::new).collect(),
+            pins,
+            edited_emails,
             keep_earlier,
             signal_types,
             data,
@@ -89,6 +113,8 @@ impl From<SavedText> for CatalogDraft {
             signal_types,
             data,
             mjml,
+            pins,
+            edited_emails,
         } = saved;
         CatalogDraft {
             workspace,
@@ -100,7 +126,13 @@ impl From<SavedText> for CatalogDraft {
             at,
             actor,
             liquid,
-            earlier: earlier.into_iter().map(CatalogDraft::from).collect(),
+            earlier: earlier
+                .into_iter()
+                .map(Arc::unwrap_or_clone)
+                .map(CatalogDraft::from)
+                .collect(),
+            pins,
+            edited_emails,
             keep_earlier,
             signal_types,
             data,

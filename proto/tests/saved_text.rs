@@ -1,7 +1,8 @@
 //! A saved text and its stored form hold the same data.
 
 use sojourn_proto::saved_text::SavedText;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::stored::{CatalogDraft, DraftChange, TemplatePin};
+use sojourn_proto::v1::JourneyEmail;
 
 #[test]
 fn a_stored_text_is_unchanged_after_it_is_read_and_stored_again() {
@@ -21,6 +22,8 @@ fn a_stored_text_is_unchanged_after_it_is_read_and_stored_again() {
         signal_types: vec!["order.paid".into()],
         data: vec![1, 2].into(),
         mjml: true,
+        pins: vec![TemplatePin { journey: "trial".into(), version: 1, revision: 3 }],
+        edited_emails: vec![JourneyEmail { template: "offer".into(), ..Default::default() }],
     };
 
     let saved = SavedText::from(record.clone());

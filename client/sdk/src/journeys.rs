@@ -31,8 +31,11 @@ impl Client {
     /// Fails only if the check could not be run. Problems in the definition are reported in the
     /// response.
     pub async fn validate(&self, text: &str) -> Result<v1::ValidateResponse, Error> {
-        let request =
-            v1::ValidateRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
+        let request = v1::ValidateRequest {
+            workspace: self.workspace.to_string(),
+            text: text.to_owned(),
+            edited: None,
+        };
         self.call(rpc::journeys::Validate, request).await
     }
 

@@ -17,6 +17,7 @@ use crate::store::{TextStore, empty_store};
 use parking_lot::Mutex;
 use sojourn_journey::customers::broadcast::own_email_name;
 use sojourn_journey::customers::contact::message::has_unsubscribe_link;
+use sojourn_journey::customers::member_email::sender_of_journey;
 use sojourn_journey::language::expr::allowance;
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, Syntax};
@@ -26,12 +27,14 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
 
-/// A cache of parsed templates and layouts, by workspace and name. Clones share the same cache.
+/// A cache of parsed templates and layouts, by workspace, name and revision. Clones share it.
 #[derive(Clone, Default)]
 pub struct TemplateCache {
-    parsed: Arc<Mutex<BTreeMap<(String, String), CachedTemplate>>>,
+    parsed: Arc<Mutex<BTreeMap<CacheKey, CachedTemplate>>>,
     brands: BrandCache,
 }
+
+type CacheKey = (String, String, u64);
 
 struct CachedTemplate {
     /// The revision that was parsed. Once the catalog drops that revision, this entry can be
@@ -50,6 +53,10 @@ pub struct Library {
     broadcast_emails: Arc<dyn TextStore>,
     /// The templates of a draft journey that have not been saved yet.
     unsaved: Vec<Arc<SavedText>>,
+    /// A draft journey's edits, which take the place of saved templates.
+    edited: Vec<Arc<SavedText>>,
+    /// The journey and version whose pinned revisions take the place of the current ones.
+    sender: Option<(String, u32)>,
     cache: TemplateCache,
 }
 
@@ -79,6 +86,8 @@ impl Default for Library {
             built_in: Arc::default(),
             broadcast_emails: empty_store(),
             unsaved: Vec::new(),
+            edited: Vec::new(),
+            sender: None,
             cache: TemplateCache::default(),
         }
     }
@@ -101,6 +110,8 @@ impl Library {
             built_in,
             broadcast_emails: empty_store(),
             unsaved: Vec::new(),
+            edited: Vec::new(),
+            sender: None,
             cache,
         }
     }
@@ -155,6 +166,49 @@ impl Library {
         Library { unsaved, ..self }
     }
 
+    /// This library as it would be once a draft with these edits were published.
+    #[must_use]
+    pub fn with_edited_emails(self, emails: &[v1::JourneyEmail]) -> Library {
+        let edited = Vec::from_iter(emails.iter().map(|email| {
+            let dialect = self.dialect_for(&email.template, &email.text);
+            Arc::new(SavedText {
+                workspace: self.workspace.clone(),
+                name: normalise_template_name(&email.template),
+                text: email.text.clone(),
+                liquid: dialect.syntax == Syntax::Liquid,
+                mjml: dialect.allows_mjml && is_mjml(&email.text),
+                ..SavedText::default()
+            })
+        }));
+        Library { edited, ..self }
+    }
+
+    /// This library as a published version of a journey sees it. A version keeps the text of a
+    /// template that was changed by publishing another.
+    #[must_use]
+    pub fn for_version(self, journey: &str, version: u32) -> Library {
+        let journey = sender_of_journey(journey).unwrap_or(journey);
+        Library { sender: Some((journey.to_owned(), version)), edited: Vec::new(), ..self }
+    }
+
+    /// The edits of [`Self::with_edited_emails`].
+    pub fn edited(&self) -> &[Arc<SavedText>] {
+        &self.edited
+    }
+
+    fn edited_template(&self, name: &str) -> Option<&Arc<SavedText>> {
+        self.edited.iter().find(|edited| edited.name == name)
+    }
+
+    /// The text that is sent for a saved template.
+    fn sent_text<'a>(&'a self, saved: &'a Arc<SavedText>) -> &'a Arc<SavedText> {
+        let pinned = || {
+            let (journey, version) = self.sender.as_ref()?;
+            saved.pinned_revision(journey, *version)
+        };
+        self.edited_template(&saved.name).or_else(pinned).unwrap_or(saved)
+    }
+
     /// The uploaded picture with this name, or else the illustration.
     pub fn picture(&self, name: &str) -> Option<&Arc<SavedText>> {
         let illustration = || self.illustrations().iter().find(|picture| picture.name == name);
@@ -168,7 +222,7 @@ impl Library {
 
     /// All saved templates and layouts, sorted by name.
     pub fn all(&self) -> impl Iterator<Item = &Arc<SavedText>> {
-        self.texts.in_workspace(&self.workspace)
+        self.texts.in_workspace(&self.workspace).map(|saved| self.sent_text(saved))
     }
 
     /// Finds a template or layout by name.
@@ -178,7 +232,10 @@ impl Library {
     }
 
     fn saved_or_built_in(&self, name: &str) -> Option<&Arc<SavedText>> {
-        self.texts.get(&self.workspace, name).or_else(|| self.built_in_or_broadcast_email(name))
+        match self.texts.get(&self.workspace, name) {
+            Some(saved) => Some(self.sent_text(saved)),
+            None => self.edited_template(name).or_else(|| self.built_in_or_broadcast_email(name)),
+        }
     }
 
     fn built_in_or_broadcast_email(&self, name: &str) -> Option<&Arc<SavedText>> {
@@ -250,9 +307,9 @@ impl Library {
         let same = self
             .get(name)
             .into_iter()
-            .flat_map(|now| std::iter::once(&**now).chain(&now.earlier))
+            .flat_map(|now| std::iter::once(now).chain(&now.earlier))
             .find(|revision| revision.text == text);
-        same.map_or(Syntax::Liquid.into(), Dialect::from_saved_text)
+        same.map_or(Syntax::Liquid.into(), |same| Dialect::from_saved_text(same))
     }
 
     /// The parsed form of a saved text.
@@ -260,7 +317,7 @@ impl Library {
     /// # Errors
     /// As [`Source::read`].
     pub fn parsed_source(&self, saved: &Arc<SavedText>) -> Result<Source, String> {
-        let key = (saved.workspace.clone(), saved.name.clone());
+        let key = (saved.workspace.clone(), saved.name.clone(), saved.revision);
         let mut entries = self.cache.parsed.lock();
         let parsed = entries
             .get(&key)

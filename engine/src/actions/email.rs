@@ -316,8 +316,11 @@ fn compose(
     audience: RecipientKind,
     sign_up: Option<&LinkedSignUp>,
 ) -> Result<ComposedEmail, AttemptResult> {
-    let templates = context.templates(&attempt.customer.workspace);
     let known = attempt.snapshot();
+    let mut templates = context.templates(&attempt.customer.workspace);
+    if let Some(known) = &known {
+        templates = templates.for_version(&attempt.key.journey, known.execution.version);
+    }
     let journey = known.as_ref().and_then(|known| {
         // A template sees the execution as it is now, so after a migration it needs the new
         // version's stages and owner.

@@ -229,8 +229,8 @@ impl<T: RevisedItem> RevisedItems<T> {
 }
 
 impl SavedTexts {
-    /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken
-    /// from the current state, so the log entry need not contain them.
+    /// Attaches up to `keep_earlier` previous revisions to the text being saved, and any older ones
+    /// that are pinned. They are taken from the current state, so the log entry need not contain them.
     pub(super) fn with_history(&self, change: DraftChange) -> ConditionalSave<SavedText> {
         let replaced = self.get(&change.workspace, change.name());
         let mut change = ConditionalSave::<SavedText>::from(change);
@@ -238,15 +238,20 @@ impl SavedTexts {
             && let Some(replaced) = replaced
         {
             let mut replaced = SavedText::clone(replaced);
+            replaced.pins.clear();
             new.earlier = std::mem::take(&mut replaced.earlier);
-            new.earlier.insert(0, replaced);
-            new.earlier.truncate(new.keep_earlier as usize);
+            new.earlier.insert(0, Arc::new(replaced));
+
+            let mut oldest =
+                new.earlier.split_off(new.earlier.len().min(new.keep_earlier as usize));
+            oldest.retain(|old| new.pins.iter().any(|pin| pin.revision == old.revision));
+            new.earlier.extend(oldest);
         }
         change
     }
 
-    /// Bytes of all texts and tests, in all workspaces.
+    /// Bytes of all texts, tests and edited emails, in all workspaces.
     pub fn bytes(&self) -> usize {
-        self.0.values().map(|d| d.text.len() + d.tests.len()).sum()
+        self.0.values().map(|text| text.written_bytes()).sum()
     }
 }

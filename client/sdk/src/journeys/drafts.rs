@@ -42,8 +42,19 @@ impl Client {
     /// Fails only if the plan could not be made. Problems in the definition are reported in the
     /// response.
     pub async fn plan_publish(&self, text: &str) -> Result<v1::PlanPublishResponse, Error> {
-        let request =
-            v1::PlanPublishRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
+        self.plan_version(v1::PlanPublishRequest { text: text.to_owned(), ..Default::default() })
+            .await
+    }
+
+    /// Like [`Client::plan_publish`], with all options. The client's workspace is used.
+    ///
+    /// # Errors
+    /// The same as [`Client::plan_publish`].
+    pub async fn plan_version(
+        &self,
+        request: v1::PlanPublishRequest,
+    ) -> Result<v1::PlanPublishResponse, Error> {
+        let request = v1::PlanPublishRequest { workspace: self.workspace.to_string(), ..request };
         self.call_patiently(rpc::journeys::PlanPublish, request).await
     }
 

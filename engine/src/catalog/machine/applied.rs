@@ -64,15 +64,21 @@ impl CatalogState {
             edit(&c.workspace, kind, name, c.save.is_some())
         };
 
+        let template =
+            |c: &stored::DraftChange| text(AppliedKind::Template, &c.name().to_lowercase(), c);
+
         vec![match change {
-            Change::Template(c) => text(AppliedKind::Template, &c.name().to_lowercase(), c),
+            Change::Template(c) => template(c),
             Change::Picture(c) => text(AppliedKind::Picture, c.name(), c),
             Change::Audience(c) => text(AppliedKind::Audience, c.name(), c),
             Change::Dashboard(c) => text(AppliedKind::Dashboard, c.name(), c),
             Change::Integration(c) => text(AppliedKind::Integration, c.name(), c),
             Change::ContactPolicy(c) => text(AppliedKind::ContactPolicy, "", c),
             Change::Meanings(c) => text(AppliedKind::Meanings, "", c),
-            Change::Publish(c) => edit(&c.workspace, AppliedKind::Journey, &c.journey, true),
+            Change::Publish(c) => {
+                let journey = edit(&c.workspace, AppliedKind::Journey, &c.journey, true);
+                return c.templates.iter().map(template).chain([journey]).collect();
+            }
             Change::State(c) if c.deleted && c.version == 0 => {
                 edit(&c.workspace, AppliedKind::Journey, &c.journey, false)
             }

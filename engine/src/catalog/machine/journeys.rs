@@ -24,6 +24,13 @@ impl CatalogState {
             ));
         }
 
+        let mut templates = self.templates.clone();
+        for change in p.templates {
+            let save = templates.with_history(change);
+            templates.apply_change(index, at, actor.clone(), save)?;
+        }
+        self.templates = templates;
+
         let journey =
             self.journeys.entry((p.workspace.clone(), p.journey.clone())).or_insert_with(|| {
                 stored::CatalogJourney {
