@@ -1,6 +1,7 @@
 //! General hooks: batches, encodings, IDs, documents and their checks.
 
 use crate::support::guarded::GuardedCluster;
+use crate::support::mock_api::Files;
 use crate::support::senders::{
     FORM, GZIP, describe_signals, gzip, post, put_hook, received_signals, request, use_types,
 };
@@ -213,7 +214,21 @@ stages:
     post(&copying, &[], &large).await?.with_status(413)?;
 
     let update = ["hook", "put", "desk", "--type", "a.b", "--customer", "id=/id"];
-    ensure_contains(&commands.expect_exit(0, &update).await?, "no longer checks signatures")?;
+    ensure_contains(&commands.expect_exit(1, &update).await?, "or add --unsigned")?;
+    let with_secret = [&update[..], &["--secret-env", "DESK"]].concat();
+    ensure_contains(&commands.expect_exit(2, &with_secret).await?, "add --signed or --hmac")?;
+
+    let files = Files::new()?;
+    files.write("site/hooks/desk.yaml", "hook: desk\ntype: a.b\ncustomer: { id: /id }\n")?;
+    let site = files.path("site");
+    let apply = ["apply", &site, "--on-drift", "overwrite"];
+    ensure_contains(&commands.expect_exit(1, &apply).await?, "or add --unsigned")?;
+    commands.expect_exit(0, &[&apply[..], &["--unsigned", "--dry-run"]].concat()).await?;
+    post(&url, &[], &json!({ "id": "1" })).await?.with_status(401)?;
+
+    let unsigned = [&update[..], &["--unsigned"]].concat();
+    ensure_contains(&commands.expect_exit(0, &unsigned).await?, "no longer checks signatures")?;
+    post(&url, &[], &json!({ "id": "1" })).await?.with_status(200)?;
     commands.expect_exit(0, &["hook", "delete", "desk"]).await?;
     ensure!(put_document(&server, "desk", TICKETS, "--secret-env DESK").await? != url);
     Ok(())

@@ -84,6 +84,9 @@ pub struct PutArgs {
     /// Require an HMAC-SHA256 of the body in this header
     #[arg(long, value_name = "HEADER", conflicts_with = "signed")]
     hmac: Option<String>,
+    /// Allow an update to remove the hook's signature check
+    #[arg(long, conflicts_with_all = ["signed", "hmac", "secret_env", "secret_file"])]
+    unsigned: bool,
     /// Environment variable on the server that holds the sender's secret
     #[arg(
         long,
@@ -140,6 +143,10 @@ impl PutArgs {
         let document = self.file.as_deref().map(super::read_document).transpose()?;
         let names_secret = !self.secret_env.is_empty() || !self.secret_file.is_empty();
         let checks = self.signed || self.hmac.is_some() || (document.is_some() && names_secret);
+        if names_secret && !checks {
+            let text = "the secret would not be used to verify requests; add --signed or --hmac";
+            return Err(CliError::usage(text));
+        }
         let check = checks.then(|| HookCheck {
             header: self.hmac.clone().unwrap_or_default(),
             secret_env: self.secret_env.clone(),
@@ -187,15 +194,12 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let hook = args.to_hook()?;
-    let is_secret_unused =
-        hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
-
-    let mut saved = client.put_hook(hook, args.actor.name()).await?;
-    if is_secret_unused {
-        let warning =
-            "the secret is not used, so requests are not verified; add --signed or --hmac";
-        saved.warnings.push(warning.to_owned());
-    }
+    let actor = args.actor.name();
+    let saved = if args.unsigned {
+        client.put_unsigned_hook(hook, actor).await?
+    } else {
+        client.put_hook(hook, actor).await?
+    };
     for warning in &saved.warnings {
         output.talk(format_args!("warning: {warning}"));
     }

@@ -8,18 +8,36 @@ impl Client {
     /// Creates or updates a hook. Updating keeps its URL.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the hook is invalid.
+    /// [`crate::Code::Invalid`] if the hook is invalid. An update that would remove its signature
+    /// check is refused: use [`Client::put_unsigned_hook`] for that.
     pub async fn put_hook(
         &self,
         hook: v1::Hook,
         actor: &str,
     ) -> Result<v1::PutHookResponse, Error> {
-        let request = v1::PutHookRequest {
+        self.call_patiently(rpc::hooks::Put, self.put_hook_request(hook, actor)).await
+    }
+
+    /// Like [`Client::put_hook`], but the update may remove the hook's signature check.
+    ///
+    /// # Errors
+    /// [`crate::Code::Invalid`] if the hook is invalid.
+    pub async fn put_unsigned_hook(
+        &self,
+        hook: v1::Hook,
+        actor: &str,
+    ) -> Result<v1::PutHookResponse, Error> {
+        let request = v1::PutHookRequest { unsigned: true, ..self.put_hook_request(hook, actor) };
+        self.call_patiently(rpc::hooks::Put, request).await
+    }
+
+    fn put_hook_request(&self, hook: v1::Hook, actor: &str) -> v1::PutHookRequest {
+        v1::PutHookRequest {
             workspace: self.workspace.to_string(),
             hook: Some(hook),
             actor: actor.to_owned(),
-        };
-        self.call_patiently(rpc::hooks::Put, request).await
+            unsigned: false,
+        }
     }
 
     /// Lists hooks, sorted by name.

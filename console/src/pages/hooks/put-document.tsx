@@ -110,12 +110,13 @@ export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: 
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
   const [body, setBody] = useState(last);
   const [headers, setHeaders] = useState("");
+  const dropsCheck = hook !== undefined && verifiesSignature(hook.document) && !verifiesSignature(document);
   const submit = async () => {
     const saving = secrets.begin(name.trim(), who.actor());
     const { env, file } = await saving.locate(secret, "webhook_secret");
     const check = env + file === "" ? undefined : { secretEnv: env, secretFile: file };
     const next = { name: name.trim(), document, check, rate: Number(rate || 0) };
-    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor(), unsigned: dropsCheck });
     await saving.finish();
     void refreshAll();
     navigate({ page: "hooks", at: next.name });
@@ -123,7 +124,7 @@ export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: 
   return (
     <ConfirmDialog
       title={hook ? `Edit ${hook.name}` : "New webhook from a document"}
-      verb={hook ? "Save" : "Create"}
+      verb={dropsCheck ? "Save without verification" : hook ? "Save" : "Create"}
       wide
       needs={[...who.needs, ...unmetNameRequirements(name, taken), ...(document.trim() === "" ? ["a document"] : [])]}
       close={close}
@@ -141,7 +142,7 @@ export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: 
         value={document}
         onChange={({ target }) => setDocument(target.value)}
       />
-      {hook && verifiesSignature(hook.document) && !verifiesSignature(document) && (
+      {dropsCheck && (
         <Notice tone="warn">Without its verify section, anyone who knows the URL can send signals.</Notice>
       )}
       <SecretField

@@ -182,7 +182,7 @@ export function PutHookDialog({ workspace, hook, taken = [], last, close }: PutH
       check,
       rate: Number(rate || 0),
     };
-    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor(), unsigned: kind === "none" });
     await saving.finish();
     void refreshAll();
     navigate({ page: "hooks", at: next.name });

@@ -278,12 +278,10 @@ impl HooksService {
         let mut warnings = Vec::from_iter(validate::jwt_audience_warning(&hook).await);
         let state = self.api.catalog.state();
         let before = state.hooks.get(space, &hook.name).map(|h| hook_settings(h));
-        if before.as_ref().is_some_and(validate::is_verified) && !validate::is_verified(&hook) {
-            warnings.push(format!(
-                "hook {} no longer checks signatures, so anyone who knows its URL can send signals; an update replaces \
-                 all settings, so repeat those of the check to keep it",
-                hook.name
-            ));
+        let drops_check =
+            before.as_ref().is_some_and(validate::is_verified) && !validate::is_verified(&hook);
+        if drops_check {
+            warnings.push(validate::confirm_unsigned(&hook.name, request.unsigned)?);
         }
         warnings.extend(forms::validate::unconfirmed_removal_warning(before.as_ref(), &hook));
         if let Some(key) = &hook.write_key {

@@ -13,7 +13,7 @@ use sojourn_journey::limits::{
     MAX_ATTRIBUTES_PER_CUSTOMER, MAX_SIGNAL_IDENTIFIERS, RESERVED_APPLICATIONS,
 };
 use sojourn_journey::linking::Settings;
-use sojourn_node_runtime::errors::invalid_field;
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -301,6 +301,21 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
         }
         _ => false,
     })
+}
+
+/// Refuses an update that removes a hook's signature check, unless the request allows it. Returns a
+/// warning if it does.
+pub(super) fn confirm_unsigned(name: &str, is_allowed: bool) -> Result<String, Status> {
+    if is_allowed {
+        return Ok(format!(
+            "hook {name} no longer checks signatures, so anyone who knows its URL can send signals"
+        ));
+    }
+    let text = format!(
+        "hook {name} would stop checking signatures, so anyone who knows its URL could send signals; \
+         an update replaces all settings, so repeat those of the check, or add --unsigned (`unsigned` in the API)"
+    );
+    Err(with_reason(tonic::Code::FailedPrecondition, "refused", text))
 }
 
 /// A warning if the hook accepts JSON Web Tokens for any audience.

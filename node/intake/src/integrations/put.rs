@@ -312,8 +312,13 @@ impl IntegrationsService {
         }
 
         let hooks = &self.hooks;
-        let mut put_hook =
-            v1::PutHookRequest { workspace: space.to_owned(), actor: by.to_owned(), hook: None };
+        let mut put_hook = v1::PutHookRequest {
+            workspace: space.to_owned(),
+            actor: by.to_owned(),
+            hook: None,
+            // An integration keeps its secret unless the request replaces its whole hook.
+            unsigned: true,
+        };
         if record.incoming {
             self.require_hook_permission(call, space)?;
             let needs_secret = described.credentials.iter().any(|c| c.incoming);
