@@ -4,6 +4,7 @@
 //! commands would send. The server rehearses all of them against a copy of its catalog, and they
 //! are sent only if none fails.
 
+mod baseline;
 mod cautions;
 mod connections;
 mod diff;
@@ -27,6 +28,7 @@ mod yaml;
 use crate::exit::{CliError, Exit};
 use crate::show::count_with_noun;
 use crate::{ActorArgs, GlobalOpts, Output};
+use baseline::Baseline;
 use drift::OnDrift;
 use futures_util::future::BoxFuture;
 use local::Objects;
@@ -52,7 +54,7 @@ pub struct ApplyArgs {
     #[arg(long)]
     prune: bool,
     /// What to do about objects that were changed outside `apply` [default: ask in a terminal,
-    /// otherwise overwrite with a warning]
+    /// otherwise stop]
     #[arg(long, value_name = "ACTION")]
     on_drift: Option<OnDrift>,
     /// Name to look up under `per_workspace` in the files [default: the workspace's name]
@@ -61,6 +63,9 @@ pub struct ApplyArgs {
     /// Allow changes to disabled endpoints, which enables them and sends their waiting webhooks
     #[arg(long)]
     enable_endpoints: bool,
+    /// Allow changes that remove a hook's signature check
+    #[arg(long)]
+    unsigned: bool,
     /// Note to store with new versions of journeys and path definitions, such as a commit ID
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
@@ -99,7 +104,7 @@ pub(super) async fn run(
             let why = format!(
                 "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
             );
-            if args.on_drift.is_some() && failure.is_none() {
+            if failure.is_none() {
                 failure = Some(CliError::new(Exit::Unknown, why));
             } else {
                 plan.problems.push(Problem::warning("", why))
@@ -135,8 +140,9 @@ async fn prepare_plan(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(Option<Client>, Plan), CliError> {
-    let (mut client, mut plan) = check_directory(args, args.on_drift, global).await?;
-    let asks = args.on_drift.is_none() && !args.dry_run && output.is_interactive();
+    let on_drift = args.on_drift.or((!output.is_interactive()).then_some(OnDrift::Stop));
+    let (mut client, mut plan) = check_directory(args, on_drift, global).await?;
+    let asks = on_drift.is_none() && !args.dry_run;
     let mut answered = Vec::new();
     // The workspace can change while the prompt is open, so plan again after each answer, and ask
     // about any new drift.
@@ -180,6 +186,7 @@ async fn check_directory(
         workspace: client.workspace(),
         actor: args.by.name(),
         note: args.note.as_deref().unwrap_or_default(),
+        unsigned: args.unsigned,
     };
     let planned = plan_and_rehearse(&client, objects, &steps, args, on_drift).await;
     let mut plan = planned.map_err(CliError::from_query)?;
@@ -220,7 +227,9 @@ async fn plan_and_rehearse(
     plan.rehearse(client, &remote).await?;
 
     let records = client.applied().await?.definitions;
-    let (found, mut unrecorded) = drift::find_drift(&objects, &remote, &plan, &records, args.prune);
+    let pulled = Baseline::read(&args.directory).still_valid(&records);
+    let (found, mut unrecorded) =
+        drift::find_drift(&objects, &remote, &plan, &records, &pulled, args.prune);
     if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
         objects = drift::keep_server_versions(&found, &objects, &remote, &mut unrecorded);
         plan = plan::plan_changes(&objects, &remote, steps, args.prune);
@@ -377,7 +386,7 @@ pub fn apply_files<'a>(
         first_error(&problems)?;
 
         let workspace = client.workspace();
-        let steps = StepBuilder { workspace, actor, note };
+        let steps = StepBuilder { workspace, actor, note, unsigned: false };
         let remote = remote::read(client, &kinds_of(&objects)).await?;
         let mut plan = plan::plan_changes(&objects, &remote, &steps, false);
         plan.changes.retain(|change| change.action.is_some());

@@ -37,7 +37,7 @@ stages:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn apply_skips_mjml_without_headers_until_the_directory_opts_in() -> Result<()> {
+async fn apply_reads_mjml_layouts_but_not_the_sources_of_another_compiler() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
@@ -47,12 +47,10 @@ async fn apply_skips_mjml_without_headers_until_the_directory_opts_in() -> Resul
     files.write("templates/shop.mjml", LAYOUT)?;
     files.write("templates/sale.mjml", TEMPLATE)?;
     files.write("templates/sale.html", "Subject: Sale\n\n<html>Sale</html>")?;
+    files.write("templates/_source.mjml", LAYOUT)?;
     let applied = cli.expect_exit(0, &["apply", &files.path("")]).await?;
-    ensure_contains(&applied, "create the empty file templates/_mjml")?;
-    ensure!(client.template("shop").await?.is_none());
-
-    files.write("templates/_mjml", "")?;
-    cli.expect_exit(0, &["apply", &files.path("")]).await?;
+    ensure_contains(&applied, "sale.html defines this template")?;
+    ensure!(!applied.contains("source"), "{applied}");
     ensure!(client.template("shop").await?.is_some_and(|layout| layout.is_mjml));
 
     let pulled = Files::new()?;

@@ -90,6 +90,8 @@ pub async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
     let root = files.path("");
     cli.expect_exit(0, &["pull", &root]).await?;
     read_all(Path::new(&root), Path::new(&root), &mut texts)?;
+    // The baseline describes the workspace's edits, and not its definitions.
+    texts.remove(".sojourn-pulled.json");
     Ok((files, texts))
 }
 

@@ -72,8 +72,9 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     }
     let mut edited = pull(&cli).await?.1;
     files.write("site/titles.yaml", "web.signup: Signed up\nweb.visit: Visited\n")?;
+    // Nobody has chosen what to do, and pulling a copy has not made the edits this directory's own.
     ensure_contains(
-        &bench.run(1, &stop).await?,
+        &bench.run(1, &apply).await?,
         "journey welcome was changed outside `apply`, by mia",
     )?;
     ensure!(pull(&cli).await?.1 == edited);
@@ -94,11 +95,43 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     ensure!(pull(&cli).await?.1 == edited);
 
     ensure_contains(
-        &bench.run(0, &apply).await?,
+        &bench.run(0, &format!("{apply} --on-drift overwrite")).await?,
         "warning: hook form was deleted outside `apply`, by mia",
     )?;
     ensure!(pull(&cli).await?.1 == deployed);
     ensure_contains(&bench.run(0, &stop).await?, "no changes")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pulled_directory_can_be_edited_but_does_not_undo_later_changes() -> Result<()> {
+    let bench = EndpointFixture::start().await?;
+    let files = &bench.files;
+    let original = files.write("original.md", "Subject: One\n\nHello\n")?;
+    let corrected = files.write("corrected.md", "Subject: One\n\nHello there\n")?;
+    let site = files.path("site");
+    let apply = format!("apply {site}");
+    for name in ["a", "b"] {
+        bench.run(0, &format!("template put {name} {original}")).await?;
+    }
+    bench.run(0, &format!("pull {site}")).await?;
+
+    edit(files, "templates/a.md", "One", "Two")?;
+    ensure_contains(&bench.run(0, &apply).await?, "updated template a")?;
+
+    // Someone returns to the text that was pulled, which is as much their choice as a new text.
+    bench.run(0, &format!("template put a {original}")).await?;
+    bench.run(0, &format!("template put b {corrected}")).await?;
+    let refused = bench.run(1, &apply).await?;
+    for text in ["template a was changed", "template b was changed", "--on-drift overwrite"] {
+        ensure_contains(&refused, text)?;
+    }
+
+    bench.run(0, &format!("pull {site} --force")).await?;
+    edit(files, "templates/b.md", "One", "Three")?;
+    ensure_contains(&bench.run(0, &apply).await?, "1 change applied")?;
+    let saved = bench.server.client()?.template("b").await?;
+    ensure!(saved.is_some_and(|saved| saved.text == "Subject: Three\n\nHello there\n"));
+    Ok(())
 }
 
 /// Waits until a template contains `words` on every node. A command reads templates from whichever

@@ -14,9 +14,6 @@ const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 const PICTURE_EXTENSIONS: [&str; 4] = ["png", "jpg", "jpeg", "gif"];
 const TEMPLATE_EXTENSIONS: [&str; 5] = ["md", "markdown", "html", "htm", "mjml"];
 
-/// The file by which a directory declares that its `.mjml` files are Sojourn's to compile.
-pub(super) const MJML_MARKER_PATH: &str = "templates/_mjml";
-
 /// A file's name without its folders and extension, and its extension in lower case.
 pub(super) fn stem_and_extension(path: &str) -> (&str, String) {
     let name = path.rsplit('/').next().unwrap_or(path);
@@ -88,12 +85,8 @@ pub(super) fn read_definition_files(
     scan.visit_folder("")?;
 
     let mut files = scan.files;
-    let uses_mjml = root.join(MJML_MARKER_PATH).is_file()
-        || files.iter().any(|file| {
-            is_mjml_file(file) && starts_with_header(file) && compiled_file(file, &files).is_none()
-        });
     let skipped: Vec<Problem> =
-        files.iter().filter_map(|file| mjml_source_warning(file, &files, uses_mjml)).collect();
+        files.iter().filter_map(|file| mjml_source_warning(file, &files)).collect();
     files.retain(|file| skipped.iter().all(|warning| warning.path != file.path));
     problems.extend(skipped);
     Ok(files)
@@ -101,17 +94,6 @@ pub(super) fn read_definition_files(
 
 fn is_mjml_file(file: &DefinitionFile) -> bool {
     stem_and_extension(&file.path).1 == "mjml"
-}
-
-/// Whether the first line has the form of a header, such as `Subject: Welcome`.
-fn starts_with_header(file: &DefinitionFile) -> bool {
-    let header = file.text.trim_start().split_once(':');
-    header.is_some_and(|(name, _)| name.chars().all(|c| c.is_ascii_alphabetic() || c == '-'))
-}
-
-/// Whether this is an `.mjml` file that could equally be meant for another compiler.
-pub(super) fn is_mjml_without_headers(file: &DefinitionFile) -> bool {
-    is_mjml_file(file) && !starts_with_header(file)
 }
 
 /// The HTML or Markdown template with the same name as an `.mjml` file.
@@ -128,11 +110,7 @@ fn compiled_file<'a>(
 }
 
 /// A warning if an `.mjml` file is not a template itself, but input for the author's own compiler.
-fn mjml_source_warning(
-    file: &DefinitionFile,
-    all: &[DefinitionFile],
-    directory_uses_mjml: bool,
-) -> Option<Problem> {
+fn mjml_source_warning(file: &DefinitionFile, all: &[DefinitionFile]) -> Option<Problem> {
     if !is_mjml_file(file) {
         return None;
     }
@@ -145,13 +123,9 @@ fn mjml_source_warning(
 
     let compact = file.text.to_lowercase().replace([' ', '-'], "");
     let has_subject = compact.lines().any(|line| line.starts_with("subject:"));
-    if !has_subject && !compact.contains("{{content}}") {
-        let message = "skipped; a template needs a `Subject:` line above <mjml>, and a layout needs `{{ content }}`";
-        return Some(Problem::warning(&file.path, message));
-    }
-
-    let message = format!("skipped; to apply MJML files, create the empty file {MJML_MARKER_PATH}");
-    (!directory_uses_mjml).then(|| Problem::warning(&file.path, message))
+    let is_layout = compact.contains("{{content}}");
+    let message = "skipped; a template needs a `Subject:` line above <mjml>, and a layout needs `{{ content }}`";
+    (!has_subject && !is_layout).then(|| Problem::warning(&file.path, message))
 }
 
 impl DirectoryScan<'_> {

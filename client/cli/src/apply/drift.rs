@@ -1,7 +1,7 @@
 //! Finds the changes made elsewhere that applying a directory would undo.
 //!
-//! A part has drifted if the workspace matches neither the directory nor what `apply` last
-//! recorded.
+//! A part has drifted if the workspace matches neither the directory, nor what `apply` last
+//! recorded, nor what the directory was [pulled](super::baseline) from.
 
 use super::fingerprints::{self, Fingerprints, parse_part_id};
 use super::kind::{
@@ -19,7 +19,7 @@ use sojourn_proto::v1::AppliedDefinition;
 use sojourn_sdk::{Client, Error};
 use std::collections::BTreeMap;
 
-type AppliedRecords = BTreeMap<String, AppliedDefinition>;
+pub(super) type AppliedRecords = BTreeMap<String, AppliedDefinition>;
 
 /// What to do about drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -87,17 +87,15 @@ pub(super) fn to_problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Probl
     if let Some(last) = problems.last_mut() {
         last.detail.help = String::from(match choice {
             Some(OnDrift::Stop) if drift.iter().all(|one| one.change == "saved") => {
-                "these objects have never been applied, so your edits cannot be told from other people's; \
-                 review `--on-drift overwrite --dry-run`, then apply once with `--on-drift overwrite`"
+                "these objects were neither applied nor pulled as they are now, so your edits cannot be told from other \
+                 people's; review `--on-drift overwrite --dry-run`, then apply once with `--on-drift overwrite`"
             }
             Some(OnDrift::Stop) => {
                 "update the directory to match (see `sojourn pull`), or choose `--on-drift keep` or `--on-drift overwrite`"
             }
             Some(OnDrift::Keep) => "such changes are kept; update the directory to match",
             Some(OnDrift::Overwrite) => "applying overwrites such changes",
-            None => {
-                "applying overwrites such changes, unless you add `--on-drift stop` or `--on-drift keep`"
-            }
+            None => "`apply` asks what to do about such changes, and stops in a script",
         });
     }
     problems
@@ -109,6 +107,7 @@ pub(super) fn find_drift(
     remote: &RemoteWorkspace,
     plan: &Plan,
     records: &AppliedRecords,
+    pulled: &Fingerprints,
     prune: bool,
 ) -> (Vec<Drift>, Fingerprints) {
     let live: Fingerprints =
@@ -144,6 +143,7 @@ pub(super) fn find_drift(
         // Adding tests to a version that has none undoes nothing.
         let is_safe = now == new.as_str()
             || now == recorded(id)
+            || pulled.get(id).is_some_and(|fingerprint| fingerprint == now)
             || (now.is_empty() && id.starts_with(JOURNEY_TESTS_KEY));
         let Some((key, name)) = parse_part_id(id).filter(|_| !is_safe) else {
             continue;

@@ -1,6 +1,8 @@
 //! `pull`: writes a workspace to a directory that `apply` can read.
 
-use super::directory::{self, MJML_MARKER_PATH, is_mjml_without_headers, kind_of};
+use super::baseline::{BASELINE_FILE, Baseline};
+use super::directory::{self, kind_of};
+use super::fingerprints::{self, Fingerprints};
 use super::kind::has_endpoint;
 use super::local::{self, Objects};
 use super::object::{Content, DefinitionFile, Object, Problem};
@@ -46,9 +48,11 @@ pub(crate) async fn run(
     }
     let client = global.client().await?;
     let kinds = AppliedKind::ALL.iter().copied().collect();
+    let records = client.applied().await.map_err(CliError::from_query)?.definitions;
     let remote = remote::read(&client, &kinds).await.map_err(CliError::from_query)?;
 
     let mut files = Vec::new();
+    let mut pulled = Fingerprints::new();
     let mut exit = Exit::Done;
     for (key, (object, state)) in &remote.objects {
         let existing = local.remove(key).map(|own| own.with_omitted_settings(Some(object)));
@@ -56,13 +60,18 @@ pub(crate) async fn run(
         let warnings =
             omitted_state_warning(object, state).into_iter().chain(secret_warnings(object));
         problems.extend(warnings.map(|why| Problem::warning(path, why)));
-        for (file, replaces) in changed_files(object, existing.as_ref()) {
-            if args.force && existing.as_ref().is_some_and(|own| own.varies) {
-                let why = "not overwritten, because it also has other workspaces' values; edit it to match the diff of `sojourn apply --dry-run`";
-                problems.push(Problem::warning(path, why));
-                exit = Exit::No;
-                continue;
-            }
+
+        let changed = changed_files(object, existing.as_ref());
+        if args.force && !changed.is_empty() && existing.as_ref().is_some_and(|own| own.varies) {
+            let why = "not overwritten, because it also has other workspaces' values; edit it to match the diff of \
+                       `sojourn apply --dry-run --on-drift overwrite`";
+            problems.push(Problem::warning(path, why));
+            exit = Exit::No;
+            continue;
+        }
+
+        pulled.extend(fingerprints::compute(object));
+        for (file, replaces) in changed {
             let refusal = match (replaces, root.join(&file.path).exists()) {
                 (true, _) if args.force => None,
                 (true, _) => Some("it differs from the workspace; add --force to overwrite it"),
@@ -73,11 +82,6 @@ pub(crate) async fn run(
             problems.extend(refusal.map(|why| Problem::error(&file.path, why)));
             files.push(file);
         }
-    }
-
-    if files.iter().any(is_mjml_without_headers) && !root.join(MJML_MARKER_PATH).exists() {
-        let text = "This file tells `sojourn apply` to read .mjml files.\n".to_owned();
-        files.push(DefinitionFile { path: MJML_MARKER_PATH.to_owned(), text });
     }
 
     let stale = "the workspace does not have this; delete the file unless you mean to apply it";
@@ -108,8 +112,18 @@ pub(crate) async fn run(
     if is_refused {
         return Err(CliError::failure("nothing was written because of the errors above"));
     }
+
+    write_baseline(root, &Baseline::new(pulled, &records))?;
     output.talk(format_args!("wrote {}", count_with_noun(written.len(), "file")));
     Ok(exit)
+}
+
+fn write_baseline(root: &Path, baseline: &Baseline) -> Result<(), CliError> {
+    let place = root.join(BASELINE_FILE);
+    if baseline.is_empty() && !place.exists() {
+        return Ok(());
+    }
+    write_atomically(&place, format!("{:#}\n", json!(baseline)).as_bytes())
 }
 
 /// The files to write for an object, each with whether it replaces the object's existing file.

@@ -14,7 +14,8 @@ const MIN_TOKEN_CHARS: usize = 20;
 /// hook whose secret has a relative path. `None` if there is no such directory, or the caller may
 /// not define hooks.
 pub(super) async fn find_secrets_dir(client: &Client) -> Option<String> {
-    let steps = StepBuilder { workspace: client.workspace(), actor: PROBE_PATH, note: "" };
+    let steps =
+        StepBuilder { workspace: client.workspace(), actor: PROBE_PATH, note: "", unsigned: false };
     let step = steps.save_hook(v1::Hook {
         name: PROBE_PATH.to_owned(),
         r#type: PROBE_PATH.to_owned(),

@@ -98,6 +98,8 @@ pub(super) struct StepBuilder<'a> {
     pub actor: &'a str,
     /// Stored with new versions of journeys and path definitions.
     pub note: &'a str,
+    /// Whether a hook may lose its signature check.
+    pub unsigned: bool,
 }
 
 /// Builds a request with the run's workspace and actor.
@@ -187,7 +189,7 @@ impl StepBuilder<'_> {
     }
 
     pub fn save_hook(&self, hook: v1::Hook) -> Step {
-        let request = request!(self, PutHookRequest { hook: Some(hook) });
+        let request = request!(self, PutHookRequest { hook: Some(hook), unsigned: self.unsigned });
         rpc_step(rpc::hooks::Put, request, |saved| {
             Reply::saved(saved.hook.map(Box::new).map(Content::Hook), saved.warnings)
         })
