@@ -148,13 +148,6 @@ pub(super) fn is_object_identifier(name: &str) -> bool {
     split_into_words(name).iter().any(|word| is_in_word_list(word, &[OBJECT_WORDS]))
 }
 
-/// Like [`is_object_identifier`], but also for a name that is written as one word, such as `orderid`.
-pub(super) fn is_object_key(name: &str) -> bool {
-    let lower = name.to_lowercase();
-    let stem = ID_WORDS.split(' ').find_map(|word| lower.strip_suffix(word));
-    is_object_identifier(name) || stem.is_some_and(is_object_identifier)
-}
-
 /// Whether a field is nothing but the number of such a thing, like `invoice` or `order_id`.
 pub(super) fn is_object_number(name: &str) -> bool {
     field_name_stem(name).is_some_and(|stem| is_in_word_list(&stem, &[OBJECT_WORDS]))

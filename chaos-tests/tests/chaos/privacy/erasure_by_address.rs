@@ -82,9 +82,19 @@ pub async fn run(shop: &Shop, code: i32, command: &str) -> Result<String> {
     shop.server.commands().expect_exit(code, &args).await
 }
 
+/// Erases, and checks that the command fails exactly if it keeps a `possible` record.
 pub async fn erase(shop: &Shop, arguments: &str) -> Result<Value> {
     let command = format!("customer erase {arguments} --reason request --json");
-    Ok(serde_json::from_str(&run(shop, 0, &command).await?)?)
+    let output = shop.server.run(command.split(' ')).await?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(!output.stdout.is_empty(), "{command}: {errors}");
+
+    let result: Value = serde_json::from_slice(&output.stdout)?;
+    let mut records = result["records"].as_array().into_iter().flatten();
+    let keeps_one = records.any(|one| one["relation"] == "possible" && one["covered"] == false);
+    let is_unfinished = keeps_one || result["warning"].is_string();
+    ensure!(output.status.code() == Some(i32::from(is_unfinished)), "{command}: {errors}");
+    Ok(result)
 }
 
 pub fn keys(found: &Value, relation: &str) -> String {

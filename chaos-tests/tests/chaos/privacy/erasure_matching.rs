@@ -32,7 +32,7 @@ async fn hook(shop: &Shop) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address() -> Result<()> {
+async fn an_erasure_without_options_spares_people_who_share_the_address() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     for keys in [
         "email=cli@example.org",
@@ -49,7 +49,7 @@ async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address
     ] {
         send(&shop.client, signal("shop.ordered", keys, keys)).await?;
     }
-    run(&shop, 0, "customer erase email=cli@example.org --reason asked --yes").await?;
+    run(&shop, 1, "customer erase email=cli@example.org --reason asked --yes").await?;
     let key = parse_identifier("email=sdk@example.org");
     let command = Command::new("test", "asked");
     let patient = shop.client.with_deadline(HEALTHY_TIMEOUT);
@@ -77,8 +77,7 @@ async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_erasure_that_keeps_a_possible_match_warns_by_default_and_fails_with_strict()
--> Result<()> {
+async fn an_erasure_that_keeps_a_possible_match_fails() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let home = "email=home@example.org";
     for key in ["", "member=1", "member=2"] {
@@ -90,14 +89,12 @@ async fn an_erasure_that_keeps_a_possible_match_warns_by_default_and_fails_with_
     let list = format!("--file {}", files.write("people.csv", "email\nhome@example.org\n")?);
     for subject in [home, list.as_str()] {
         let preview = format!("customer erase {subject} --dry-run");
-        ensure_contains(&run(&shop, 0, &preview).await?, "would be unfinished")?;
-        run(&shop, 1, &format!("{preview} --strict")).await?;
+        ensure_contains(&run(&shop, 1, &preview).await?, "would be unfinished")?;
     }
 
     let command = format!("customer erase {home} --reason asked --command-id once");
-    let warning = "warning: the erasure is unfinished: it keeps 2 records";
-    ensure_contains(&run(&shop, 0, &command).await?, warning)?;
-    ensure_contains(&run(&shop, 1, &format!("{command} --strict")).await?, "keeps 2 records")?;
+    let failure = "the erasure is unfinished: it keeps 2 records";
+    ensure_contains(&run(&shop, 1, &command).await?, failure)?;
     let receipt = erase(&shop, &format!("{home} --command-id once")).await?;
     ensure_contains(&receipt["warning"].to_string(), "keeps 2 records")?;
     run(&shop, 0, "customer show member=2").await?;
@@ -105,6 +102,22 @@ async fn an_erasure_that_keeps_a_possible_match_warns_by_default_and_fails_with_
     erase(&shop, &format!("{home} --all --strict")).await?;
     run(&shop, 1, "customer show member=2").await?;
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_couples_leads_are_not_erased_by_their_shared_address() -> Result<()> {
+    let (shop, _sms) = open(Setup::default()).await?;
+    for (lead, name) in [("1", "Anna"), ("2", "Jonas")] {
+        let keys = format!("lead_id={lead} email=berger@example.org");
+        let details = json!({ "vorname": name });
+        send(&shop.client, signal("shop.ordered", lead, &keys).attributes(&details)?).await?;
+    }
+
+    let refused = run(&shop, 1, "customer erase email=berger@example.org --reason asked").await?;
+    ensure_contains(&refused, "name the right ones by their keys")?;
+    erase(&shop, "lead_id=1").await?;
+    run(&shop, 1, "customer show lead_id=1").await?;
+    run(&shop, 0, "customer show lead_id=2").await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -52,9 +52,9 @@ pub struct EraseArgs {
     /// Erase the identifier even if it has no customer, which older backups may still hold
     #[arg(long)]
     allow_unknown: bool,
-    /// Exit with code 1 if the erasure keeps records that may be the same person's
-    #[arg(long, conflicts_with = "key_only")]
-    strict: bool,
+    /// Changes nothing, because every erasure is strict. The manual of 0.6.0 shows it.
+    #[arg(long = "strict", hide = true)]
+    _strict: bool,
     /// Do not ask for confirmation
     #[arg(long, short)]
     yes: bool,
@@ -137,23 +137,23 @@ pub(super) async fn erase(
     if args.dry_run {
         let found = found.map_err(CliError::from_query)?;
         records::print_preview(&found, output);
-        report_kept_records(records::count_kept_matches(&found.records), args, output)?;
-        return check_search_finished(&found, args);
+        check_none_kept(records::count_kept_matches(&found.records), args)?;
+        return check_search_finished(&found);
     }
 
-    // If the search fails, the server can still erase the customer by their key, and the receipt
-    // says what is missing.
     let question = match &found {
         Ok(found) => records::confirmation_question(&found.records),
-        Err(error) if args.strict => {
-            return Err(CliError::failure(format!(
-                "nothing was erased, because --strict needs the list of records: {error}"
-            )));
+        // The server records such an erasure even while the customer's shard is unavailable.
+        Err(_) if args.scope.scope() == v1::RecordScope::KeyOnly => {
+            records::confirmation_question(&[])
         }
-        Err(error) => format!(
-            "The records with this identifier could not be listed: {error}\n\
-             Erase the customer, and any other record that has it as its own? This cannot be undone."
-        ),
+        Err(error) => {
+            let text = format!(
+                "nothing was erased, because the search for the customer's records failed: {error}; try again, or \
+                 add --key-only to erase only the customer with this key"
+            );
+            return Err(CliError::new(CliError::from_query(error.clone()).exit, text));
+        }
     };
     let found = found.unwrap_or_default();
     if !args.yes && output.confirm(&question) == Some(false) {
@@ -195,33 +195,21 @@ pub(super) async fn erase(
         );
         return Err(CliError::new(Exit::Unknown, text));
     }
-    report_kept_records(kept, args, output)?;
-    check_search_finished(&found, args)
+    check_none_kept(kept, args)?;
+    check_search_finished(&found)
 }
 
-/// With `--strict`, fails if the search may have missed records, which is when it has notes.
-fn check_search_finished(
-    found: &v1::ListRecordsResponse,
-    args: &EraseArgs,
-) -> Result<(), CliError> {
-    if args.strict && !found.notes.is_empty() {
+/// Fails if the search may have missed records, which is when it has notes.
+fn check_search_finished(found: &v1::ListRecordsResponse) -> Result<(), CliError> {
+    if !found.notes.is_empty() {
         return Err(CliError::failure("the search did not finish, so other records may remain"));
     }
     Ok(())
 }
 
-/// Warns if any records that may be the same person's are kept, or fails with `--strict`.
-fn report_kept_records(kept: usize, args: &EraseArgs, output: &mut Output) -> Result<(), CliError> {
-    let Some(text) = describe_kept_records(kept, args) else { return Ok(()) };
-    if args.strict {
-        return Err(CliError::failure(text));
-    }
-
-    // For one customer, `--json` prints only JSON, so scripts may parse both streams together.
-    if !output.json() || args.list.file.is_some() {
-        output.talk(format_args!("warning: {text}"));
-    }
-    Ok(())
+/// Fails if any records that may be the same person's are kept.
+fn check_none_kept(kept: usize, args: &EraseArgs) -> Result<(), CliError> {
+    describe_kept_records(kept, args).map_or(Ok(()), |text| Err(CliError::failure(text)))
 }
 
 fn describe_kept_records(kept: usize, args: &EraseArgs) -> Option<String> {

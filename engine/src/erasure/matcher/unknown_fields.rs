@@ -7,7 +7,6 @@ use crate::erasure::fields::{self, AddressHolder, Field};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::phone::Phone;
-use sojourn_journey::data::value::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The most fields of one record that are compared.
@@ -19,18 +18,12 @@ pub(super) const STABLE_PHONE_DIGITS: usize = 7;
 /// a row for each person.
 pub(super) fn has_contact_key(customer: &Customer, is_imported: bool) -> bool {
     let key = &customer.key;
-    is_imported
-        && address_of(key).is_none()
-        && !fields::is_object_key(&key.name)
-        && !fields::is_person_identifier(&key.name)
+    is_imported && address_of(key).is_none() && !fields::is_person_identifier(&key.name)
 }
 
-/// Adds a record's other details. One person's orders or tickets differ in most attributes, so
-/// those records have none.
+/// Adds a record's other details. A key's name does not say whose record it is: two leads or two
+/// policies with one address may be one person's, or a couple's.
 pub(super) fn add_details(customer: &Customer, is_imported: bool, details: &mut PersonalDetails) {
-    if fields::is_object_key(&customer.key.name) {
-        return;
-    }
     if has_contact_key(customer, is_imported) {
         details.add(&customer.key.name, &customer.key.value);
     }
@@ -38,15 +31,14 @@ pub(super) fn add_details(customer: &Customer, is_imported: bool, details: &mut 
         details.add(UNNAMED_CONTACT, "yes");
     }
 
-    let single_values = customer
+    let texts = customer
         .attributes
         .iter()
         .filter(|(name, _)| !name.eq_ignore_ascii_case(UNSUBSCRIBED))
-        .filter(|(_, attribute)| !matches!(attribute.value, Value::List(_)))
         .flat_map(|(name, attribute)| fields::flatten_value(name, &attribute.value))
-        .filter(|field| fields::address_holder_of(&field.name) == AddressHolder::Unknown);
+        .filter(|field| fields::address_holder_of(&field.name) != AddressHolder::Customer);
 
-    for field in single_values.take(MAX_COMPARED_FIELDS) {
+    for field in texts.take(MAX_COMPARED_FIELDS) {
         for word in proper_nouns(&field.text) {
             details.add(PROPER_NOUNS, &fingerprint(&word.to_lowercase()));
         }
@@ -95,6 +87,7 @@ mod tests {
     use sojourn_journey::customers::customer::Attribute;
     use sojourn_journey::data::signal::Identifier;
     use sojourn_journey::data::time::Time;
+    use sojourn_journey::data::value::Value;
 
     /// Reads `key=value name=value …`. A leading `+` marks an imported record.
     fn details_of(record: &str) -> PersonalDetails {
@@ -123,10 +116,12 @@ mod tests {
             ("+nr=1 vorname=Anna", "email=a@x.org first_name=Jonas", Some("their details")),
             ("+nr=1 vorname=Anna ort=Bonn", "email=a@x.org first_name=ANNA", None),
             ("nr=1 gsm=06-12345678", "nr=2 gsm=+31612345678", None),
-            ("order=1 artikel=Lampe", "order=2 artikel=Tisch", None),
-            ("+orderid=1 item=Lamp", "+orderid=2 item=Desk", None),
-            ("ordernumber=1 item=Lamp", "ordernumber=2 item=Desk", None),
-            ("+order=1 artikel=Lampe", "+nr=1 artikel=Tisch", None),
+            ("lead_id=1 vorname=Anna", "lead_id=2 vorname=Jonas", Some("attribute vorname")),
+            ("policy_no=1 insured=Anna", "policy_no=2 insured=Jonas", Some("attribute insured")),
+            ("order=1 artikel=Lampe", "order=2 artikel=Tisch", Some("attribute artikel")),
+            ("case=1 spouse=Jonas", "case=2 spouse=Anna", Some("attribute spouse")),
+            ("+lead_id=1", "+lead_id=2", Some("lead_id")),
+            ("order=1 total=20 city=Bonn", "order=2 total=35 city=BONN", None),
             ("kauf=1 name=Bo betrag=9,50", "kauf=2 name=Bo betrag=120", None),
             ("kauf=1 um=2026-01-05T10:00:00Z", "kauf=2 um=2026-02-05T11:00:00Z", None),
         ] {

@@ -1,6 +1,6 @@
 //! `customer erase --file`: erases the customer in each row of a file.
 
-use super::{EraseArgs, records, report_kept_records};
+use super::{EraseArgs, check_none_kept, records};
 use crate::exit::{CliError, Exit};
 use crate::show::{self, count};
 use crate::{Output, json};
@@ -210,7 +210,7 @@ pub(super) async fn erase_listed_customers(
         return Err(CliError::new(Exit::Unknown, text));
     }
 
-    report_kept_records(kept, args, output)?;
+    check_none_kept(kept, args)?;
     match unsettled {
         0 => Ok(()),
         1 => Err(CliError::failure("1 row needs attention")),
