@@ -37,6 +37,8 @@ pub enum BroadcastCommand {
     Links(sent::BroadcastNameArgs),
     /// Replace a broadcast's own email, for those who have not been sent it
     Edit(EditArgs),
+    /// Change a broadcast's title; its name stays the same
+    Rename(RenameArgs),
     /// Change the time of a broadcast that has not started
     Reschedule(RescheduleArgs),
     /// End a broadcast's subject test, and send one of its subjects to the rest
@@ -111,6 +113,15 @@ pub struct EditArgs {
     /// File with the new email, written like a template
     #[arg(long, value_name = "FILE")]
     email: std::path::PathBuf,
+}
+
+/// `sojourn broadcast rename`.
+#[derive(Debug, clap::Args)]
+pub struct RenameArgs {
+    #[command(flatten)]
+    broadcast: ChangeArgs,
+    /// New title, in any script; empty to remove it
+    title: String,
 }
 
 /// `sojourn broadcast pick`.
@@ -199,6 +210,9 @@ pub(super) async fn run(
         BroadcastCommand::Edit(EditArgs { broadcast, email }) => {
             let text = content::read_email_file(&email)?;
             client.edit_broadcast(&broadcast.name, &text, broadcast.who.name()).await?
+        }
+        BroadcastCommand::Rename(RenameArgs { broadcast, title }) => {
+            client.rename_broadcast(&broadcast.name, &title, broadcast.who.name()).await?
         }
         BroadcastCommand::Pick(PickArgs { broadcast, subject }) => {
             let actor = broadcast.who.name();

@@ -326,8 +326,12 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                     tag => format!("the tag {tag}"),
                 };
                 let web = if new.web_version_taken_down { "; web version taken down" } else { "" };
+                let title = match content.title.as_str() {
+                    "" => String::new(),
+                    title => format!("; titled {title:?}"),
+                };
                 row.set_object(&new.workspace, "broadcast", &new.name).set_detail(format!(
-                    "{state}: template {} to at most {} members of {audience}{web}",
+                    "{state}: template {} to at most {} members of {audience}{web}{title}",
                     super::broadcasts::email::template_name(new),
                     new.at_most
                 ))

@@ -169,6 +169,11 @@ fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
     }
 }
 
+/// The title that a broadcast was given; empty if it has none.
+pub fn given_title(broadcast: &CatalogBroadcast) -> &str {
+    broadcast.content.as_ref().map_or("", |content| &content.title)
+}
+
 /// When a broadcast's emails are due.
 pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     let (at, is_local) =

@@ -54,6 +54,8 @@ pub const MAX_BROADCAST_EMAIL_BYTES: usize = 256 << 10;
 pub const MAX_BROADCAST_SETTINGS_BYTES: usize = 16 << 10;
 /// The subject that replaces an email's own.
 pub const MAX_BROADCAST_SUBJECT_BYTES: usize = 1_000;
+/// A broadcast's title.
+pub const MAX_BROADCAST_TITLE_CHARS: usize = 200;
 /// The copies that one broadcast keeps of what it sent.
 pub const MAX_BROADCAST_COPIES_BYTES: usize = 1 << 20;
 /// The most HTML in a broadcast's web version, in all of its languages.

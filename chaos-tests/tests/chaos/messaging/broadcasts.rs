@@ -15,6 +15,7 @@ mod pace;
 mod review;
 mod schedules;
 mod subject_test;
+mod titles;
 mod tracking;
 
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};

@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct BroadcastContentArgs {
+    /// Title for lists and reports, in any script; recipients don't see it
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
     /// Audience to send to
     #[arg(long, value_name = "NAME")]
     audience: Option<String>,
@@ -88,6 +91,7 @@ impl BroadcastContentArgs {
         content.exclude.sort();
         content.exclude.dedup();
         Ok(v1::BroadcastContent {
+            title: self.title.unwrap_or(content.title),
             resend_of: self.resend_of.unwrap_or(content.resend_of),
             subject: self.subject.unwrap_or(content.subject),
             topic: self.topic.unwrap_or(content.topic),

@@ -130,6 +130,7 @@ pub(super) async fn duplicate(
 ) -> Result<Exit, CliError> {
     let original = fetch_content(client, &args.name).await?;
     let content = v1::BroadcastContent {
+        title: String::new(),
         at: String::new(),
         local: false,
         send_until: String::new(),

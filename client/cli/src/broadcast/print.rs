@@ -28,6 +28,7 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
     let content = content.cloned().unwrap_or_default();
     let given = |text: String| Some(text).filter(|text| !text.is_empty());
     let fields = json!({
+        "title": given(content.title),
         "audience": content.audience,
         "everyone": content.everyone,
         "tag": given(content.tag),
@@ -135,7 +136,7 @@ pub(super) fn draft(draft: &v1::BroadcastDraft, output: &mut Output) {
     }
 
     let content = draft.content.clone().unwrap_or_default();
-    let mut rows = vec![("audience", recipients_text(&content))];
+    let mut rows = vec![("title", content.title.clone()), ("audience", recipients_text(&content))];
     rows.extend(content_rows(&content));
     rows.extend(content.web_version.then(|| ("web version", "on".to_owned())));
     rows.extend(
@@ -189,6 +190,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     let content = broadcast.content.clone().unwrap_or_default();
     let zone = &broadcast.time_zone;
     let ceiling = show::count(broadcast.at_most);
+    row("title", content.title.clone());
     row("state", state_name(broadcast));
     row("note", broadcast.note.clone());
     if broadcast.continues_at.is_some() {
@@ -265,6 +267,7 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
         ("opened", Align::Right),
         ("clicked", Align::Right),
         ("unsubscribed", Align::Right),
+        ("title", Align::Left),
     ]);
 
     for broadcast in broadcasts {
@@ -281,6 +284,7 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
             engagement_count_text(broadcast, counts.opened),
             engagement_count_text(broadcast, counts.clicked),
             count(counts.unsubscribed),
+            broadcast.content.as_ref().map(|content| content.title.clone()).unwrap_or_default(),
         ]);
     }
     output.data(table);

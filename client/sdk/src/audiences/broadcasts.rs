@@ -121,6 +121,25 @@ impl Client {
         self.call_patiently(rpc::audiences::SetBroadcastWebVersion, request).await
     }
 
+    /// Changes a broadcast's title, even after it has ended. An empty title removes it.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if it does not exist.
+    pub async fn rename_broadcast(
+        &self,
+        name: &str,
+        title: &str,
+        actor: &str,
+    ) -> Result<v1::Broadcast, Error> {
+        let request = v1::RenameBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+            title: title.to_owned(),
+        };
+        self.call_patiently(rpc::audiences::RenameBroadcast, request).await
+    }
+
     /// Ends a broadcast's subject test, and sends the rest the subject at this position, counted
     /// from 0.
     ///

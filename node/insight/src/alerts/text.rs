@@ -2,6 +2,7 @@
 
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::given_title;
 use sojourn_engine::catalog::hook_data::MAX_LINKS_PER_RECORD;
 use sojourn_engine::erasure::quotes::without_quote;
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -41,9 +42,18 @@ fn describe_full_records(hook: &str, count: u64) -> (String, String) {
     (format!("A shared record of hook {hook} is full"), description)
 }
 
+/// A broadcast by its title, or else by its name.
+fn broadcast_label(state: &CatalogState, workspace: &str, name: &str) -> String {
+    match state.broadcasts.get(workspace, name).map_or("", |one| given_title(one)) {
+        "" => format!("Broadcast {name}"),
+        title => format!("Broadcast “{title}”"),
+    }
+}
+
 fn describe_late_broadcast(state: &CatalogState, workspace: &str, name: &str) -> (String, String) {
-    let paused = format!("Broadcast {name} was paused");
-    let dropped = format!("Broadcast {name} was dropped");
+    let label = broadcast_label(state, workspace, name);
+    let paused = format!("{label} was paused");
+    let dropped = format!("{label} was dropped");
     match state.broadcasts.get(workspace, name).filter(|one| one.progress_at.is_some()) {
         Some(one) if one.stalled => (
             paused,
@@ -157,7 +167,7 @@ fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
             describe_full_records(name, count)
         }
         AlertKind::Ceiling if !broadcast.is_empty() => (
-            format!("Broadcast {broadcast} was paused before sending"),
+            format!("{} was paused before sending", broadcast_label(state, workspace, broadcast)),
             match state.broadcasts.get(workspace, broadcast) {
                 Some(paused) if !is_over && paused.needs_attention && paused.ended_at.is_none() => {
                     format!(

@@ -1,7 +1,7 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
 use super::duration::expected_finish;
-use super::{email, find, read, resend, subject_test};
+use super::{email, find, read, resend, subject_test, title};
 use crate::batches::change::{rate_or_default, require_accepting_work};
 use crate::batches::estimate::count_or_estimate_reach;
 use crate::batches::read::committed_catalog;
@@ -13,7 +13,7 @@ use sojourn_email::content_checks::content_warnings;
 use sojourn_email::template::is_layout;
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::{BroadcastStep, is_past_end_time};
+use sojourn_engine::catalog::broadcasts::{BroadcastStep, given_title, is_past_end_time};
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::subject_test::SUBJECTS_KEY;
 use sojourn_journey::customers::broadcast::{self, MAX_BROADCAST_NAME_BYTES, Schedule};
@@ -100,6 +100,7 @@ async fn validate_and_build_record(
     content: &v1::BroadcastContent,
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
     check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
+    title::validate(api, "content.title", &content.title)?;
     let resend_warning =
         Box::pin(resend::require_open_tracking(api, call, state, space, &content.resend_of))
             .await?;
@@ -286,6 +287,8 @@ pub(super) async fn send(
     if found.email_discarded {
         wanted.email.clear();
     }
+    // The broadcast may have been renamed since the first request.
+    given_title(found).clone_into(&mut wanted.title);
     if found.content != Some(wanted) {
         let text = format!(
             "broadcast {name} already exists with another audience, message or time, and a name is sent only once; choose a new name"

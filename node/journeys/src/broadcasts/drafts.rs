@@ -1,7 +1,7 @@
 //! Drafts of broadcasts, which are stored and limited like journey drafts.
 
 use super::change::check_name;
-use super::email;
+use super::{email, title};
 use crate::batches::BatchesService;
 use crate::journeys::drafts::prepare_save;
 use crate::limits;
@@ -28,6 +28,7 @@ pub(super) async fn put(
 
     let mut content = request.content.clone().unwrap_or_default();
     email::validate_email_and_subject(&content)?;
+    title::validate(api, "content.title", &content.title)?;
     let text = std::mem::take(&mut content.email);
     let limit = limits::MAX_BROADCAST_SETTINGS_BYTES;
     if content.encoded_len() > limit {

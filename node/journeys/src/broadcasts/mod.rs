@@ -12,6 +12,7 @@ mod read;
 mod register;
 mod resend;
 mod subject_test;
+mod title;
 mod web_version;
 
 pub(crate) use register::register;

@@ -1,6 +1,6 @@
 //! Registers the RPCs for broadcasts, and the job that starts and ends them.
 
-use super::{change, drafts, edit, job, read, subject_test, web_version};
+use super::{change, drafts, edit, job, read, subject_test, title, web_version};
 use crate::batches::BatchesService;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
@@ -12,6 +12,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
         SendBroadcast => change::send, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         GetBroadcast => read::get, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
         ListBroadcasts => read::list, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListBroadcastTitles => title::list, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        RenameBroadcast => title::rename, CatalogOwner, JourneysDraft, limit MAX_SMALL_MESSAGE_BYTES;
         PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;

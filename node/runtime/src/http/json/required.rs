@@ -154,6 +154,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("RemovePersonRequest", &["person"]),
     ("RemoveSecretRequest", &["name"]),
     ("RemoveSuppressionRequest", &["address"]),
+    ("RenameBroadcastRequest", &["name"]),
     ("RenewHookRequest", &["name"]),
     ("ReplayHookEventsRequest", &["name"]),
     ("ReplayRequest", &["text"]),
