@@ -79,7 +79,17 @@ impl WorkspacesService {
             usage: usage::quota_usage(&state, &view, name, now),
             resets_at: resets_at.0,
             workspace: Some(record),
+            is_new: name == DEFAULT && self.is_unused(&state, name),
         })
+    }
+
+    /// Whether nobody has configured a workspace, or stored anything that depends on its time zone.
+    fn is_unused(&self, state: &CatalogState, name: &str) -> bool {
+        let view = self.api.catalog.newest_view();
+        state.workspaces.get(name).is_none()
+            && view.workspace(name).is_none_or(|space| space.journeys.is_empty())
+            && state.dashboards.in_workspace(name).next().is_none()
+            && self.api.shards.signal_types.types(name).types.is_empty()
     }
 
     pub(super) async fn create(
