@@ -35,7 +35,7 @@ pub enum BroadcastCommand {
     Email(sent::BroadcastNameArgs),
     /// Count a broadcast's clicks by link
     Links(sent::BroadcastNameArgs),
-    /// Replace a broadcast's own email, for those who have not been sent it
+    /// Correct a broadcast's own email or its subjects, for those who have not been sent it
     Edit(EditArgs),
     /// Change a broadcast's title; its name stays the same
     Rename(RenameArgs),
@@ -111,8 +111,11 @@ pub struct EditArgs {
     #[command(flatten)]
     broadcast: ChangeArgs,
     /// File with the new email, written like a template
-    #[arg(long, value_name = "FILE")]
-    email: std::path::PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "subject")]
+    email: Option<std::path::PathBuf>,
+    /// New subject, until sending starts; for a subject test, repeat it for each of the subjects
+    #[arg(long, value_name = "TEXT")]
+    subject: Vec<String>,
 }
 
 /// `sojourn broadcast rename`.
@@ -207,9 +210,16 @@ pub(super) async fn run(
             };
             client.reschedule_broadcast(request).await?
         }
-        BroadcastCommand::Edit(EditArgs { broadcast, email }) => {
-            let text = content::read_email_file(&email)?;
-            client.edit_broadcast(&broadcast.name, &text, broadcast.who.name()).await?
+        BroadcastCommand::Edit(EditArgs { broadcast, email, subject }) => {
+            let email = email.map(|file| content::read_email_file(&file)).transpose()?;
+            let request = v1::EditBroadcastRequest {
+                actor: broadcast.who.name().to_owned(),
+                name: broadcast.name,
+                email: email.unwrap_or_default(),
+                subjects: subject,
+                ..Default::default()
+            };
+            client.correct_broadcast(request).await?
         }
         BroadcastCommand::Rename(RenameArgs { broadcast, title }) => {
             client.rename_broadcast(&broadcast.name, &title, broadcast.who.name()).await?

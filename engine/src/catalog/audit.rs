@@ -139,10 +139,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
     match change {
         Change::Publish(version) => row
             .set_definition(&version.workspace, DefinitionKind::Journey, &version.journey)
-            .set_detail(match version.rollout {
-                Some(rollout) => format!("version {} for {}%", version.version, rollout.share),
-                None => format!("version {}", version.version),
-            }),
+            .set_detail(describe_publication(version)),
         Change::State(new) => {
             let state = v1::JourneyState::try_from(new.state as i32).unwrap_or_default();
             let detail = match (new.deleted, new.version) {
@@ -414,6 +411,15 @@ fn describe_suppression_change<'a>(
 
 fn decode_or_default<M: Name + Default>(bytes: &[u8]) -> M {
     M::decode(bytes).unwrap_or_default()
+}
+
+fn describe_publication(version: &sojourn_proto::stored::PublishVersion) -> String {
+    let mut parts = vec![match version.rollout {
+        Some(rollout) => format!("version {} for {}%", version.version, rollout.share),
+        None => format!("version {}", version.version),
+    }];
+    parts.extend(version.templates.iter().map(|template| format!("template {}", template.name())));
+    parts.join(", ")
 }
 
 /// Turns `NODE_STATE_ACTIVE` into `active`.

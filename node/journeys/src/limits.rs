@@ -11,6 +11,8 @@ pub const MAX_TOTAL_DRAFT_BYTES: usize = 64 << 20;
 /// The unsaved templates that one trial run may bring, and their total size.
 pub const MAX_UNSAVED_TEMPLATES_PER_TRIAL: usize = 20;
 pub const MAX_UNSAVED_TEMPLATE_BYTES_PER_TRIAL: usize = 256 << 10;
+/// The templates that one draft of a journey may edit.
+pub const MAX_EDITED_EMAILS: usize = 200;
 /// Earlier revisions of one template.
 pub const MAX_TEMPLATE_REVISIONS: usize = 50;
 /// Bytes of one template's earlier revisions.

@@ -281,6 +281,8 @@ impl StepBuilder<'_> {
                 text,
                 tests: journey.stored_tests().unwrap_or_default().to_owned(),
                 note: self.note.to_owned(),
+                // The files say what the templates are, so an earlier version must not restore its own.
+                edited: Some(v1::EditedEmails::default()),
                 // Skip this check for a new journey, because a deleted one with the same name still
                 // has a live version.
                 expected_live: u32::try_from(state.revision).ok().filter(|live| *live > 0),
@@ -363,6 +365,7 @@ impl StepBuilder<'_> {
         let request = v1::ValidateRequest {
             workspace: self.workspace.to_owned(),
             text: journey.content.render(),
+            edited: None,
         };
         let read: fn(v1::ValidateResponse) -> Reply = if with_warnings {
             |checked| {

@@ -83,9 +83,19 @@ pub(super) async fn run(
                 let mut value = draft_json(&draft);
                 value["text"] = draft.text.into();
                 value["tests"] = draft.tests.into();
+                if let Some(edited) = draft.edited {
+                    let texts = edited.emails.into_iter().map(|email| (email.template, email.text));
+                    value["edited_emails"] = texts.collect();
+                }
                 output.value(&value);
             } else {
                 output.talk(describe_draft(&draft));
+                for email in draft.edited.iter().flat_map(|edited| &edited.emails) {
+                    output.talk(format_args!(
+                        "it also edits template {}; publish it in the console, or read the text with --json",
+                        email.template
+                    ));
+                }
                 let text = if args.tests { &draft.tests } else { &draft.text };
                 output.data(text.trim_end());
             }

@@ -87,6 +87,12 @@ pub(super) async fn rollback(
     let migration = args.mapping.migration(live, to)?;
     let filter = v1::ExecutionFilter { journeys: vec![name.clone()], ..Default::default() };
     show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
+    for email in &wanted.earlier_emails {
+        output.talk(format_args!(
+            "template {} goes back to its text of version {to}",
+            email.template
+        ));
+    }
     if !args.run.yes {
         output.talk(format_args!(
             "nothing was changed; add --yes and --reason to make version {to} live again and migrate"
@@ -100,6 +106,7 @@ pub(super) async fn rollback(
         text: wanted.text,
         actor: args.run.actor().to_owned(),
         expected_live: Some(live),
+        version: wanted.version,
         ..Default::default()
     };
     let published = client.publish_version(request).await?;

@@ -83,6 +83,9 @@ pub(super) async fn run(
             "live": response.live, "lagging": lagging,
             "problems": response.problems.iter().map(json::problem_to_json).collect::<Vec<_>>(),
         });
+        if !response.changed_templates.is_empty() {
+            value["changed_templates"] = response.changed_templates.into();
+        }
         if let Some(rollout) = response.rollout {
             value["rollout"] = json::rollout_to_json(rollout);
         }
@@ -102,6 +105,9 @@ pub(super) async fn run(
             format!(" for {share}% of entering customers; the others get version {others}")
         });
         output.data(format_args!("{} version {} {how}{share}", response.journey, response.version));
+        for template in &response.changed_templates {
+            output.talk(format_args!("template {template} went back to this version's text"));
+        }
         if let Some(ended) = response.ended_rollout {
             output.talk(format_args!(
                 "this ended the rollout to {}%: all entering customers now get version {}",

@@ -2,6 +2,7 @@
 
 use crate::client::{Client, DEADLINE_MAX};
 use crate::executions::batches::{MAX_OUTAGE, POLL_INTERVAL};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 use std::time::Instant;
@@ -93,12 +94,26 @@ impl Client {
         actor: &str,
     ) -> Result<v1::Broadcast, Error> {
         let request = v1::EditBroadcastRequest {
-            workspace: self.workspace.to_string(),
             name: name.to_owned(),
             actor: actor.to_owned(),
             email: email.to_owned(),
-            expected_email: None,
+            ..Default::default()
         };
+        self.correct_broadcast(request).await
+    }
+
+    /// Replaces a broadcast's own email, its subjects or both. The client's workspace is used.
+    ///
+    /// # Errors
+    /// As [`Client::edit_broadcast`], and if subjects are changed after the broadcast has started.
+    pub async fn correct_broadcast(
+        &self,
+        request: v1::EditBroadcastRequest,
+    ) -> Result<v1::Broadcast, Error> {
+        if !request.subjects.is_empty() {
+            self.require_feature(Feature::EditedSubjects).await?;
+        }
+        let request = v1::EditBroadcastRequest { workspace: self.workspace.to_string(), ..request };
         self.call_patiently(rpc::audiences::EditBroadcast, request).await
     }
 

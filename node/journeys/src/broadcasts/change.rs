@@ -173,7 +173,7 @@ fn end_time(
 }
 
 /// The text of a broadcast's journey, and the warnings about its email.
-async fn generate_journey(
+pub(super) async fn generate_journey(
     api: &BatchesService,
     space: &str,
     name: &str,

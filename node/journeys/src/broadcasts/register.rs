@@ -17,7 +17,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
         PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
-        EditBroadcast => edit::replace_email, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
+        EditBroadcast => edit::correct, CatalogOwner, ExecutionsAct, check edit::check_correct, limit MAX_SMALL_MESSAGE_BYTES;
         PickBroadcastSubject => subject_test::pick, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;
         SetBroadcastWebVersion => web_version::set_online, CatalogOwner, ExecutionsAct, limit MAX_SMALL_MESSAGE_BYTES;

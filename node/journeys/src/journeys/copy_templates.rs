@@ -29,7 +29,7 @@ pub(super) async fn copy(
 ) -> Result<(Vec<String>, Vec<String>), Status> {
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
-    let source = api.actions.templates(validate_workspace(&request.from_workspace)?);
+    let source = source_templates(api, request)?;
     let before = api.actions.templates(space);
     let may_save =
         call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
@@ -80,6 +80,17 @@ pub(super) async fn copy(
     kept.sort();
     kept.dedup();
     Ok((copied, kept))
+}
+
+/// The templates as the copied draft or version sends them.
+fn source_templates(api: &ApiContext, request: &v1::CopyJourneyRequest) -> Result<Library, Status> {
+    let from = validate_workspace(&request.from_workspace)?;
+    let library = api.actions.templates(from);
+    let drafts = api.catalog.texts(TextKind::JourneyDraft);
+    Ok(match drafts.get(from, &request.journey).filter(|_| request.from_draft) {
+        Some(draft) => library.with_edited_emails(&draft.edited_emails),
+        None => library.for_version(&request.journey, request.version),
+    })
 }
 
 /// Copies the pictures that a text names. Returns those that differ in the destination and were

@@ -1,5 +1,6 @@
 //! Journey drafts. They are read from the local catalog replica and changed on the catalog's owner.
 
+use super::emails;
 use crate::limits;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{SavedTexts, TextKind};
@@ -11,6 +12,15 @@ use sojourn_node_runtime::revised::{CatalogTextId, TextEdit, commit_text_edit, d
 use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use tonic::Status;
+
+/// The check that runs before a save is forwarded to the catalog's owner.
+pub(crate) async fn check_put(
+    api: &ApiContext,
+    _: &CallContext,
+    request: &v1::PutDraftRequest,
+) -> Result<(), Status> {
+    emails::check_request(api, request.edited.as_ref())
+}
 
 /// Saves a draft. On a revision conflict, returns the current draft instead.
 ///
@@ -24,13 +34,14 @@ pub(crate) async fn put(
     let space = validate_workspace(&request.workspace)?;
     let journey = &request.journey;
     let by = validate_actor(&request.actor)?;
-    let draft = SavedText {
+    let mut draft = SavedText {
         workspace: space.to_owned(),
         name: journey.clone(),
         text: request.text.clone(),
         tests: request.tests.clone(),
         base_version: request.base_version,
         actor: by.to_owned(),
+        edited_emails: emails::listed(request.edited.as_ref()).to_vec(),
         ..Default::default()
     };
     validate(&draft, "journey")?;
@@ -43,7 +54,12 @@ pub(crate) async fn put(
              journeys.draft; use another name"
             ))
         }
-        _ => prepare_save(all, draft, request.expected_revision),
+        current => {
+            if let Some(current) = current.filter(|_| request.edited.is_none()) {
+                draft.edited_emails.clone_from(&current.edited_emails);
+            }
+            prepare_save(all, draft, request.expected_revision)
+        }
     };
     let outcome = commit_text_edit(api, call, by, id, save).await?;
     Ok(v1::PutDraftResponse {
@@ -61,7 +77,6 @@ pub fn prepare_save(
     draft: SavedText,
     expected: u64,
 ) -> Result<TextEdit, String> {
-    let bytes = |draft: &SavedText| draft.text.len() + draft.tests.len();
     let now = drafts.get(&draft.workspace, &draft.name);
     if now.is_some_and(|now| has_same_content(now, &draft)) {
         return Ok(TextEdit::Unchanged);
@@ -78,8 +93,8 @@ pub fn prepare_save(
             limits::MAX_DRAFTS_PER_WORKSPACE
         ));
     }
-    let others = drafts.bytes() - now.map_or(0, |now| bytes(now));
-    if others + bytes(&draft) > limits::MAX_TOTAL_DRAFT_BYTES {
+    let others = drafts.bytes() - now.map_or(0, |now| now.written_bytes());
+    if others + draft.written_bytes() > limits::MAX_TOTAL_DRAFT_BYTES {
         return Err(format!(
             "the drafts would exceed {} bytes in total: delete some",
             limits::MAX_TOTAL_DRAFT_BYTES
@@ -116,6 +131,8 @@ fn has_same_content(now: &SavedText, new: &SavedText) -> bool {
         && now.signal_types == new.signal_types
         && now.base_version == new.base_version
         && now.actor == new.actor
+        && now.pins == new.pins
+        && now.edited_emails == new.edited_emails
 }
 
 /// Validates the name and size of a draft of a journey or path definition.
@@ -131,7 +148,7 @@ pub fn validate(draft: &SavedText, field: &'static str) -> Result<(), Status> {
         let expected = "expected a lower-case letter, then letters, digits and _, at most 32 bytes";
         return Err(errors::invalid_field(field, expected));
     }
-    let bytes = draft.text.len() + draft.tests.len();
+    let bytes = draft.written_bytes();
     if bytes > limits::MAX_DRAFT_BYTES {
         let most = limits::MAX_DRAFT_BYTES;
         let text = format!("{bytes} bytes including the tests: expected at most {most}");
@@ -141,7 +158,13 @@ pub fn validate(draft: &SavedText, field: &'static str) -> Result<(), Status> {
 }
 
 pub(crate) fn draft_to_proto(draft: &SavedText) -> v1::Draft {
-    v1::Draft { text: draft.text.clone(), tests: draft.tests.clone(), ..summary_to_proto(draft) }
+    let emails = draft.edited_emails.clone();
+    v1::Draft {
+        text: draft.text.clone(),
+        tests: draft.tests.clone(),
+        edited: (!emails.is_empty()).then_some(v1::EditedEmails { emails }),
+        ..summary_to_proto(draft)
+    }
 }
 
 /// Like [`draft_to_proto`], without the texts.
@@ -154,5 +177,6 @@ pub(crate) fn summary_to_proto(draft: &SavedText) -> v1::Draft {
         revision: draft.revision,
         actor: draft.actor.clone(),
         saved_at: draft.at,
+        edited: None,
     }
 }

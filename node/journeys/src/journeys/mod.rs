@@ -10,6 +10,7 @@ mod date_warnings;
 mod days;
 pub(crate) mod delete;
 pub mod drafts;
+mod emails;
 pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
@@ -42,7 +43,7 @@ use endpoints::definition::{self, PreparedEndpoint};
 use endpoints::{disabling_change, journeys_using};
 use prost::Message;
 use report::{add_active_execution_metrics, report};
-use sojourn_email::template::is_layout;
+use sojourn_email::template::{Library, is_layout};
 use sojourn_engine::catalog::view::journey_state_to_proto;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
 use sojourn_engine::convert::api::problem_to_proto;
@@ -123,9 +124,23 @@ impl JourneysService {
         space: &str,
         text: String,
     ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
-        let mut compiled = self.compile_text(space, text.clone()).await?;
+        self.compile_draft(space, text, None).await
+    }
+
+    /// Like [`Self::compile`], for a journey that would be published with edits to its templates.
+    async fn compile_draft(
+        &self,
+        space: &str,
+        text: String,
+        edited: Option<&v1::EditedEmails>,
+    ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
+        emails::check_request(&self.api, edited)?;
+        let library = self.api.actions.templates(space).with_edited_emails(emails::listed(edited));
+
+        let mut compiled =
+            self.compile_with_templates(space, text.clone(), library.clone()).await?;
         if let Ok(checked) = &mut compiled {
-            template_values::add_warnings(&self.api, space, &text, checked).await;
+            template_values::add_warnings(&self.api, space, &text, &library, checked).await;
         }
         Ok(compiled)
     }
@@ -135,6 +150,15 @@ impl JourneysService {
         space: &str,
         text: String,
     ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
+        self.compile_with_templates(space, text, self.api.actions.templates(space)).await
+    }
+
+    async fn compile_with_templates(
+        &self,
+        space: &str,
+        text: String,
+        templates: Library,
+    ) -> Result<Result<CheckedJourney, Vec<Problem>>, Status> {
         sojourn_node_runtime::signal_types::sync::pull_if_stale(&self.api.membership).await;
         let mut known = CompileContext {
             seen: Some(self.api.shards.signal_types.seen_names(space)),
@@ -142,7 +166,6 @@ impl JourneysService {
             ..self.compile_context_for_text(space, &text)
         };
 
-        let templates = self.api.actions.templates(space);
         let api = self.api.clone();
         let space = space.to_owned();
         let compile = move || -> Result<CheckedJourney, Vec<Problem>> {
@@ -151,6 +174,8 @@ impl JourneysService {
                 .filter(|t| text.contains(&t.name))
                 .filter(|t| templates.lacks_unsubscribe_link(&t.name));
             known.without_unsubscribe = lacking.map(|t| t.name.clone()).collect();
+            let edited = templates.edited().iter().map(|edit| edit.name.clone());
+            known.templates.get_or_insert_default().extend(edited);
             let meanings = crate::meanings::list(&api, &space);
             if let Some(seen) = &mut known.seen {
                 known_names::add_fields(seen, &meanings);
@@ -158,6 +183,7 @@ impl JourneysService {
             }
 
             let mut checked = Journey::compile(&text, &known)?;
+            template_values::check_edits(&text, &checked.compiled, &templates)?;
             known_names::remove_type_warnings(&mut checked.warnings, &meanings);
             attachment_warnings::add_to_journey(&api, &space, &text, &mut checked);
             date_warnings::add_to_journey(&api, &space, &text, &mut checked);
@@ -352,7 +378,8 @@ impl JourneysService {
         request: v1::ValidateRequest,
     ) -> Result<v1::ValidateResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
-        let response = match self.compile(space, request.text).await? {
+        let edited = request.edited.as_ref();
+        let response = match self.compile_draft(space, request.text, edited).await? {
             Ok(checked) => v1::ValidateResponse {
                 problems: checked.warnings.iter().map(problem_to_proto).collect(),
                 journey: checked.compiled.name,
@@ -408,7 +435,12 @@ impl JourneysService {
             // An unparsable text has no values.
             values = read.await.ok().flatten().unwrap_or_default();
         }
+        let library = self.api.actions.templates(space);
+        let earlier_emails = (found.compiled.as_deref())
+            .map(|compiled| emails::earlier_emails(&library, compiled, version))
+            .unwrap_or_default();
         Ok(v1::GetJourneyResponse {
+            earlier_emails,
             journey: Some(self.info(&call, space, &journey).await),
             version,
             text: found.text.clone(),
@@ -492,10 +524,10 @@ impl JourneysService {
         request: &v1::PlanPublishRequest,
     ) -> Result<v1::PlanPublishResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
-        match self.compile(space, request.text.clone()).await? {
-            Ok(checked) => {
-                plan_publish::plan(&self.api, call, space, &checked, &request.text).await
-            }
+        let edited = request.edited.as_ref();
+        plan_publish::check_emails(&self.api, edited, request.version)?;
+        match self.compile_draft(space, request.text.clone(), edited).await? {
+            Ok(checked) => plan_publish::plan(&self.api, call, space, &checked, request).await,
             Err(problems) => Ok(v1::PlanPublishResponse {
                 problems: problems.iter().map(problem_to_proto).collect(),
                 ..Default::default()

@@ -1,15 +1,18 @@
 //! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions.
 //! It changes nothing.
 
+use super::emails::{self, WantedEmails};
 use super::{figures, stop_warnings};
 use sha2::Digest;
-use sojourn_engine::catalog::JourneyView;
+use sojourn_engine::catalog::{CatalogState, JourneyView};
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::language::changes::{Change, ChangeKind, Changes, diff_versions};
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::stored::CatalogJourney;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,49 +24,76 @@ pub(crate) struct VersionAssignment {
     pub(crate) unchanged: bool,
 }
 
-/// Numbers a text among the published `versions`, each with its hash. The same text is the same
-/// version. If 0.3.0 published it a second time, as Liquid, the later version counts.
-pub(crate) fn assign_version<'a>(
-    versions: impl Iterator<Item = (u32, &'a [u8])>,
-    live: u32,
-    sha256: &[u8],
-) -> VersionAssignment {
-    let mut last = 0;
-    let mut same = None;
-    for (version, published) in versions {
-        last = last.max(version);
-        if published == sha256 {
-            same = same.max(Some(version));
-        }
+/// Numbers a definition among a journey's versions. The same text with the same emails is the same
+/// version. Of several, `requested` counts if it is not 0, then the live one, then the newest.
+///
+/// # Errors
+/// The requested version does not have this text.
+pub(super) fn assign_version(
+    state: &CatalogState,
+    journey: Option<&CatalogJourney>,
+    (sha256, emails): (&[u8], &WantedEmails),
+    requested: u32,
+) -> Result<VersionAssignment, String> {
+    let versions = journey.map_or(&[][..], |journey| &journey.versions);
+    let live = journey.map_or(0, |journey| journey.live);
+    let last = versions.iter().map(|known| known.version).max().unwrap_or(0);
+
+    let same = versions
+        .iter()
+        .filter(|known| known.sha256 == sha256)
+        .map(|known| known.version)
+        .filter(|version| [0, *version].contains(&requested) && emails.are_sent_by(state, *version))
+        .max_by_key(|version| (*version == live, *version));
+    if same.is_none() && requested != 0 {
+        return Err(format!("the journey has no version {requested} with this text"));
     }
-    VersionAssignment {
+    Ok(VersionAssignment {
         version: same.unwrap_or(last + 1),
         exists: same.is_some(),
         unchanged: same == Some(live),
+    })
+}
+
+/// Checks what a request says about the emails to publish.
+pub(super) fn check_emails(
+    api: &ApiContext,
+    edited: Option<&v1::EditedEmails>,
+    version: u32,
+) -> Result<(), tonic::Status> {
+    if edited.is_some() && version != 0 {
+        let why = "expected either edited emails or an existing version";
+        return Err(errors::invalid_field("version", why));
     }
+    emails::check_request(api, edited)
 }
 
 /// Previews publishing a valid definition.
 ///
 /// # Errors
-/// The figures of those inside cannot be read.
+/// The figures of those inside cannot be read, or the requested version has another text.
 pub(crate) async fn plan(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
     checked: &CheckedJourney,
-    text: &str,
+    request: &v1::PlanPublishRequest,
 ) -> Result<v1::PlanPublishResponse, tonic::Status> {
     let name = &checked.compiled.name;
     let view = api.catalog.newest_view();
     let journey = view.workspace(space).and_then(|w| w.journeys.get(name));
     let live = journey.map_or(0, |j| j.live);
-    let sha = sha2::Sha256::digest(text.as_bytes());
-    let versions = journey
-        .into_iter()
-        .flat_map(|j| j.versions.values())
-        .map(|v| (v.version, v.sha256.as_slice()));
-    let number = assign_version(versions, live, &sha);
+
+    let state = api.catalog.state();
+    let stored = state.journeys.get(&(space.to_owned(), name.clone()));
+    let sha = sha2::Sha256::digest(request.text.as_bytes());
+    let edited = request.edited.as_ref();
+    let emails = WantedEmails::new(api, space, &checked.compiled, edited);
+    let number = assign_version(&state, stored, (&sha, &emails), request.version)
+        .map_err(|why| errors::invalid_field("version", why))?;
+    let updates = emails.updates(&state, number.version);
+    let changed = updates.iter().filter(|update| update.changes_text());
+    let email_changes = changed.map(|update| update.to_proto(edited)).collect();
 
     let (inside, missing) = match journey {
         None => (ActiveCounts::default(), Vec::new()),
@@ -103,6 +133,7 @@ pub(crate) async fn plan(
         changes: changes.journey.iter().map(change_to_proto).collect(),
         stages: inside.stages(&changes),
         missing_shards: missing,
+        email_changes,
     })
 }
 

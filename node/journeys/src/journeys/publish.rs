@@ -1,7 +1,8 @@
 //! `Journeys.Publish`, which runs on the catalog's owner.
 
 use super::JourneysService;
-use super::plan_publish::assign_version;
+use super::emails::WantedEmails;
+use super::plan_publish::{assign_version, check_emails};
 use super::{rollout, stop_warnings};
 use crate::audiences::usage;
 use crate::limits;
@@ -39,7 +40,7 @@ impl JourneysService {
         if request.share.is_some_and(|share| share > 100) {
             return Err(errors::invalid_field("share", "expected a percentage from 0 to 100"));
         }
-        Ok(())
+        check_emails(&self.api, request.edited.as_ref(), request.version)
     }
 
     pub(crate) async fn publish(
@@ -48,7 +49,8 @@ impl JourneysService {
         request: &v1::PublishRequest,
     ) -> Result<v1::PublishResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
-        let checked = match self.compile(space, request.text.clone()).await? {
+        let edited = request.edited.as_ref();
+        let checked = match self.compile_draft(space, request.text.clone(), edited).await? {
             Ok(checked) => checked,
             Err(problems) => return Err(problems_status(&problems)),
         };
@@ -59,6 +61,8 @@ impl JourneysService {
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());
+        let emails = WantedEmails::new(&self.api, space, &checked.compiled, edited);
+        let mut changed_templates = Vec::new();
         let mut version = 0;
         let mut unchanged = false;
         let mut live_conflict = None;
@@ -71,8 +75,7 @@ impl JourneysService {
                 let journey = state.journeys.get(&key);
                 let versions = journey.map_or(&[][..], |j| &j.versions);
                 let live = journey.map_or(0, |j| j.live);
-                let known = versions.iter().map(|v| (v.version, &*v.sha256));
-                let number = assign_version(known, live, &sha);
+                let number = assign_version(state, journey, (&sha, &emails), request.version)?;
                 let deleted = journey.is_some_and(|j| j.deleted);
 
                 version = number.version;
@@ -108,7 +111,14 @@ impl JourneysService {
                     ));
                 }
 
+                let mut templates = Vec::new();
+                for update in emails.updates(state, version) {
+                    templates.extend(emails.prepare_save(state, &update, version)?);
+                    changed_templates
+                        .extend(update.changes_text().then(|| update.name().to_owned()));
+                }
                 Ok(Some(Change::Publish(stored::PublishVersion {
+                    templates,
                     workspace: key.0.clone(),
                     journey: key.1.clone(),
                     text: request.text.clone(),
@@ -141,6 +151,7 @@ impl JourneysService {
             ended_rollout: earlier_rollout.filter(|_| rollout.is_none()),
             live: lagging.is_empty(),
             lagging,
+            changed_templates,
             problems: stop_warnings::with_journey_warnings(&checked, &stops),
         })
     }

@@ -26,7 +26,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         PlanPublish => JourneysService::plan_publish, CatalogOwner, JourneysPropose;
         PlanMigration => JourneysService::plan_migration, Receiver, ExecutionsRead;
         Replay => JourneysService::replay, Receiver, ExecutionsRead;
-        PutDraft => drafts::put, CatalogOwner, JourneysPropose;
+        PutDraft => drafts::put, CatalogOwner, JourneysPropose, check drafts::check_put;
         CopyJourney => JourneysService::copy, CatalogOwner, JourneysDraft, limit MAX_SMALL_MESSAGE_BYTES;
         GetDraft => JourneysService::get_draft, Receiver, JourneysRead;
         ListDrafts => JourneysService::list_drafts, Receiver, JourneysRead;

@@ -1,7 +1,7 @@
 //! Warns of values that a template reads but a journey does not provide, or whose signals never
-//! had them. Templates are not versioned with their journeys, so each must suit every version in use.
+//! had them. Saving a template changes it for every version in use, so it must suit them all.
 
-use super::{figures, templates};
+use super::{emails, figures, templates};
 use sojourn_email::template::{Library, layout_name};
 use sojourn_engine::catalog::VersionView;
 use sojourn_journey::data::value::Value;
@@ -157,6 +157,7 @@ pub fn warnings_by_template(
     let seen = api.shards.signal_types.seen_names(space);
     for journey in view.workspace(space).into_iter().flat_map(|w| w.journeys.values()) {
         for (number, compiled) in templates::versions_in_use(space, journey, counters) {
+            let library = &library.clone().for_version(&journey.name, number);
             for gap in missing_values(compiled, library) {
                 add(&gap, gap.describe_in_version(&journey.name, number));
             }
@@ -169,34 +170,55 @@ pub fn warnings_by_template(
     warnings
 }
 
+/// Fails if a journey sends an edited email that cannot be saved.
+pub(super) fn check_edits(
+    text: &str,
+    journey: &CompiledJourney,
+    library: &Library,
+) -> Result<(), Vec<Problem>> {
+    let invalid = emails::invalid_edits(journey, library);
+    if invalid.is_empty() {
+        return Ok(());
+    }
+
+    let root = document::read(text).ok();
+    let problems = invalid.into_iter().map(|(template, why)| {
+        let message = format!("the edited email `{template}` is not valid: {why}");
+        let email = MissingValue { template, layout: None, value: String::new() };
+        Problem { severity: Severity::Error, ..warning_at_email(root.as_ref(), &email, message) }
+    });
+    Err(problems.collect())
+}
+
 /// Adds warnings about a journey that was compiled from `text`, and about its other versions that
 /// still have customers.
 pub(super) async fn add_warnings(
     api: &ApiContext,
     space: &str,
     text: &str,
+    library: &Library,
     checked: &mut CheckedJourney,
 ) {
-    let library = api.actions.templates(space);
     let view = api.catalog.newest_view();
     let name = &checked.compiled.name;
     let mut found = BTreeMap::new();
-    for gap in missing_values(&checked.compiled, &library) {
+    for gap in missing_values(&checked.compiled, library) {
         let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
         found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));
     }
 
     let seen = api.shards.signal_types.seen_names(space);
-    for (gap, field) in unreceived_fields(&checked.compiled, &library, &seen) {
+    for (gap, field) in unreceived_fields(&checked.compiled, library, &seen) {
         found.insert(field.describe(&gap.reader()), (gap, Some(field.help)));
     }
 
     // Counting customers may involve other nodes, so it is done only if it matters.
+    let gaps_in_version = |compiled: &CompiledJourney, number: u32| {
+        missing_values(compiled, &library.clone().for_version(name, number))
+    };
     let has_gaps = |version: &VersionView| {
-        version
-            .compiled
-            .as_deref()
-            .is_ok_and(|compiled| !missing_values(compiled, &library).is_empty())
+        let compiled = version.compiled.as_deref();
+        compiled.is_ok_and(|compiled| !gaps_in_version(compiled, version.version).is_empty())
     };
     if let Some(journey) = view.workspace(space).and_then(|w| w.journeys.get(name))
         && journey.versions.values().any(|version| has_gaps(version))
@@ -208,7 +230,7 @@ pub(super) async fn add_warnings(
                 && journey.versions[&number].text != text
             {
                 found.extend(
-                    missing_values(compiled, &library)
+                    gaps_in_version(compiled, number)
                         .into_iter()
                         .map(|gap| (gap.describe_in_version(name, number), (gap, None))),
                 );
@@ -218,21 +240,15 @@ pub(super) async fn add_warnings(
 
     let root = (!found.is_empty()).then(|| document::read(text).ok()).flatten();
     for (message, (gap, help)) in found {
-        let (path, line, column) = root
-            .as_ref()
-            .and_then(|root| find_email_position(root, &gap))
-            .unwrap_or((String::new(), 1, 1));
-        let path = path.trim_start_matches('.').to_owned();
-        checked.warnings.push(Problem {
-            path,
-            line,
-            column,
-            message,
-            help,
-            severity: Severity::Warning,
-            code: None,
-        });
+        checked.warnings.push(Problem { help, ..warning_at_email(root.as_ref(), &gap, message) });
     }
+}
+
+fn warning_at_email(root: Option<&Node>, gap: &MissingValue, message: String) -> Problem {
+    let position = root.and_then(|root| find_email_position(root, gap));
+    let (path, line, column) = position.unwrap_or((String::new(), 1, 1));
+    let path = path.trim_start_matches('.').to_owned();
+    Problem { path, line, column, message, help: None, severity: Severity::Warning, code: None }
 }
 
 fn value_for_key<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {

@@ -163,7 +163,7 @@ fn revisions_to_keep(all: &SavedTexts, replaced: &SavedText) -> u32 {
         .saturating_sub(others)
         .min(limits::MAX_TEMPLATE_HISTORY_BYTES);
     let mut bytes = 0;
-    let revisions = std::iter::once(replaced).chain(&replaced.earlier);
+    let revisions = std::iter::once(replaced).chain(replaced.earlier.iter().map(|old| &**old));
     let kept = revisions.take(limits::MAX_TEMPLATE_REVISIONS).take_while(|revision| {
         bytes += revision.text.len();
         bytes <= room

@@ -70,8 +70,10 @@ pub(crate) async fn run_test_file(
     let until = call.until.into_std();
     let workspace = workspace.to_owned();
     check_unsaved_templates(&request)?;
-    let templates =
-        api.actions.templates(&workspace).with_unsaved_templates(&request.unsaved_templates);
+    super::emails::check_request(api, request.edited.as_ref())?;
+    let templates = (api.actions.templates(&workspace))
+        .with_unsaved_templates(&request.unsaved_templates)
+        .with_edited_emails(super::emails::listed(request.edited.as_ref()));
     let audiences = newest_audience_definitions(api, &workspace);
     let run = move || run(&workspace, &known, templates, &audiences, &request, until);
     // A test file can define any number of audiences and versions.

@@ -281,9 +281,13 @@ impl Preview {
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();
         let vars = self.vars.clone();
+        let mut templates = self.templates.clone();
+        if let Some(execution) = execution {
+            templates = templates.for_version(&execution.journey, execution.version);
+        }
         let mut rendered = preview::render_with_options(
             relay.as_deref(),
-            &self.templates,
+            &templates,
             &self.name,
             text,
             to,

@@ -195,7 +195,7 @@ impl TemplatesService {
         let wanted = request.revision;
         let current = library.get(name).ok_or_else(|| not_found(name))?;
 
-        let revisions: Vec<_> = std::iter::once(&**current)
+        let revisions: Vec<_> = std::iter::once(current)
             .chain(&current.earlier)
             .filter(|saved| wanted == 0 || saved.revision == wanted)
             .map(|saved| v1::TemplateRevision {

@@ -2,7 +2,7 @@
 
 use crate::sending::WaitingEmails;
 use sojourn_email::template::{Library, layout_name, split_name};
-use sojourn_engine::catalog::SavedTexts;
+use sojourn_engine::catalog::{JourneyView, SavedTexts};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::templates;
 use sojourn_node_runtime::context::ApiContext;
@@ -37,7 +37,9 @@ pub(super) fn by_template(
         let live = journey.live().and_then(|live| live.compiled.as_ref().ok());
         let title = live.map_or(&journey.name, |live| &live.title);
         for (template, versions) in versions {
+            let earlier_text_versions = versions_with_earlier_text(journey, saved, &template);
             uses.entry(template).or_default().push(TemplateUse {
+                earlier_text_versions,
                 journey: journey.name.clone(),
                 title: title.clone(),
                 versions,
@@ -45,6 +47,19 @@ pub(super) fn by_template(
         }
     }
     uses
+}
+
+/// The versions of a journey that send a template, but not its current text.
+fn versions_with_earlier_text(journey: &JourneyView, saved: &Library, template: &str) -> Vec<u32> {
+    let Some(current) = saved.get(template) else { return Vec::new() };
+    let earlier = journey.versions.values().filter(|version| {
+        let pinned = current.pinned_revision(&journey.name, version.version);
+        pinned.is_some_and(|pinned| pinned.text != current.text)
+            && (version.compiled.as_deref()).is_ok_and(|compiled| {
+                templates::used_by_journey(compiled, saved).contains(template)
+            })
+    });
+    earlier.map(|version| version.version).collect()
 }
 
 /// Fails if journeys, waiting emails, templates or language variants depend on a text.
