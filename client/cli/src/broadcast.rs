@@ -352,6 +352,9 @@ async fn preview(
             .into();
         value["last_email_at"] = json::time_to_json(preview.last_email_at);
         value["daily_limit"] = Some(preview.daily_limit).filter(|limit| *limit > 0).into();
+        value["refusal"] = (preview.refusal)
+            .map(|why| serde_json::json!({ "code": why.code, "message": why.message }))
+            .into();
         output.value(&value);
         return Ok(Exit::Done);
     }
@@ -383,8 +386,14 @@ async fn preview(
         let last = show::time(preview.last_email_at);
         output.talk(format_args!("the last email would go at about {last}"));
     }
-    output
-        .talk(format_args!("nothing was sent; to send, add --at-most {} or more", counts.members));
+
+    let members = counts.members;
+    match preview.refusal {
+        Some(why) => output.talk(format_args!("this cannot be sent yet: {}", why.message)),
+        None => {
+            output.talk(format_args!("nothing was sent; to send, add --at-most {members} or more"))
+        }
+    }
     Ok(Exit::Done)
 }
 

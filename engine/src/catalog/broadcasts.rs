@@ -25,6 +25,10 @@ use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// The note of a broadcast that ended with [`BroadcastStep::ReachNobody`].
+pub const REACHED_NOBODY_NOTE: &str =
+    "it reached nobody, because it had no members who could be contacted";
+
 /// Every broadcast by workspace and name. A record is kept forever, so that a broadcast with the
 /// same name is never sent twice. Cloning is cheap.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -243,6 +247,8 @@ pub enum BroadcastStep {
     Cancel,
     /// End the broadcast, because nothing is left to send.
     Finish,
+    /// End the broadcast and raise an alert, because it had no members, or skipped them all.
+    ReachNobody,
     /// End the broadcast, because its deadline has passed.
     Drop,
     /// Pause the broadcast and raise an alert, because it could not send for a day.
@@ -318,6 +324,12 @@ impl BroadcastStep {
             }
             BroadcastStep::Finish => {
                 enter(BroadcastState::Sent);
+                None
+            }
+            BroadcastStep::ReachNobody => {
+                enter(BroadcastState::Dropped);
+                REACHED_NOBODY_NOTE.clone_into(&mut new.note);
+                new.needs_attention = true;
                 None
             }
             BroadcastStep::Drop => {

@@ -37,7 +37,7 @@ use crate::secrets::stored::StoredSecrets;
 use checkpoint::CheckpointReader;
 use parking_lot::Mutex;
 use sojourn_proto::stored;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tokio::sync::watch;
@@ -81,6 +81,8 @@ pub struct CatalogState {
     pub named_relays: NamedRelays,
     /// The relays' daily limits for broadcasts.
     pub broadcast_limits: BroadcastLimits,
+    /// The workspaces from before broadcasts needed consent by default.
+    pub workspaces_before_consent_default: BTreeSet<String>,
     /// Caps and quiet hours.
     pub contact_policies: SavedTexts,
     /// The parsed policies, for [`CatalogState::contact_policy`].

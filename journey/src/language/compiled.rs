@@ -55,7 +55,8 @@ pub struct CompiledJourney {
     /// For how long after its arrival an execution can [catch up](crate::executions::catch_up) on a
     /// signal. If `None`, signals count only when they arrive.
     pub reorder_within: Option<Span>,
-    /// Whether its ordinary messages need consent even if the contact policy does not say so.
+    /// Whether its ordinary messages need consent even if the contact policy does not say so. For a
+    /// broadcast's journey, see [`crate::customers::contact::permission::MessageOrigin`].
     pub requires_consent: bool,
     pub variables: Vec<Variable>,
     /// The signal types named by entry rules, exit rules, transitions and variables, including the

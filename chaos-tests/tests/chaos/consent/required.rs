@@ -89,7 +89,7 @@ async fn a_workspace_that_requires_consent_sends_broadcasts_only_to_subscribers(
 
     for (name, explanation) in [
         ("bob", "Gets broadcasts, because this customer's consent was recorded manually."),
-        ("cy", "because this customer was never asked and the contact policy requires consent."),
+        ("cy", "because this customer was never asked, and broadcasts need consent."),
         ("dee", "Does not get broadcasts, because this customer has unsubscribed."),
         ("eve", "because this customer has not confirmed their sign-up on the form news."),
     ] {

@@ -44,9 +44,13 @@ pub(super) struct BroadcastContentArgs {
     /// Publish the email as a web page, and add a "View in browser" link to it
     #[arg(long)]
     web_version: bool,
-    /// Topic of the email; members who are not subscribed to it are skipped
+    /// Topic of the email; members who are not subscribed to it are skipped. A workspace with topics
+    /// needs this or --no-topic
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
+    /// Send to the members whatever their topics, unless they have left every topic
+    #[arg(long, conflicts_with = "topic")]
+    no_topic: bool,
     /// Date and time in the workspace's zone, such as 2027-01-05T09:00 [default: now]
     #[arg(long, value_name = "TIME")]
     at: Option<String>,
@@ -56,8 +60,12 @@ pub(super) struct BroadcastContentArgs {
     /// Date and time in the workspace's zone after which the rest is not sent
     #[arg(long, value_name = "TIME")]
     send_until: Option<String>,
-    /// Send only one email to members who share an address
+    /// Send each member an email, even if they share an address, as for a notice about a contract
     #[arg(long)]
+    per_customer: bool,
+    /// Send only one email to members who share an address; the default, unless a draft or a resend's
+    /// original says otherwise
+    #[arg(long, conflicts_with = "per_customer")]
     once_per_address: bool,
 }
 
@@ -75,6 +83,14 @@ impl BroadcastContentArgs {
             content.email =
                 self.email.as_deref().map(read_email_file).transpose()?.unwrap_or_default();
             content.subject.clear();
+        }
+        if self.no_topic || self.topic.is_some() {
+            content.no_topic = self.no_topic;
+            content.topic = self.topic.unwrap_or_default();
+        }
+        if self.per_customer || self.once_per_address {
+            content.per_customer = self.per_customer;
+            content.once_per_address = self.once_per_address;
         }
         if let Some(at) = self.at {
             content.at = at;
@@ -94,11 +110,9 @@ impl BroadcastContentArgs {
             title: self.title.unwrap_or(content.title),
             resend_of: self.resend_of.unwrap_or(content.resend_of),
             subject: self.subject.unwrap_or(content.subject),
-            topic: self.topic.unwrap_or(content.topic),
             send_until: self.send_until.unwrap_or(content.send_until),
             utm_tags: self.utm_tags || content.utm_tags,
             web_version: self.web_version || content.web_version,
-            once_per_address: self.once_per_address || content.once_per_address,
             ..content
         })
     }

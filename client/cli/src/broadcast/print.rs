@@ -36,9 +36,11 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
         "resend_of": given(content.resend_of),
         "template": content.template,
         "topic": given(content.topic),
+        "no_topic": content.no_topic,
         "at": given(content.at),
         "local": content.local,
         "once_per_address": content.once_per_address,
+        "per_customer": content.per_customer,
         "email": given(content.email),
         "subject": given(content.subject),
         "utm_tags": content.utm_tags,
@@ -61,8 +63,8 @@ fn content_rows(content: &v1::BroadcastContent) -> [(&'static str, String); 7] {
         ("email", text_if(!content.email.is_empty(), "its own")),
         ("subject", content.subject.clone()),
         ("UTM tags", text_if(content.utm_tags, "on")),
-        ("topic", content.topic.clone()),
-        ("shared addresses", text_if(content.once_per_address, "one email each")),
+        ("topic", if content.no_topic { "none".to_owned() } else { content.topic.clone() }),
+        ("shared addresses", text_if(content.per_customer, "one email per customer")),
     ]
 }
 

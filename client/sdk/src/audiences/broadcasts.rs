@@ -31,8 +31,9 @@ impl Client {
     /// stored.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, or the time has
-    /// passed; [`crate::Code::Conflict`] with the cause `computing` until the audience is ready.
+    /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, the workspace has
+    /// topics and neither `topic` nor `no_topic` is set, or the time has passed;
+    /// [`crate::Code::Conflict`] with the cause `computing` until the audience is ready.
     pub async fn preview_broadcast(
         &self,
         content: v1::BroadcastContent,
@@ -61,7 +62,8 @@ impl Client {
     ///
     /// # Errors
     /// As for [`Client::preview_broadcast`], or [`crate::Code::Conflict`] if there are more members
-    /// than `at_most` or the name belongs to a different broadcast.
+    /// than `at_most`, the name belongs to a different broadcast, or the preview has a `refusal`, such
+    /// as that nobody would be reached.
     pub async fn send_broadcast(
         &self,
         mut request: v1::SendBroadcastRequest,

@@ -147,7 +147,8 @@ impl Forecast<'_> {
     pub fn check_broadcast_consent(&self, topic: Option<&str>) -> Result<(), Refusal> {
         let address = self.address().ok_or(Exclusion::NoAddress)?;
         let inquiry = ConsentQuery::new(self.customer, Some(address), topic);
-        self.check_deliverability(inquiry, (MessageOrigin::Broadcast, None), false, true)
+        let origin = self.context.endpoints.catalog_state().new_broadcast_origin();
+        self.check_deliverability(inquiry, (origin, None), false, true)
     }
 
     /// Whether the customer has subscribed, overall or to the topic of one of a journey's messages.
@@ -406,7 +407,7 @@ impl Forecast<'_> {
         {
             Err(Exclusion::Unconfirmed.into())
         } else if inquiry.audience == RecipientKind::Customer
-            && origin != MessageOrigin::Broadcast
+            && !origin.is_broadcast()
             && message_only::blocks_journey_messages(self.customer, execution)
         {
             Err(ConsentObjection::Missing(MissingConsent::NeverAsked).into())

@@ -7,6 +7,7 @@ use sojourn_journey::customers::contact::permission::{
 };
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{ConsentState, TopicChoice};
 
 /// The topics that a person has joined or left, without those that they get by default.
@@ -29,6 +30,15 @@ impl CatalogState {
         ConsentRules::new(origin, policy, customer, &form_topics)
     }
 
+    /// The origin of the emails of a broadcast that is created now.
+    pub fn new_broadcast_origin(&self) -> MessageOrigin {
+        if Feature::BroadcastDefaults.is_available_at(self.cluster.level) {
+            MessageOrigin::Broadcast
+        } else {
+            MessageOrigin::EarlierBroadcast
+        }
+    }
+
     /// Why a customer's consent would stop a broadcast without a topic, according to this replica.
     pub fn broadcast_objection(
         &self,
@@ -38,7 +48,7 @@ impl CatalogState {
     ) -> Option<ConsentObjection> {
         let address = customer.address(EMAIL_CHANNEL);
         let to = address.and_then(|address| crate::catalog::address::normalize(&address).ok());
-        let message = (MessageOrigin::Broadcast, customer);
+        let message = (self.new_broadcast_origin(), customer);
         let query = ConsentQuery {
             rules: self.consent_rules(workspace, policy, message),
             ..ConsentQuery::new(customer, to, None)

@@ -232,6 +232,11 @@ impl CatalogState {
         if reaches(replay_levels::QUIET_CHANGES) && self.audiences.all().next().is_some() {
             self.position = index;
         }
+        // A new cluster rises from level 0, while older data first rises to level 12.
+        if reaches(replay_levels::CONSENT_BY_DEFAULT) && old_level > 0 {
+            let names = self.workspace_names().into_iter().map(str::to_owned);
+            self.workspaces_before_consent_default = names.collect();
+        }
 
         self.cluster.level = old_level.max(level);
         self.adopt_corrections(index, at);
@@ -463,6 +468,7 @@ impl CatalogState {
                 self.meanings.remove_workspace(&workspace.name);
                 self.pictures.remove_workspace(&workspace.name);
                 self.broadcast_drafts.remove_workspace(&workspace.name);
+                self.workspaces_before_consent_default.remove(&workspace.name);
                 self.applied.remove_workspace(&workspace.name);
             }
         }

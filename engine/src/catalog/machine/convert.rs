@@ -52,6 +52,9 @@ impl CatalogState {
             email_settings: self.email_settings.clone(),
             named_relays: self.named_relays.all().cloned().collect(),
             broadcast_limits: self.broadcast_limits.to_stored(),
+            workspaces_before_consent_default: Vec::from_iter(
+                self.workspaces_before_consent_default.iter().cloned(),
+            ),
             templates: self.templates.to_stored(),
             hooks: self.hooks.to_stored(),
             hook_data: self.hook_data.to_stored(),
@@ -125,6 +128,10 @@ impl CatalogState {
             email_settings: from.email_settings,
             named_relays: NamedRelays::from_stored(from.named_relays),
             broadcast_limits: BroadcastLimits::from_stored(from.broadcast_limits),
+            workspaces_before_consent_default: from
+                .workspaces_before_consent_default
+                .into_iter()
+                .collect(),
             templates: SavedTexts::from_stored(from.templates),
             meanings: SavedTexts::from_stored(from.meanings),
             contact_policies: SavedTexts::from_stored(from.contact_policies),

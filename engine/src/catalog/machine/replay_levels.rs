@@ -18,3 +18,5 @@ pub(super) const DEFINITION_EDITORS: u32 = 10;
 pub(super) const CURRENT_PARSING_RULES: u32 = 10;
 /// The index of audiences follows quiet changes of membership.
 pub(super) const QUIET_CHANGES: u32 = 11;
+/// Broadcasts need consent by default, and the catalog lists the workspaces from before that.
+pub(super) const CONSENT_BY_DEFAULT: u32 = 13;

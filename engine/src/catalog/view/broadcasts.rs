@@ -49,6 +49,7 @@ fn compile_journey(
     let mut compiled = compile(state, &broadcast.workspace, console_url, formats, version)?;
     let own = Arc::get_mut(&mut compiled).ok_or("it cannot be renamed")?;
     own.name = journey_name(&broadcast.name);
+    own.requires_consent = broadcast.strict_consent;
     Ok(compiled)
 }
 

@@ -35,22 +35,36 @@ impl RequiredConsent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MessageOrigin {
     Broadcast,
-    Journey { requires_consent: bool },
+    /// A broadcast that was created before feature level 13, and keeps the recipients that its
+    /// sender reviewed. It needs consent only if the policy says so, and also goes to those who
+    /// have left every topic.
+    EarlierBroadcast,
+    Journey {
+        requires_consent: bool,
+    },
 }
 
 impl MessageOrigin {
     pub fn of_journey(journey: &CompiledJourney) -> MessageOrigin {
         match broadcast_of_journey(&journey.name) {
-            Some(_) => MessageOrigin::Broadcast,
+            Some(_) if journey.requires_consent => MessageOrigin::Broadcast,
+            Some(_) => MessageOrigin::EarlierBroadcast,
             None => MessageOrigin::Journey { requires_consent: journey.requires_consent },
         }
+    }
+
+    pub fn is_broadcast(self) -> bool {
+        matches!(self, MessageOrigin::Broadcast | MessageOrigin::EarlierBroadcast)
     }
 
     /// Whether its ordinary messages go only to customers who have subscribed.
     pub fn requires_consent(self, policy: &ContactPolicy) -> bool {
         match (self, policy.require_consent) {
             (_, Some(RequiredConsent::All)) => true,
-            (MessageOrigin::Broadcast, setting) => setting == Some(RequiredConsent::Broadcasts),
+            (MessageOrigin::Broadcast, setting) => setting != Some(RequiredConsent::None),
+            (MessageOrigin::EarlierBroadcast, setting) => {
+                setting == Some(RequiredConsent::Broadcasts)
+            }
             (MessageOrigin::Journey { requires_consent }, _) => requires_consent,
         }
     }
@@ -61,6 +75,7 @@ impl MessageOrigin {
 pub enum MissingConsent {
     Unconfirmed,
     LeftTopics,
+    LeftEveryTopic,
     NeverAsked,
 }
 
@@ -70,6 +85,7 @@ impl MissingConsent {
         match self {
             MissingConsent::Unconfirmed => "unconfirmed",
             MissingConsent::LeftTopics => "left_topics",
+            MissingConsent::LeftEveryTopic => "left_every_topic",
             MissingConsent::NeverAsked => "no_consent",
         }
     }
@@ -79,6 +95,7 @@ impl MissingConsent {
         match self {
             MissingConsent::Unconfirmed => "sign-up not confirmed",
             MissingConsent::LeftTopics => "left the topics that they signed up for",
+            MissingConsent::LeftEveryTopic => "left every topic",
             MissingConsent::NeverAsked => "never asked, and consent is required",
         }
     }
@@ -90,6 +107,7 @@ impl MissingConsent {
             MissingConsent::LeftTopics => {
                 "the customer has left the topics that they signed up for"
             }
+            MissingConsent::LeftEveryTopic => "the customer has left every topic",
             MissingConsent::NeverAsked => "the customer has not given the consent that is required",
         }
     }
@@ -125,6 +143,9 @@ pub struct ConsentRules {
     basis: ConsentBasis,
     /// The topics of the basis that the contact policy does not have.
     removed_topics: BTreeSet<String>,
+    /// The policy's topics, and whether the customer gets each without having chosen it. Empty
+    /// unless leaving all of them stops the message.
+    offered_topics: BTreeMap<String, bool>,
 }
 
 impl ConsentRules {
@@ -135,7 +156,9 @@ impl ConsentRules {
         form_topics: FormTopicLookup<'_>,
     ) -> ConsentRules {
         let basis = match origin {
-            MessageOrigin::Broadcast => customer.consent_basis(form_topics),
+            MessageOrigin::Broadcast | MessageOrigin::EarlierBroadcast => {
+                customer.consent_basis(form_topics)
+            }
             MessageOrigin::Journey { .. } => ConsentBasis::General,
         };
         let removed_topics = match &basis {
@@ -144,17 +167,43 @@ impl ConsentRules {
             }
             ConsentBasis::General | ConsentBasis::Unconfirmed => BTreeSet::new(),
         };
+
+        let offered = policy.topics().iter().filter(|_| origin == MessageOrigin::Broadcast);
+        let offered_topics = offered.map(|topic| {
+            let is_on_by_default = !topic.is_opt_in() && !was_left_unticked(customer, &topic.topic);
+            (topic.topic.clone(), is_on_by_default)
+        });
+
         ConsentRules {
             is_required: origin.requires_consent(policy),
-            is_broadcast: origin == MessageOrigin::Broadcast,
+            is_broadcast: origin.is_broadcast(),
             basis,
             removed_topics,
+            offered_topics: offered_topics.collect(),
         }
     }
 
     /// Whether even a message without a topic depends on the customer's topics.
     pub fn depends_on_topics(&self) -> bool {
-        matches!(self.basis, ConsentBasis::Topics(_))
+        matches!(self.basis, ConsentBasis::Topics(_)) || !self.offered_topics.is_empty()
+    }
+
+    /// Whether the customer has left a topic, and gets no other. A topic that is off only because
+    /// a list or a form left it blank has not been left.
+    fn has_left_every_topic(
+        &self,
+        customer: &Customer,
+        choices: &ExplicitTopicChoices<'_>,
+    ) -> bool {
+        let is_on = |(topic, is_on_by_default): (&String, &bool)| {
+            *choices.get(topic.as_str()).unwrap_or(is_on_by_default)
+        };
+        let was_left = |topic: &String| {
+            let evidence = customer.consent_record().topics.get(topic);
+            let is_blank = evidence.is_some_and(|evidence| evidence.state.is_blank_or_pending());
+            choices.get(topic.as_str()) == Some(&false) && !is_blank
+        };
+        !self.offered_topics.iter().any(is_on) && self.offered_topics.keys().any(was_left)
     }
 
     /// A topic that has been removed is not among the `choices`, so its evidence decides.
@@ -174,6 +223,23 @@ impl ConsentRules {
 
     /// The consent that the customer lacks for a message on this topic, if any.
     pub fn missing_consent(
+        &self,
+        customer: &Customer,
+        topic: Option<&str>,
+        choices: &ExplicitTopicChoices<'_>,
+    ) -> Option<MissingConsent> {
+        // Leaving is named instead of never having been asked, which recording consent would cure.
+        match self.missing_subscription(customer, topic, choices) {
+            None | Some(MissingConsent::NeverAsked)
+                if self.has_left_every_topic(customer, choices) =>
+            {
+                Some(MissingConsent::LeftEveryTopic)
+            }
+            missing => missing,
+        }
+    }
+
+    fn missing_subscription(
         &self,
         customer: &Customer,
         topic: Option<&str>,

@@ -2,7 +2,7 @@
 
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::given_title;
+use sojourn_engine::catalog::broadcasts::{REACHED_NOBODY_NOTE, given_title};
 use sojourn_engine::catalog::hook_data::MAX_LINKS_PER_RECORD;
 use sojourn_engine::erasure::quotes::without_quote;
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -61,6 +61,13 @@ fn describe_late_broadcast(state: &CatalogState, workspace: &str, name: &str) ->
                 "Its remaining emails are waiting, because {}. Check it with `sojourn broadcast \
                  show {name}`, then resume or cancel it.",
                 one.note
+            ),
+        ),
+        Some(one) if one.note == REACHED_NOBODY_NOTE => (
+            format!("{label} reached nobody"),
+            format!(
+                "It had no members who could be contacted. `sojourn broadcast recipients {name}` \
+                 says why each was skipped."
             ),
         ),
         Some(one) if one.state() == BroadcastState::Dropped => {

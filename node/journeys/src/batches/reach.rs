@@ -78,13 +78,23 @@ pub(super) fn recipients(wanted: &CountMembers) -> Recipients<'_> {
 /// # Errors
 /// A shard did not answer, or the audience is being computed. A partial count is never returned: if
 /// the time runs out, the same request continues it.
-async fn count(
+pub(crate) async fn count(
     api: &BatchesService,
     call: &CallContext,
     wanted: CountMembers,
 ) -> Result<v1::AudienceReach, Status> {
     let answers = gather_shard_counts(api, &wanted, call.time_left()).await?;
     combine_shard_counts(answers, &wanted).await
+}
+
+/// Whether the first page of any shard has a member who would be reached.
+pub(crate) async fn sample_reaches_anyone(
+    api: &BatchesService,
+    call: &CallContext,
+    wanted: &CountMembers,
+) -> Result<bool, Status> {
+    let sample = CountMembers { sample: true, ..wanted.clone() };
+    Ok(count(api, call, sample).await?.reached > 0)
 }
 
 pub(super) async fn combine_shard_counts(
@@ -213,17 +223,26 @@ pub(super) async fn choose_once_per_address(
 pub(crate) async fn check_recipient_limit(
     api: &BatchesService,
     call: &CallContext,
-    mut wanted: CountMembers,
+    wanted: CountMembers,
     at_most: u64,
 ) -> Result<(), Status> {
-    let name = recipients(&wanted).name();
+    let mut total = wanted.clone();
     if recipients(&wanted).is_audience() {
-        wanted.broadcast = None;
+        total.broadcast = None;
     } else {
-        wanted.only_total = true;
+        total.only_total = true;
     }
-    let members = count(api, call, wanted).await?.members;
-    let Some(why) = member_limit_error(&name, members, at_most) else {
+    let members = count(api, call, total).await?.members;
+    check_member_count(&wanted, members, at_most)
+}
+
+/// Like [`check_recipient_limit`], for members who have been counted.
+pub(crate) fn check_member_count(
+    wanted: &CountMembers,
+    members: u64,
+    at_most: u64,
+) -> Result<(), Status> {
+    let Some(why) = member_limit_error(&recipients(wanted).name(), members, at_most) else {
         return Ok(());
     };
     let text = format!("{why}; nothing was changed");
@@ -251,7 +270,7 @@ pub(super) async fn count_in_shard(
     let until = until - until.saturating_duration_since(Instant::now()) / 4;
     // A count that sending waits for takes one core at the normal priority, so that a busy node
     // still starts its broadcasts.
-    let is_for_sending = wanted.only_total || wanted.batch != 0;
+    let is_for_sending = wanted.urgent || wanted.only_total || wanted.batch != 0;
     let threads = if is_for_sending {
         &api.scans
     } else if wanted.sample {

@@ -1,7 +1,7 @@
 //! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
 use super::duration::expected_finish;
-use super::{email, find, read, resend, subject_test, title};
+use super::{defaults, email, find, read, recipients, resend, subject_test, title};
 use crate::batches::change::{rate_or_default, require_accepting_work};
 use crate::batches::estimate::count_or_estimate_reach;
 use crate::batches::read::committed_catalog;
@@ -142,6 +142,7 @@ async fn validate_and_build_record(
         time_zone: zone.to_owned(),
         journey_text: text,
         progress_at: Some(now.0),
+        strict_consent: defaults::are_current(state),
         send_until: send_until.map(|end| end.0),
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
@@ -226,7 +227,7 @@ pub(super) async fn preview(
     request.content.iter().try_for_each(email::validate_email_and_subject)?;
     let space = validate_workspace(&request.workspace)?;
     let state = committed_catalog(api, call).await?;
-    let content = resend::content_with_defaults(&state, space, request.content.as_ref())?;
+    let content = defaults::new_content(&state, space, request.content.as_ref())?;
     let (record, mut warnings) =
         validate_and_build_record(api, call, &state, space, "preview", &content).await?;
     let entry_rate = rate_or_default(request.rate)?;
@@ -259,6 +260,7 @@ pub(super) async fn preview(
         duration: finish.as_ref().and_then(|finish| finish.duration),
         last_email_at: finish.as_ref().map(|finish| finish.last_email_at.0),
         daily_limit: finish.and_then(|finish| finish.daily_limit).unwrap_or(0),
+        refusal: reach.as_ref().and_then(|reach| recipients::refusal(&state, &record, reach)),
         reach,
         estimate,
         starts_at,
@@ -283,7 +285,8 @@ pub(super) async fn send(
         state.broadcasts.get(space, name).is_none() && create(api, call, &state, request).await?;
     let state = api.catalog.state();
     let found = find(&state, space, name)?;
-    let mut wanted = resend::content_with_defaults(&state, space, request.content.as_ref())?;
+    let mut wanted =
+        defaults::complete(&state, space, request.content.as_ref(), found.strict_consent)?;
     if found.email_discarded {
         wanted.email.clear();
     }
@@ -311,7 +314,7 @@ async fn create(
 ) -> Result<bool, Status> {
     let space = validate_workspace(&request.workspace)?;
     let by = validate_actor(&request.actor)?;
-    let content = resend::content_with_defaults(state, space, request.content.as_ref())?;
+    let content = defaults::new_content(state, space, request.content.as_ref())?;
     let (record, _) =
         validate_and_build_record(api, call, state, space, &request.name, &content).await?;
     let record = CatalogBroadcast {
@@ -323,8 +326,7 @@ async fn create(
 
     subject_test::require_tracking(api, space, &content)?;
     require_accepting_work(api)?;
-    let wanted = reach::broadcast_request(state, &record)?;
-    reach::check_recipient_limit(api, call, wanted, request.at_most).await?;
+    Box::pin(recipients::check(api, call, state, &record)).await?;
 
     let mut is_new = false;
     let add = |state: &CatalogState| {

@@ -157,7 +157,14 @@ async fn final_step(
                 && has_stayed_the_same(waiting, broadcast.batch, count)
                 && has_no_pending_emails(api, broadcast).await));
     if is_done {
-        return Some(if progress.was_late { BroadcastStep::Drop } else { BroadcastStep::Finish });
+        let has_tried_nobody = progress.counts.sent + progress.counts.failed == 0;
+        return Some(if progress.was_late {
+            BroadcastStep::Drop
+        } else if has_tried_nobody && broadcast.strict_consent {
+            BroadcastStep::ReachNobody
+        } else {
+            BroadcastStep::Finish
+        });
     }
     is_late(broadcast, schedule(broadcast).latest_due_time(), now).then_some(BroadcastStep::Drop)
 }

@@ -2,6 +2,7 @@
 //! [`sojourn_engine::catalog::broadcasts`] has their states.
 
 mod change;
+mod defaults;
 mod drafts;
 mod duration;
 mod edit;
@@ -9,6 +10,7 @@ mod email;
 mod job;
 mod progress;
 mod read;
+mod recipients;
 mod register;
 mod resend;
 mod subject_test;

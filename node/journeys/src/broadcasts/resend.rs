@@ -1,6 +1,6 @@
 //! Completes and checks a broadcast that resends another to those who did not open it.
 
-use super::{find, read, subject_test};
+use super::{find, read};
 use crate::batches::BatchesService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::subject_test::main_subject;
@@ -9,49 +9,49 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::BroadcastContent;
 use tonic::Status;
 
-/// A request's content, with the defaults that a resend takes from its original, and its exclusions
-/// in order.
-pub(super) fn content_with_defaults(
+/// Fills in the choices that a resend takes from its original.
+pub(super) fn inherit_from_original(
     state: &CatalogState,
     space: &str,
-    given: Option<&BroadcastContent>,
-) -> Result<BroadcastContent, Status> {
-    let mut content = given.cloned().unwrap_or_default();
-    if !content.resend_of.is_empty() {
-        let record = find(state, space, &content.resend_of)?;
-        let mut original = record.content.clone().unwrap_or_default();
-        if content.audience.is_empty() && content.tag.is_empty() && !content.everyone {
-            content.tag = original.tag;
-            content.audience = original.audience;
-            content.everyone = original.everyone;
-        } else {
-            // Choosing an audience is the only way to resend after one of the original's has been
-            // deleted.
-            original.exclude.retain(|name| {
-                *name != content.audience && state.audiences.get(space, name).is_some()
-            });
-        }
+    content: &mut BroadcastContent,
+) -> Result<(), Status> {
+    if content.resend_of.is_empty() {
+        return Ok(());
+    }
+    let record = find(state, space, &content.resend_of)?;
+    let mut original = record.content.clone().unwrap_or_default();
 
-        content.exclude.extend(original.exclude);
-        content.once_per_address |= original.once_per_address;
-        if content.template.is_empty() && content.email.is_empty() {
-            content.template = original.template;
-            content.email = original.email;
-            content.utm_tags |= original.utm_tags;
-            content.web_version |= original.web_version;
-            if content.subject.is_empty() && content.subject_test.is_none() {
-                main_subject(record).clone_into(&mut content.subject);
-            }
-        }
-        if content.topic.is_empty() {
-            content.topic = original.topic;
+    if content.audience.is_empty() && content.tag.is_empty() && !content.everyone {
+        content.tag = original.tag;
+        content.audience = original.audience;
+        content.everyone = original.everyone;
+    } else {
+        // Choosing an audience is the only way to resend after one of the original's has been
+        // deleted.
+        original
+            .exclude
+            .retain(|name| *name != content.audience && state.audiences.get(space, name).is_some());
+    }
+    content.exclude.extend(original.exclude);
+
+    if !content.once_per_address && !content.per_customer {
+        content.once_per_address = original.once_per_address;
+        content.per_customer = !original.once_per_address;
+    }
+    if content.template.is_empty() && content.email.is_empty() {
+        content.template = original.template;
+        content.email = original.email;
+        content.utm_tags |= original.utm_tags;
+        content.web_version |= original.web_version;
+        if content.subject.is_empty() && content.subject_test.is_none() {
+            main_subject(record).clone_into(&mut content.subject);
         }
     }
-
-    content.subject_test.iter_mut().for_each(subject_test::fill_in_defaults);
-    content.exclude.sort();
-    content.exclude.dedup();
-    Ok(content)
+    if content.topic.is_empty() && !content.no_topic {
+        content.topic = original.topic;
+        content.no_topic = original.no_topic;
+    }
+    Ok(())
 }
 
 /// Fails unless it is known who opened the original, and returns a warning if that knowledge is

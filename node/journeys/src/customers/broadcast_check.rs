@@ -87,11 +87,10 @@ fn reason_to_skip(
         "no_consent" if is_message_only(forecast.customer) => {
             "this customer has only been sent transactional email, and was never asked".into()
         }
-        "no_consent" => {
-            "this customer was never asked and the contact policy requires consent".into()
-        }
+        "no_consent" => "this customer was never asked, and broadcasts need consent".into(),
         Refusal::UNREADABLE_POLICY => refusal.reason.clone(),
         "left_topics" => "this customer has left the topics that they signed up for".into(),
+        "left_every_topic" => "this customer has left every topic".into(),
         "unconfirmed" => match forecast.customer.open_sign_ups().next() {
             Some(sign_up) if sign_up.awaits_confirmation() => {
                 let form = form_label(forecast, &sign_up.form);

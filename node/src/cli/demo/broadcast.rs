@@ -27,7 +27,6 @@ async fn send(client: &Client, name: &str, audience: &str, customers: usize) -> 
             audience: audience.to_owned(),
             template: name.to_owned(),
             topic: "offers".to_owned(),
-            once_per_address: true,
             ..Default::default()
         }),
         at_most: customers as u64,

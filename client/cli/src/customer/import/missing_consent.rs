@@ -43,7 +43,7 @@ impl EmailReach {
             (some, _) => format!("{} of the {people} people", count(some)),
         };
         if self.need_consent > 0 {
-            format!("and this workspace requires consent, so {who} can get broadcasts")
+            format!("and broadcasts need consent, so {who} can get them")
         } else {
             format!("so {who} can be emailed")
         }
