@@ -280,6 +280,8 @@ impl Server {
             .args(["--http", &self.addresses.http.to_string()])
             .args(["--peer", &self.addresses.peer.to_string()])
             .args(["--shards", &self.setup.shards.to_string()])
+            // Tests call without credentials, unless their own settings say otherwise.
+            .env("SOJOURN_ACCESS__OPEN", "true")
             .envs(self.setup.env.iter().map(|(k, v)| (k, v)))
             .stdin(Stdio::null())
             .stdout(Stdio::null())

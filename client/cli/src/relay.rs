@@ -118,11 +118,7 @@ pub(super) async fn run(
         }
     };
 
-    let warning = email::replace_control_characters(&status.exposure_warning);
     print_relay_status(&status, output);
-    if !warning.is_empty() {
-        output.talk(format_args!("warning: {warning}"));
-    }
     Ok(Exit::Done)
 }
 

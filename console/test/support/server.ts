@@ -116,13 +116,15 @@ async function startPublic(command: string[], env: Record<string, string>) {
 /** Starts `sojourn demo`, and waits until its sample data is loaded. */
 export const startDemo = (customers: number) => start(["demo", "--customers", String(customers), "--shards", "2"]);
 
-/** Starts `sojourn serve`, which has no inbox, in `folder` and with settings from `env`. */
+const OPEN = { SOJOURN_ACCESS__OPEN: "true" };
+
+/** Starts `sojourn serve`, which has no inbox, in `folder`. It is open unless `env` has other settings. */
 export const startProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
-  start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
+  start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], { ...OPEN, ...env });
 
 /** Like `startProductionServer`, but the URLs of hooks, forms and links lead to the server. */
 export const startPublicProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
-  startPublic(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
+  startPublic(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], { ...OPEN, ...env });
 
 async function start(
   command: string[],

@@ -180,6 +180,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
                 Some(Step::Pause(_)) => ("", "paused".to_owned()),
                 Some(Step::Hold(true)) => ("", "held, with timers".to_owned()),
                 Some(Step::AdmitStaleEntries(_)) => ("", "stale entries admitted".to_owned()),
+                Some(Step::HoldOverdue(_)) => ("", "overdue messages held".to_owned()),
                 Some(Step::Hold(false)) => ("", "hold released".to_owned()),
                 Some(Step::Resume(_)) | None => ("", "resumed".to_owned()),
                 Some(Step::Discard(journey)) => (journey.as_str(), "discard started".to_owned()),

@@ -39,6 +39,8 @@ pub struct NodeInfo {
     pub peer: String,
     /// What would keep it from starting in a guarded cluster.
     obstacles: Vec<String>,
+    /// Whether it would not start in a cluster that requires no credentials.
+    refuses_open_cluster: bool,
 }
 
 fn format_url(address: &str, tls: bool) -> String {
@@ -89,6 +91,7 @@ impl NodeInfo {
             public: ports.public.as_ref().map(|port| address(port.address())),
             peer: address(peer),
             obstacles: rules::security_problems(config),
+            refuses_open_cluster: config.refuses_open_cluster(),
         })
     }
 
@@ -120,6 +123,7 @@ impl NodeInfo {
             token: token.into(),
             level: NEWEST_LEVEL,
             obstacles: self.obstacles.clone(),
+            refuses_open_cluster: self.refuses_open_cluster,
         }
     }
 }

@@ -58,13 +58,14 @@ pub struct Config {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Access {
-    /// Makes the cluster require credentials, like `sojourn access enable`. Unsetting it does not
+    /// Makes an open cluster require credentials, like `sojourn access enable`. Unsetting it does not
     /// undo that.
     pub enabled: bool,
     /// A file with a token from `sojourn token new --offline`. If this node creates the cluster,
     /// the token is a super administrator's for 24 hours.
     pub first_token_file: Option<PathBuf>,
-    /// Confirms that a cluster that requires no credentials may be reached from other machines.
+    /// Creates a cluster that requires no credentials, and lets this node serve one. It has no
+    /// effect on a cluster that requires them.
     pub open: bool,
 }
 
@@ -122,10 +123,9 @@ pub struct Backup {
     pub credentials: BucketCredentials,
     /// An age identity file, whose first key encrypts backups. Default: none.
     pub key_file: Option<PathBuf>,
-    /// Refuses to create a cluster while `to` holds backups of another one. Default: false.
+    /// Refuses to create a cluster while `to` holds backups of another one. Default: true.
     pub refuse_new_cluster: bool,
-    /// Whether the log is shipped between backups. Default: on, unless a release before 0.6 created
-    /// the cluster. Since 0.6.
+    /// Whether the log is shipped between backups. Default: on. Since 0.6.
     pub continuous: Option<bool>,
     /// Seconds between shipments of the log: 1 to 3,600. Default: 10. Since 0.6.
     pub ship_every_seconds: u64,
@@ -327,7 +327,7 @@ impl Default for Config {
             secrets: Secrets::default(),
             backup: Backup {
                 key_file: None,
-                refuse_new_cluster: false,
+                refuse_new_cluster: true,
                 to: None,
                 every_seconds: 86_400,
                 keep_days: 35,
@@ -436,6 +436,21 @@ impl Config {
         self.listen.plain = true;
         self.listen.peer_plain = true;
         self.access.open = true;
+    }
+
+    /// Whether the operator has chosen to do without credentials.
+    pub fn allows_open_access(&self) -> bool {
+        self.access.open || self.is_trial
+    }
+
+    /// Whether this node would neither serve an open cluster nor guard it.
+    pub fn refuses_open_cluster(&self) -> bool {
+        !self.allows_open_access() && !self.access.enabled
+    }
+
+    /// Whether a cluster that this node creates requires credentials.
+    pub fn guards_new_cluster(&self) -> bool {
+        self.access.enabled || !self.allows_open_access()
     }
 
     /// Whether a cluster may know this node's peer address from before the loss of its disk.

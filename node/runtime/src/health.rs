@@ -10,7 +10,6 @@ mod sending;
 mod serving;
 mod tokens;
 
-use crate::listeners::exposure;
 use crate::membership::{ClusterContext, status};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::erasure::quotes::without_quote;
@@ -33,7 +32,6 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
     let me = membership.node_label(membership.me);
     let warnings = readings.iter().filter_map(|one| one.near_limit_notice(&me));
     status.problems.extend(warnings);
-    status.problems.extend(exposure::notice(membership));
     let state = membership.catalog.state();
     let pauses = state.sending.all().map(sending::pause_notice);
     status.problems.extend(pauses);

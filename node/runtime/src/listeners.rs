@@ -1,7 +1,6 @@
 //! The ports that clients connect to: gRPC, HTTP, the optional public port and the admin socket.
 
 mod admin_socket;
-pub mod exposure;
 mod port;
 mod proxies;
 pub mod rules;
@@ -17,7 +16,6 @@ use crate::config::{ClientTls, Config, Listen};
 use crate::connections::Connections;
 use crate::node_error::NodeError;
 use axum::http::HeaderValue;
-use exposure::ApiExposure;
 use port::AcceptedConnection;
 use sojourn_cluster::transport::pem::TlsFigures;
 use std::net::SocketAddr;
@@ -35,9 +33,6 @@ struct PortSecurity {
     proxies: TrustedProxies,
     /// The `Strict-Transport-Security` header of the port's HTTP responses.
     hsts: Option<HeaderValue>,
-    /// Learns of proxies from the requests. The public port has none, because it has no API to
-    /// expose.
-    exposure: Option<Arc<ApiExposure>>,
 }
 
 impl PortSecurity {
@@ -48,13 +43,7 @@ impl PortSecurity {
             plain_connections: Arc::default(),
             proxies: proxies.clone(),
             hsts: None,
-            exposure: None,
         }
-    }
-
-    fn with_exposure(mut self, exposure: &Arc<ApiExposure>) -> PortSecurity {
-        self.exposure = Some(exposure.clone());
-        self
     }
 
     /// Tells browsers to keep to HTTPS if that is how they reach this port, directly or at `url`.
@@ -86,7 +75,7 @@ pub struct Listeners {
     /// Each set of files once, although ports may share one.
     keys: Vec<ServerKeys>,
     is_exposed: bool,
-    exposure: Arc<ApiExposure>,
+    allows_open_access: bool,
     obstacles: Vec<String>,
 }
 
@@ -114,17 +103,15 @@ impl Listeners {
             PortSecurity::new(keys, listen.public_allows_plain(), &proxies)
                 .with_hsts(listen, listen.public_url.as_deref())
         });
-        let exposure = Arc::new(ApiExposure::new(config));
 
         Ok(Listeners {
-            grpc: PortSecurity::new(keys.clone(), listen.plain, &proxies).with_exposure(&exposure),
+            grpc: PortSecurity::new(keys.clone(), listen.plain, &proxies),
             http: PortSecurity::new(keys.clone(), listen.plain, &proxies)
-                .with_hsts(listen, listen.configured_console_url())
-                .with_exposure(&exposure),
+                .with_hsts(listen, listen.configured_console_url()),
             public,
             keys: keys.into_iter().chain(public_keys).collect(),
             is_exposed: rules::exposed_address(listen).is_some(),
-            exposure,
+            allows_open_access: config.allows_open_access(),
             obstacles: rules::security_problems(config),
         })
     }
@@ -137,6 +124,11 @@ impl Listeners {
     /// Returns whether the API listens beyond loopback.
     pub fn is_exposed(&self) -> bool {
         self.is_exposed
+    }
+
+    /// Returns whether this node may serve a cluster that requires no credentials.
+    pub fn allows_open_access(&self) -> bool {
+        self.allows_open_access
     }
 
     /// Lists what would keep this node from starting in a guarded cluster.

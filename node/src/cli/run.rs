@@ -236,6 +236,11 @@ impl LocalCluster {
         nodes: u16,
         stop: &StopSignal,
     ) -> Result<LocalCluster, ServerExit> {
+        if let Err(why) = rules::check_trial_addresses(config) {
+            print_error(&why);
+            return Err(ServerExit::Usage);
+        }
+
         if nodes == 1 {
             let node = start(config, stop, &SelfRepair::default()).await?;
             return Ok(LocalCluster::One(Box::new(node)));

@@ -111,8 +111,9 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     if config.email.local_tracking {
         command.arg("--local-tracking");
     }
+    command.env("SOJOURN_ACCESS__OPEN", "true");
     if config.access.open {
-        for key in ["LISTEN__PLAIN", "LISTEN__PEER_PLAIN", "ACCESS__OPEN"] {
+        for key in ["LISTEN__PLAIN", "LISTEN__PEER_PLAIN"] {
             command.env(format!("SOJOURN_{key}"), "true");
         }
     }

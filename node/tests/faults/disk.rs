@@ -238,6 +238,7 @@ async fn starting_on_a_full_disk_reports_the_lack_of_space() {
 fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
     let folder = tempfile::tempdir().unwrap();
     let mut config = Config::default();
+    config.access.open = true;
     config.data.dir = folder.path().join("data");
     config.cluster.shards = 2;
     config.limits.disk_free_min = 0;

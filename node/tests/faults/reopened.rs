@@ -14,6 +14,7 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
     let dir = tempfile::tempdir().unwrap();
     let any = SocketAddr::from(([127, 0, 0, 1], 0));
     let mut config = Config::default();
+    config.access.open = true;
     config.data.dir = dir.path().join("data");
     config.listen.grpc = any;
     config.listen.http = any;

@@ -39,6 +39,7 @@ pub fn sojourn(arguments: &[&str], dir: &Path, env: &[(&str, &str)]) -> Command 
         .arg(dir)
         .env_remove("SOJOURN_CONFIG")
         .env("SOJOURN_LOG", "info,openraft=error,sled=warn,raft_engine=warn")
+        .env("SOJOURN_ACCESS__OPEN", "true")
         .env("NO_COLOR", "1")
         .envs(env.iter().copied())
         .stdin(Stdio::null())

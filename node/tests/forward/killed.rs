@@ -32,6 +32,7 @@ impl Owner {
             .arg(dir)
             .args(["--listen", &grpc, "--http", &http, "--peer", &peer])
             .env_remove("SOJOURN_CONFIG")
+            .env("SOJOURN_ACCESS__OPEN", "true")
             .env("SOJOURN_LOG", "error")
             .env("SOJOURN_LIMITS__DISK_FREE_MIN", "0")
             .env("SOJOURN_CLUSTER__REBALANCE", "false")

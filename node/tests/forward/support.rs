@@ -44,6 +44,7 @@ pub struct Member {
 
 pub fn config(dir: &TempDir, join: Option<SocketAddr>) -> Config {
     let mut config = Config::default();
+    config.access.open = true;
     let any = SocketAddr::from(([127, 0, 0, 1], 0));
     config.data.dir = dir.path().join("data");
     config.listen.grpc = any;

@@ -19,7 +19,7 @@ pub(super) fn health_keyword(status: &v1::ClusterStatus) -> &'static str {
     }
 }
 
-/// The verdict in words. A cluster whose data is exposed or unsafe works, but must not be called
+/// The verdict in words. A cluster whose data is unsafe works, but must not be called
 /// "all well".
 pub(super) fn health_description(status: &v1::ClusterStatus) -> &'static str {
     let has = |kind: &str| status.problems.iter().any(|one| one.kind == kind);
@@ -29,7 +29,6 @@ pub(super) fn health_description(status: &v1::ClusterStatus) -> &'static str {
             .any(has);
     match health_keyword(status) {
         "well" if has("earlier_backups") => "working, but without the data of an earlier cluster",
-        "well" if has("no_login") => "working, but exposed without a login",
         "well" if is_backup_unsafe => "working, but not safely backed up",
         "well" => "all well",
         verdict => verdict,

@@ -8,7 +8,6 @@ use sojourn_node_runtime::access::{self, AuthMethod};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::listeners::exposure;
 use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -47,7 +46,6 @@ pub(crate) async fn who_am_i(
         feature_level: api.catalog.level().get(),
         cluster: api.membership.cluster.clone(),
         guarded: state.guarded,
-        exposure_warning: exposure::no_login_warning(&api.membership),
         kind: kind.into(),
         principal: caller.principal,
         name: caller.name(&state).unwrap_or_default(),

@@ -91,10 +91,9 @@ fn register_shipping(registry: &mut Registry<'_>) -> Arc<Progress> {
     // The node owns its notices, so a strong reference would keep it alive.
     let node = Arc::downgrade(&node);
     let plan = registry.config.backup.clone();
-    let is_trial = registry.config.is_trial;
     registry.add_notices(Box::new(move |_| {
         let status = node.upgrade().and_then(|node| node.shipping.lock().status.clone());
-        Vec::from_iter(status.and_then(|status| protection::notice(&plan, &status, !is_trial)))
+        Vec::from_iter(status.and_then(|status| protection::notice(&plan, &status)))
     }));
     progress
 }

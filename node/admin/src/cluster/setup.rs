@@ -87,7 +87,7 @@ impl SetupService {
         for repeat in after_merges {
             self.resend_signal(repeat).await?;
         }
-        Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32 })
+        Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32, held: 0 })
     }
 
     pub(super) async fn accept_restored(

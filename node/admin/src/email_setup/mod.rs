@@ -17,7 +17,6 @@ use sojourn_node_runtime::cluster_key::ensure_cluster_key;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::validate_actor;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::listeners::exposure;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{EmailSettingsChange, SecretChange};
@@ -75,7 +74,6 @@ impl EmailSetupService {
         EmailSetupStatus {
             key_problem: keys.load().err().unwrap_or_default(),
             can_create_key: is_alone && !keys.is_configured(),
-            exposure_warning: exposure::no_login_warning(&self.api.membership),
             ..self.api.actions.relays.status()
         }
     }

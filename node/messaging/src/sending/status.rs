@@ -84,7 +84,7 @@ pub(super) async fn ask_shards(
         scope: scope.to_owned(),
         catalog: api.catalog.state().position,
         count,
-        template: String::new(),
+        ..Default::default()
     };
     query_every_shard(api, request, call.time_left() * 3 / 4).await
 }
@@ -107,9 +107,9 @@ pub(crate) async fn emails_with_template(
 ) -> WaitingEmails {
     let request = v1::GetShardSendingRequest {
         scope: workspace.to_owned(),
-        catalog: 0,
         count: true,
         template: template.to_owned(),
+        ..Default::default()
     };
     let mut emails = WaitingEmails::default();
     for shard in query_every_shard(api, &request, call.time_left() * 3 / 4).await {
@@ -160,8 +160,10 @@ async fn ask_shard(
             return Err(with_reason(Code::Unavailable, errors::NOT_OWNER, why));
         }
 
-        let mut response =
-            v1::ShardSending { status: None, discarded: shard.discarded_count(&request.scope) };
+        let mut response = v1::ShardSending {
+            discarded: shard.discarded_count(&request.scope),
+            ..Default::default()
+        };
         if request.count {
             let scope = request.scope.clone();
             let until = Instant::now() + call.time_left() * 3 / 4;

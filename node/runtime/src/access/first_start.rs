@@ -1,5 +1,4 @@
-//! Turns access control on for `access.enabled` and `cluster init --secure`, and installs the first
-//! token.
+//! Turns access control on for a new cluster and for `access.enabled`, and installs the first token.
 
 use crate::config::Config;
 use crate::folder::write_durably;
@@ -15,8 +14,8 @@ use sojourn_proto::stored::{AccessChange, Account, Credential, Principal};
 use sojourn_proto::v1;
 use std::path::Path;
 
-/// The file that remembers `cluster init --secure` until the catalog does, in case the node crashes
-/// in between.
+/// The file that remembers that a new cluster is guarded until the catalog does, in case the node
+/// crashes in between.
 const GUARD_MARKER_FILE: &str = "begin-guarded";
 /// The service account of the first token.
 const BOOTSTRAP_ACCOUNT: &str = "bootstrap";
@@ -25,12 +24,22 @@ const FIRST_TOKEN_LIFETIME_MICROS: i64 = 86_400_000_000;
 /// The actor of changes that the configuration asks for.
 pub const CONFIGURATION_ACTOR: &str = "configuration";
 
-/// Makes the cluster that is about to be created in this data directory require credentials.
+/// Records whether the cluster that is about to be created in this data directory requires
+/// credentials.
 ///
 /// # Errors
 /// The directory cannot be written.
-pub fn write_guard_marker(dir: &Path) -> Result<(), NodeError> {
-    write_durably(dir, GUARD_MARKER_FILE, "").map_err(|error| NodeError::other(&error))
+pub(crate) fn record_choice(dir: &Path, is_guarded: bool) -> Result<(), NodeError> {
+    let marker = dir.join(GUARD_MARKER_FILE);
+    let recorded = if is_guarded {
+        write_durably(dir, GUARD_MARKER_FILE, "")
+    } else if marker.exists() {
+        // An interrupted start has chosen otherwise.
+        std::fs::remove_file(marker)
+    } else {
+        Ok(())
+    };
+    recorded.map_err(|error| NodeError::other(&error))
 }
 
 /// Reads `access.first_token_file`.

@@ -45,7 +45,6 @@ pub enum Kind {
     LinkDown,
     OwnerUnreachable,
     SendingPaused,
-    NoLogin,
     NoBackup,
     BackupOld,
     BackupOnDataDisk,

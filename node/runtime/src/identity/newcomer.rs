@@ -75,7 +75,7 @@ pub(crate) async fn join_or_create_cluster(
 
     let bootstrap = async |new: NewFolder| {
         check_new_cluster(config).await?;
-        Ok::<_, NodeError>((new.initialise(None, 1, NEWEST_LEVEL)?, None))
+        Ok::<_, NodeError>((create_cluster(new, config.guards_new_cluster())?, None))
     };
     if seeds.is_empty() && !config.may_be_known_to_cluster() {
         return bootstrap(new).await;
@@ -177,18 +177,22 @@ pub(crate) async fn join_or_create_cluster(
             continue;
         }
 
-        if init.secure {
-            first_start::write_guard_marker(new.dir())?;
-        }
-        let folder = new.initialise(None, 1, NEWEST_LEVEL)?;
+        let guarded = init.secure || config.guards_new_cluster();
+        let folder = create_cluster(new, guarded)?;
         let response = v1::InitResponse {
             cluster: folder.cluster.clone(),
             shards: config.cluster.shards.into(),
-            guarded: init.secure || config.access.enabled,
+            guarded,
         };
         drop(answer.send(Ok(response)));
         return Ok((folder, None));
     }
+}
+
+/// Makes the folder that of a new cluster's first node.
+fn create_cluster(new: NewFolder, is_guarded: bool) -> Result<Folder, NodeError> {
+    first_start::record_choice(new.dir(), is_guarded)?;
+    Ok(new.initialise(None, 1, NEWEST_LEVEL)?)
 }
 
 /// The error that `sojourn cluster init` returns when this node may not create a cluster.

@@ -1,12 +1,15 @@
 //! Finds the client's address behind the reverse proxies in `listen.trusted_proxies`.
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, HeaderName};
 use ipnet::IpNet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 /// The most entries in `listen.trusted_proxies`.
 const MAX_NETWORKS: usize = 1_000;
+/// The headers that proxies add, besides those that start with `x-forwarded-`.
+const PROXY_HEADERS: [&str; 5] =
+    ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
 
 /// The networks whose `X-Forwarded-For` headers are believed.
 #[derive(Clone, Debug, Default)]
@@ -70,8 +73,12 @@ pub fn is_from_untrusted_proxy(client: IpAddr, headers: &HeaderMap) -> bool {
         .get("x-forwarded-for")
         .and_then(|line| line.as_bytes().split(|byte| *byte == b',').next())
         .and_then(parse_hop);
-    headers.keys().any(super::exposure::is_proxy_header)
+    headers.keys().any(is_proxy_header)
         && first_hop.is_none_or(|hop| hop.to_canonical() != client.to_canonical())
+}
+
+fn is_proxy_header(name: &HeaderName) -> bool {
+    name.as_str().starts_with("x-forwarded-") || PROXY_HEADERS.contains(&name.as_str())
 }
 
 /// Some load balancers add the client's port.

@@ -1,13 +1,13 @@
-//! The rules for listening beyond loopback: clients need TLS, nodes need TLS, and the cluster needs
-//! access control, unless the configuration explicitly waives them.
+//! The rules for who can reach a node. A cluster requires credentials, and beyond loopback clients
+//! and nodes need TLS, unless the configuration explicitly waives that.
 //!
-//! A guarded cluster's node does not start without the first two. An open cluster only warns, so
-//! that configurations from before these rules keep working.
+//! A guarded cluster's node does not start without TLS. An open cluster's only warns, because it has
+//! no credentials to protect.
 
-use super::exposure::ApiExposure;
 use crate::config::{Config, Listen};
 use crate::folder::write_durably;
 use sojourn_engine::catalog::Catalog;
+use sojourn_journey::feature::Feature;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,6 +15,10 @@ use std::sync::Arc;
 /// Marks the data directory of a guarded cluster, so that the rules can be checked before any port
 /// opens.
 const GUARD_MARKER_FILE: &str = "rules";
+
+/// The choice that the operator of an open cluster must make.
+pub const OPEN_CLUSTER_ADVICE: &str = "set access.enabled = true to require credentials, or \
+    access.open = true to give full access to anyone who can reach the node";
 
 fn is_exposed(address: SocketAddr) -> bool {
     !address.ip().to_canonical().is_loopback()
@@ -72,9 +76,16 @@ pub fn require_no_security_problems(obstacles: &[String]) -> Result<(), String> 
     Err(format!("this node cannot run with access control: {obstacles}"))
 }
 
-/// Returns whether the cluster is known to be guarded without opening its catalog.
+fn has_data(config: &Config) -> bool {
+    config.data.dir.join("FORMAT").exists()
+}
+
+/// Returns whether the cluster is known to be guarded without opening its catalog. A new node that
+/// does not allow open access can create or join no other kind.
 pub fn is_known_to_have_access_control(config: &Config) -> bool {
-    config.access.enabled || has_seen_access_control_enabled(config)
+    config.access.enabled
+        || has_seen_access_control_enabled(config)
+        || (!config.allows_open_access() && !has_data(config))
 }
 
 /// Returns whether this node has seen access control enabled, which cannot be undone.
@@ -87,18 +98,43 @@ pub fn has_seen_access_control_enabled(config: &Config) -> bool {
 /// # Errors
 /// The node must not start.
 pub fn check_listener_security(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
-    let mut found = security_problems(config);
-    if guarded {
-        return require_no_security_problems(&found).map(|()| Vec::new());
+    let found = security_problems(config);
+    if guarded { require_no_security_problems(&found).map(|()| Vec::new()) } else { Ok(found) }
+}
+
+/// Checks that a node may serve an open cluster at this feature level, and returns any warning.
+///
+/// Guarding the cluster instead would lock its applications out, and could not be undone.
+///
+/// # Errors
+/// The node must not start.
+pub(crate) fn check_open_cluster(config: &Config, level: u32) -> Result<Option<String>, String> {
+    if !config.refuses_open_cluster() {
+        return Ok(None);
     }
-    let Some(warning) = ApiExposure::new(config).startup_warning() else {
-        return Ok(found);
-    };
-    if config.is_trial {
-        return Ok(vec![warning]);
+    if Feature::GuardedByDefault.is_available_at(level) {
+        return Err(format!("this cluster requires no login; {OPEN_CLUSTER_ADVICE}"));
     }
-    found.push(warning);
-    Ok(found)
+    Ok(Some(
+        "this cluster requires no login; before you finish the upgrade, create tokens and run \
+         `sojourn access enable`, or set access.open = true on every node"
+            .to_owned(),
+    ))
+}
+
+/// Keeps `dev` and `demo` on loopback, unless they are guarded or have `--open`.
+///
+/// # Errors
+/// They must not start.
+pub fn check_trial_addresses(config: &Config) -> Result<(), String> {
+    let is_intended = config.access.open || is_known_to_have_access_control(config);
+    match exposed_address(&config.listen) {
+        Some(address) if !is_intended => Err(format!(
+            "anyone who can reach {address} would have full access, without logging in; pass \
+             --open if you intend this, or use `sojourn serve`"
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// Refuses a console URL with a path. Earlier releases accepted one, so a node that already has
@@ -108,7 +144,7 @@ pub fn check_listener_security(config: &Config, guarded: bool) -> Result<Vec<Str
 /// The node must not start.
 pub fn check_console_url(config: &Config) -> Result<Option<String>, String> {
     match config.listen.console_prefix_problem() {
-        Some(problem) if !config.data.dir.join("FORMAT").exists() => Err(problem),
+        Some(problem) if !has_data(config) => Err(problem),
         problem => Ok(problem),
     }
 }

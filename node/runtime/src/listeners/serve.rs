@@ -60,9 +60,6 @@ impl PortPolicy {
         if self.0.requires_tls() && !connection.tls && !connection.socket_owner {
             return None;
         }
-        if let Some(exposure) = &self.0.exposure {
-            exposure.note_proxy_headers(headers);
-        }
         if let Some(address) = &mut connection.address {
             address.set_ip(self.0.proxies.client_address(address.ip(), headers));
         }

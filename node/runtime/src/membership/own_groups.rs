@@ -3,7 +3,6 @@
 
 use super::ClusterContext;
 use super::peer_api::request_deadline;
-use crate::listeners::exposure;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{
     EntryKind, Group, GroupId, LogTrust, MemberError, NodeId, ProposeError, Role, ShardId,
@@ -87,7 +86,7 @@ pub fn own_node_status(membership: &ClusterContext) -> wire::StatusResponse {
         disk_short: membership.disk.is_low_on_space(),
         certificate_until: tls.expires.map_or(0, seconds_to_micros),
         ca_certificate_until: tls.ca_expires.map_or(0, seconds_to_micros),
-        open_entrance: exposure::describe_own_exposure(membership).unwrap_or_default(),
+        allows_open_access: membership.listeners.allows_open_access(),
         warnings,
         shipping,
         history_damage: membership.history_damage().unwrap_or_default().to_owned(),

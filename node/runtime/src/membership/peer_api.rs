@@ -417,6 +417,13 @@ fn validate_join(membership: &ClusterContext, request: &wire::JoinRequest) -> Re
     if membership.catalog.access().guarded {
         crate::listeners::rules::require_no_security_problems(&request.obstacles)
             .map_err(Status::failed_precondition)?;
+    } else if request.refuses_open_cluster
+        && membership.catalog.level().has(sojourn_journey::feature::Feature::GuardedByDefault)
+    {
+        return Err(Status::failed_precondition(
+            "the cluster requires no login; set access.open = true on this node too, or run \
+             `sojourn access enable` first",
+        ));
     }
     Ok(())
 }

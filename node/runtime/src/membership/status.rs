@@ -115,6 +115,7 @@ pub fn cluster_status(membership: &ClusterContext) -> v1::ClusterStatus {
             disk_short: reported.is_some_and(|s| s.disk_short),
             certificate_until: reported.map_or(0, |s| s.certificate_until),
             ca_certificate_until: reported.map_or(0, |s| s.ca_certificate_until),
+            allows_open_access: reported.is_some_and(|s| s.allows_open_access),
             warnings: reported.map(|s| s.warnings.clone()).unwrap_or_default(),
             history_damage: reported.map(|s| s.history_damage.clone()).unwrap_or_default(),
             job_failures: reported.map(|s| s.job_failures.clone()).unwrap_or_default(),

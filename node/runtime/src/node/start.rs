@@ -195,9 +195,14 @@ async fn run_phases(
     rise.run(&mut timekeeper, notice).await?;
 
     crate::access::first_start::apply_access_config(&catalog, config, startup.folder.node).await?;
-    for warning in rules::check_listener_security(config, catalog.access().guarded)
-        .map_err(NodeError::Usage)?
-    {
+    let is_guarded = catalog.access().guarded;
+    let mut warnings =
+        rules::check_listener_security(config, is_guarded).map_err(NodeError::Usage)?;
+    if !is_guarded {
+        let level = catalog.level().get();
+        warnings.extend(rules::check_open_cluster(config, level).map_err(NodeError::Usage)?);
+    }
+    for warning in warnings {
         tracing::warn!("{warning}");
     }
 

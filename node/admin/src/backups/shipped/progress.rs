@@ -6,6 +6,7 @@ use super::replica::Replica;
 use super::{GroupKey, credible_time, describe_group, is_misdated};
 use parking_lot::Mutex;
 use sojourn_engine::clock;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::config;
 use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_proto::stored::{GroupShipping, NodeShipping};
@@ -84,7 +85,8 @@ impl Progress {
     /// The status to report if this node does not ship its log.
     fn inactive_status(&self) -> Option<v1::ContinuousBackup> {
         let state = self.node.catalog.state();
-        let is_default = state.bootstrap.as_ref().is_some_and(|facts| facts.continuous_backup);
+        let is_default = self.node.catalog.level().has(Feature::DefaultContinuousBackup)
+            || state.bootstrap.as_ref().is_some_and(|facts| facts.continuous_backup);
         protection::inactive_status(&self.plan, is_default)
     }
 

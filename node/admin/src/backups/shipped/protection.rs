@@ -21,15 +21,15 @@ pub(super) struct Observed {
     pub active_for: Duration,
 }
 
-/// The status of a node that does not ship its log, or `None` if it does. `is_default` says whether
-/// the cluster was created with continuous backup.
+/// The status of a node that does not ship its log, or `None` if it does. `is_default` is false
+/// until the upgrade of a cluster that was created without continuous backup is finished.
 pub(super) fn inactive_status(plan: &config::Backup, is_default: bool) -> Option<ContinuousBackup> {
     let (state, why) = if !plan.is_scheduled() {
         (State::Unscheduled, "no backups are scheduled".to_owned())
     } else if plan.continuous == Some(false) {
         (State::Off, "backup.continuous is false".to_owned())
     } else if plan.continuous.is_none() && !is_default {
-        (State::NotEnabled, "the cluster was created before continuous backup existed".to_owned())
+        (State::AwaitsUpgrade, "it starts at `sojourn cluster upgrade --finish`".to_owned())
     } else {
         return None;
     };
@@ -56,21 +56,15 @@ pub(super) fn active_status(
     ContinuousBackup { state: state.into(), protected_up_to, why }
 }
 
-/// The notice that a status calls for. `dev` and `demo` need no offer of continuous backup.
-pub(crate) fn notice(
-    plan: &config::Backup,
-    status: &ContinuousBackup,
-    may_offer: bool,
-) -> Option<HealthProblem> {
+/// The notice that a status calls for.
+pub(crate) fn notice(plan: &config::Backup, status: &ContinuousBackup) -> Option<HealthProblem> {
     match status.state() {
-        State::NotEnabled if may_offer => Some(Kind::ContinuousBackupOff.notice(
-            "continuous backup is off, so a restore would lose everything after the last backup",
-            "set backup.continuous = true on every node to lose only seconds, or false to dismiss this",
-        )),
-        State::Unscheduled if plan.continuous == Some(true) => Some(Kind::ContinuousBackupOff.notice(
-            "backup.continuous has no effect, because no backups are scheduled",
-            "set backup.to, and a backup.every_seconds above 0",
-        )),
+        State::Unscheduled if plan.continuous == Some(true) => {
+            Some(Kind::ContinuousBackupOff.notice(
+                "backup.continuous has no effect, because no backups are scheduled",
+                "set backup.to, and a backup.every_seconds above 0",
+            ))
+        }
         State::Behind => {
             let why = &status.why;
             let extent = match status.protected_up_to {
@@ -108,12 +102,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_cluster_ships_its_log_without_being_asked_to() {
-        let state = |plan: config::Backup, is_new| {
-            inactive_status(&plan, is_new).map(|status| status.state())
+    fn a_cluster_with_scheduled_backups_ships_its_log_unless_that_is_turned_off() {
+        let state = |plan: config::Backup, is_default| {
+            inactive_status(&plan, is_default).map(|status| status.state())
         };
         assert_eq!(state(plan(None), true), None);
-        assert_eq!(state(plan(None), false), Some(State::NotEnabled));
+        assert_eq!(state(plan(None), false), Some(State::AwaitsUpgrade));
         assert_eq!(state(plan(Some(true)), false), None);
         assert_eq!(state(plan(Some(false)), true), Some(State::Off));
 
@@ -134,14 +128,14 @@ mod tests {
         for (continuous, has_notice) in [(Some(true), true), (None, false)] {
             let plan = config::Backup { every_seconds: 0, ..plan(continuous) };
             let status = inactive_status(&plan, true).unwrap();
-            assert_eq!(notice(&plan, &status, true).is_some(), has_notice);
+            assert_eq!(notice(&plan, &status).is_some(), has_notice);
         }
     }
 
     #[test]
     fn the_notice_says_up_to_when_data_is_protected_and_why() {
         let notice_for =
-            |status: &ContinuousBackup| notice(&plan(None), status, true).map(|one| one.text);
+            |status: &ContinuousBackup| notice(&plan(None), status).map(|one| one.text);
         assert_eq!(notice_for(&status(10, 7_200, false)), None);
         assert_eq!(
             notice_for(&status(3_600, 7_200, false)).unwrap(),
