@@ -357,13 +357,6 @@ impl journeys_server::Journeys for MockCluster {
         unimplemented_response()
     }
 
-    async fn get_stranded(
-        &self,
-        _: Request<v1::GetStrandedRequest>,
-    ) -> Result<Response<v1::GetStrandedResponse>, Status> {
-        unimplemented_response()
-    }
-
     async fn get_daily_counts(
         &self,
         _: Request<v1::GetDailyCountsRequest>,

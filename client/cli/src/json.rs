@@ -385,7 +385,6 @@ pub(super) fn why_response_to_json(why: &v1::WhyResponse) -> Value {
     without_nulls(json!({
         "summary": why.summary,
         "out_of_order": Some(&why.out_of_order).filter(|sentences| !sentences.is_empty()),
-        "stranded": why.stranded.then_some(true),
         "quota": Some(&why.quota).filter(|text| !text.is_empty()),
         "refused_entry": Some(&why.refused_entry).filter(|text| !text.is_empty()),
         "execution": why.execution.as_ref().map(execution_to_json),

@@ -240,24 +240,6 @@ impl Client {
         self.call(rpc::journeys::Report, request).await
     }
 
-    /// Counts the customers who are stuck because their signals arrived out of order, in one
-    /// version of a journey or in all. Versions with `reorder_within` are not examined.
-    ///
-    /// # Errors
-    /// [`Code::NotFound`] if the journey does not exist.
-    pub async fn stranded(
-        &self,
-        name: &str,
-        version: Option<u32>,
-    ) -> Result<v1::GetStrandedResponse, Error> {
-        let request = v1::GetStrandedRequest {
-            workspace: self.workspace.to_string(),
-            journey: name.to_owned(),
-            version: version.unwrap_or_default(),
-        };
-        self.call(rpc::journeys::GetStranded, request).await
-    }
-
     /// Creates or updates an endpoint.
     ///
     /// # Errors

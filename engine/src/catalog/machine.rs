@@ -97,6 +97,8 @@ pub struct CatalogState {
     /// When an upgrade switched the cluster from `ParsingRules::Earlier` to `ParsingRules::Current`
     /// for interpreting values in expressions.
     pub corrected: Option<stored::Resumed>,
+    /// When the cluster reached feature level 13, if it had journeys then.
+    pub upgraded_at: Option<i64>,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
     /// The records and events that hooks remember.

@@ -54,6 +54,8 @@ pub struct View {
     /// Whether the definitions were compiled with the earlier or the current rules for interpreting
     /// values.
     pub rules: ParsingRules,
+    /// When the upgrade was finished that changed the defaults of published versions.
+    pub upgraded_at: Option<i64>,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
     /// The time and log positions of the last restore, and the original times of consent signals
@@ -82,6 +84,7 @@ impl View {
         let mut view = View {
             position: state.position,
             rules: state.parsing_rules(),
+            upgraded_at: state.upgraded_at,
             suspended: state.cluster.is_suspended(),
             restore_gap: state
                 .cluster
@@ -150,6 +153,7 @@ impl View {
                 .workspaces
                 .get(workspace)
                 .filter(|w| w.formats == to.formats && old.rules == self.rules)
+                .filter(|_| old.upgraded_at == self.upgraded_at)
                 .and_then(|w| w.journeys.get(name));
             let compile = |version: &_| {
                 let compiled = compile(state, workspace, &old.console_url, &to.formats, version)?;

@@ -168,7 +168,6 @@ pub fn why_to_proto(
         refused_entry: String::new(),
         quota: String::new(),
         out_of_order: Vec::new(),
-        stranded: false,
     }
 }
 

@@ -2,7 +2,7 @@
 //! order of arrival does not matter.
 //!
 //! 1. [`CatchUpWindow::for_input`] says which earlier signals could matter to an input. Usually the
-//!    customer has none, and that is all the work there is.
+//!    customer's [`LatestSignals`] include none, and that is all the work there is.
 //! 2. Otherwise the caller feeds the customer's recent decisions to a [`RecalledHistory`].
 //! 3. [`answer_question`](crate::customers::turn::answer_question) decides the input, and then
 //!    offers the execution each unused signal that may have occurred after it, oldest first.
@@ -12,6 +12,7 @@
 
 mod diagnosis;
 mod early_values;
+mod latest_signals;
 mod occurrence;
 mod offers;
 mod past_values;
@@ -24,9 +25,9 @@ mod usage;
 mod window;
 
 pub use diagnosis::{MissedMove, explain_unused_signals_before_visit};
+pub use latest_signals::LatestSignals;
 pub use offers::predict_catch_up;
 pub(crate) use offers::{catch_up_after_start, decide_and_catch_up};
-pub use precision::is_whole_second;
 pub use recall::{RecalledDecision, RecalledHistory};
 pub(crate) use timer_time::timer_event_time;
 pub(crate) use usage::may_make_signals_usable;

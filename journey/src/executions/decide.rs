@@ -544,6 +544,10 @@ impl<'a> DecisionBuilder<'a> {
         signal: Option<&Signal>,
         conditions: [Option<&Expression>; 2],
     ) -> Result<bool, EvaluationFailed> {
+        if signal.is_some_and(|signal| self.compiled.ignores_email_signal(place, signal)) {
+            return Ok(false);
+        }
+
         for condition in conditions.into_iter().flatten() {
             match condition.holds(&self.compiled.base, &self.scope(signal)) {
                 Ok(true) => self.clear_expression_incident(place, &condition.source),

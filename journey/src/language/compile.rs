@@ -5,6 +5,7 @@ mod action;
 mod audience;
 mod date;
 mod email_extras;
+mod email_signals;
 mod entry;
 mod goal;
 mod idle;
@@ -24,6 +25,7 @@ mod topic;
 mod wait;
 
 use crate::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
+use crate::data::time::Time;
 use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Facts, LanguageUse};
 use crate::language::definition::{self, Location, Problems, Read};
@@ -76,17 +78,30 @@ pub struct CompileContext {
     /// The signal types and fields received so far; `None` if the check is offline.
     pub seen: Option<crate::language::seen::SeenNames>,
     /// The current time; `None` if dates are not checked.
-    pub now: Option<crate::data::time::Time>,
+    pub now: Option<Time>,
     /// The template syntax for the journey's strings. A published version keeps the syntax that it
     /// was published with.
     pub syntax: Syntax,
     /// Whether an email's `attach`, `cc`, `bcc`, `calendar` and `track` have no effect, as in a
     /// version that was published before the cluster supported them.
     pub ignores_email_extras: bool,
+    /// Whether the version was published before feature level 13, which changed some defaults.
+    pub defaults: Defaults,
     /// The workspace's time zone, for dates in messages; may be empty.
     pub time_zone: String,
     /// The workspace's locale; may be empty.
     pub locale: String,
+}
+
+/// The defaults with which a version runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Defaults {
+    #[default]
+    Current,
+    /// The version was published before feature level 13. Signals about any email reach its waits and
+    /// variables. Without `reorder_within`, it catches up only on the signals that have arrived since
+    /// the upgrade was finished, which `upgraded_at` says once it has been.
+    Earlier { upgraded_at: Option<Time> },
 }
 
 /// A journey without errors.
@@ -224,7 +239,7 @@ pub(crate) struct JourneyCompiler<'k> {
     zone: Option<TimeZone>,
     /// Set while the actions of a transition without `to` are compiled.
     staying: bool,
-    /// Whether the journey has `reorder_within`.
+    /// Whether the journey catches up.
     reorders_signals: bool,
     /// The default topic of the journey's messages.
     topic: Option<String>,
@@ -261,7 +276,10 @@ impl<'k> JourneyCompiler<'k> {
             uses: LanguageUse::default(),
             zone: None,
             staying: false,
-            reorders_signals: definition.reorder_within.is_some(),
+            reorders_signals: definition
+                .reorder_within
+                .as_ref()
+                .is_none_or(|key| key.text != "off"),
             topic: None,
             owner: None,
         }
@@ -291,8 +309,8 @@ impl<'k> JourneyCompiler<'k> {
         let instance_key = definition.instance_key.as_ref().map(|key| self.compile_expression(key));
         let reentry = self.compile_reentry(definition.reentry.as_ref());
         let lookback = self.parse_lookback(definition.lookback.as_ref());
-        let reorder_within =
-            definition.reorder_within.as_ref().and_then(|text| self.parse_reorder_period(text));
+        let (reorder_within, catches_up_since) =
+            self.compile_catching_up(definition.reorder_within.as_ref());
         let variables = self.compile_variables(definition);
         let stages: Vec<_> =
             definition.stages.iter().map(|stage| self.compile_stage(stage)).collect();
@@ -334,6 +352,8 @@ impl<'k> JourneyCompiler<'k> {
             reentry: reentry?,
             lookback: lookback?,
             reorder_within,
+            catches_up_since,
+            own_email_waits: Vec::new(),
             requires_consent: definition.require_consent == Some(true),
             variables: variables?,
             listens: std::mem::take(&mut self.listens),
@@ -354,6 +374,9 @@ impl<'k> JourneyCompiler<'k> {
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.depends_on_customer();
         self.bind_goal_to_instances(definition, &mut compiled);
         idle::track_idle_signal_types(&mut compiled);
+        if self.known.defaults == Defaults::Current {
+            email_signals::limit_reach(&mut compiled);
+        }
 
         compiled.member_journey =
             recipient_group::generate_member_journey(&compiled, self.known.syntax).map(Into::into);

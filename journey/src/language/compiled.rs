@@ -5,6 +5,7 @@
 use crate::customers::date_rule::DateRule;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
+use crate::data::value::Value;
 use crate::executions::reminder::Reminder;
 use crate::executions::split::{Group, Split};
 use crate::feature::Feature;
@@ -55,6 +56,10 @@ pub struct CompiledJourney {
     /// For how long after its arrival an execution can [catch up](crate::executions::catch_up) on a
     /// signal. If `None`, signals count only when they arrive.
     pub reorder_within: Option<Span>,
+    /// When an upgrade made this version catch up. Signals that had arrived by then are not offered.
+    pub catches_up_since: Option<Time>,
+    /// The place and signal type of each rule that waits for a reaction to this journey's own emails.
+    pub(crate) own_email_waits: Vec<(String, &'static str)>,
     /// Whether its ordinary messages need consent even if the contact policy does not say so. For a
     /// broadcast's journey, see [`crate::customers::contact::permission::MessageOrigin`].
     pub requires_consent: bool,
@@ -118,6 +123,14 @@ impl CompiledJourney {
     /// reads a fact that it can set (as `Books.Invoice.updated` sets `Books.Invoice.Status`).
     pub fn uses_signal_type(&self, kind: &str) -> bool {
         self.listens.contains(kind) || self.happened.contains(kind) || self.reads_facts_of(kind)
+    }
+
+    /// Whether the rule at `place` waits for a reaction to this journey's emails, and the signal is
+    /// about an email that something else sent.
+    pub(crate) fn ignores_email_signal(&self, place: &str, signal: &Signal) -> bool {
+        let mut waits = self.own_email_waits.iter();
+        waits.any(|(wait, kind)| *kind == signal.kind && wait == place)
+            && matches!(signal.data.get("journey"), Some(Value::String(sender)) if *sender != self.name)
     }
 
     /// Whether an expression reads a fact that signals of this type can set.
@@ -527,7 +540,7 @@ impl Action {
 #[derive(Debug)]
 pub enum Body {
     /// A value without templates.
-    Plain(crate::data::value::Value),
+    Plain(Value),
     /// A string with expressions or Liquid tags.
     Text(Template),
     /// An HTML template. The values inserted into it are escaped.
@@ -544,12 +557,18 @@ pub struct Variable {
     pub from: Option<Expression>,
     /// The only signal types that update the variable. If empty, any input may update it.
     pub on: Vec<String>,
+    /// The types of Sojourn's own signals about emails that leave a variable without `on` alone.
+    pub ignores: Vec<&'static str>,
 }
 
 impl Variable {
     /// Whether `on` lets this signal update the variable. `None` stands for any other input.
     pub(crate) fn accepts(&self, signal: Option<&Signal>) -> bool {
-        self.on.is_empty() || signal.is_some_and(|signal| self.on.contains(&signal.kind))
+        if self.on.is_empty() {
+            signal.is_none_or(|signal| !self.ignores.contains(&signal.kind.as_str()))
+        } else {
+            signal.is_some_and(|signal| self.on.contains(&signal.kind))
+        }
     }
 
     /// Whether the value belongs to a particular signal, and so cannot be computed without it.

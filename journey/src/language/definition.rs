@@ -72,7 +72,7 @@ document! {
         /// 24 hours.
         "lookback" lookback: Option<Prose>,
         /// How long a signal that arrives too early is kept for the stage that needs it, such as
-        /// `3d`; at most 7 days. Default: signals count only when they arrive.
+        /// `3d`; at most 7 days. Default: `7d`. With `off`, signals count only when they arrive.
         "reorder_within" reorder_within: Option<Prose>,
         /// The default topic of the journey's messages, such as `promotions`. The contact policy
         /// defines topics.

@@ -3,7 +3,7 @@
 
 use crate::data::signal::NUDGE_CLAIMED;
 use crate::data::time::Time;
-use crate::language::compiled::FactPath;
+use crate::language::compiled::{FactPath, Variable};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The levels of nested fields that are recorded and checked.
@@ -81,6 +81,24 @@ pub(crate) fn built_in_fields() -> impl Iterator<Item = (&'static str, Vec<&'sta
         };
         (kind, groups.concat())
     })
+}
+
+/// The types of Sojourn's own signals about emails and subscriptions.
+pub(crate) fn email_signal_types() -> impl Iterator<Item = &'static str> {
+    BUILT_IN_TYPES.into_iter().filter(|kind| kind.starts_with("email."))
+}
+
+impl Variable {
+    /// The types of Sojourn's own signals whose data can give this variable a value.
+    pub(crate) fn built_in_sources(&self) -> impl Iterator<Item = &'static str> {
+        built_in_fields().filter_map(|(kind, fields)| {
+            let has_field = |field: &[String]| {
+                let path = FactPath(field.iter().take(MAX_FIELD_DEPTH).cloned().collect());
+                fields.contains(&path.to_string().as_str())
+            };
+            self.from.as_ref()?.can_use_signal_data(&has_field).then_some(kind)
+        })
+    }
 }
 
 /// Whether Sojourn sends signals of this type itself.

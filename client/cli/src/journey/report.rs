@@ -1,9 +1,8 @@
-//! `journey report`: prints a journey's figures, and warns about stranded customers.
+//! `journey report`: prints a journey's figures.
 
 use crate::exit::{CliError, Exit};
 use crate::report::Report;
 use crate::{GlobalOpts, Output};
-use serde_json::json;
 
 pub(super) async fn run(
     name: &str,
@@ -17,40 +16,11 @@ pub(super) async fn run(
     if let Err(error) = report.fetch_goal(&patient, version).await {
         output.talk(format_args!("warning: the goal was not counted: {error}"));
     }
-    if !output.json() {
-        output.data(report.text());
-    }
-
-    let stranded = match client.stranded(name, version).await {
-        Ok(found) if found.customers > 0 => Some(found),
-        Ok(found) => {
-            if found.at_least && !output.json() {
-                output.talk(
-                    "only some executions were checked for signals that arrived out of order",
-                );
-            }
-            None
-        }
-        Err(error) => {
-            output.talk(format_args!("warning: stranded customers were not counted: {error}"));
-            None
-        }
-    };
 
     if output.json() {
-        let mut value = report.json();
-        if let Some(found) = stranded {
-            value["stranded"] = json!({
-                "customers": found.customers, "executions": found.executions, "recoverable": found.recoverable,
-                "examples": found.examples, "at_least": found.at_least, "advice": found.advice,
-            });
-        }
-        output.value(&value);
-    } else if let Some(found) = stranded {
-        output.data(format_args!("\n{}", found.advice));
-        if let Some(example) = found.examples.first() {
-            output.data(format_args!("for an example, run `sojourn execution why {example}`"));
-        }
+        output.value(&report.json());
+    } else {
+        output.data(report.text());
     }
     Ok(Exit::Done)
 }

@@ -109,7 +109,9 @@ impl AwakeCustomer {
             moment,
         );
         let mut history = None;
-        if let Some(window) = window.filter(|window| self.state.may_have_signal_in(window)) {
+        if let Some(window) =
+            window.filter(|window| self.state.may_have_signal_in(window, compiled))
+        {
             let empty = RecalledHistory::new(
                 window,
                 compiled.clone(),

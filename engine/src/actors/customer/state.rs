@@ -26,10 +26,11 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::{Changes, ExecutionCursor};
 use sojourn_journey::data::reason::Note;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::catch_up::{CatchUpWindow, is_whole_second};
+use sojourn_journey::executions::catch_up::{CatchUpWindow, LatestSignals};
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -65,10 +66,8 @@ pub(super) struct PendingState {
     /// The summary of the customer's earlier signals, and the catalog position that it was read
     /// for.
     pub cached_activity: Option<(u64, Activity)>,
-    /// The latest event time of the record's own signals, including those not yet applied.
-    newest_signal: Option<Time>,
-    /// None of those signals has a later time in whole seconds.
-    newest_whole_second: Option<Time>,
+    /// The record's own signals, including those not yet applied.
+    signals: LatestSignals,
 }
 
 impl PendingState {
@@ -83,8 +82,7 @@ impl PendingState {
             reloaded_bytes: None,
             load_status: LoadStatus::Woken,
             cached_activity: None,
-            newest_signal: None,
-            newest_whole_second: None,
+            signals: LatestSignals::default(),
         }
     }
 
@@ -153,8 +151,8 @@ impl PendingState {
             &self.customer_key.workspace,
             &self.customer_key.key,
         );
-        self.newest_signal = bucket.iter().filter_map(|r| r.trace.last_time()).max().map(Time);
-        self.newest_whole_second = self.newest_signal;
+        let latest = bucket.iter().filter_map(|record| record.trace.last_time()).max();
+        self.signals = LatestSignals::unknown_until(latest.map(Time));
     }
 
     /// Whether any of the customer's records may have a signal that occurred after `time`. This is
@@ -163,20 +161,23 @@ impl PendingState {
         self.unerased_record().is_some_and(|known| {
             // The activity summary covers all the signals of merged records.
             let mut summary = known.customer.activity.signals.values();
-            self.newest_signal > Some(time) || summary.any(|times| times.last > time)
+            self.signals.latest() > Some(time) || summary.any(|times| times.last > time)
         })
     }
 
-    /// Like [`Self::may_have_signal_after`], but also counts the signals that tie with an input.
-    pub(super) fn may_have_signal_in(&self, window: &CatchUpWindow) -> bool {
+    /// Whether an execution may have a signal to catch up on. If not, no history is read.
+    pub(super) fn may_have_signal_in(
+        &self,
+        window: &CatchUpWindow,
+        compiled: &CompiledJourney,
+    ) -> bool {
         let Some(known) = self.unerased_record() else { return false };
-        let lower_bound = window.lower_bound();
-        let has_merged_records = !known.customer.links.linked.is_empty();
 
-        self.newest_whole_second > Some(lower_bound)
-            || self.newest_signal.is_some_and(|newest| window.covers(newest))
-            || self.may_have_signal_after(window.occurred_after)
-            || (has_merged_records && self.may_have_signal_after(lower_bound))
+        // A merged record's signals all occurred before its merge.
+        let mut merges = known.customer.links.linked.iter();
+        let is_newly_merged = merges.any(|link| link.at > window.decided_after);
+        self.signals.may_matter(window, compiled)
+            || (is_newly_merged && self.may_have_signal_after(window.lower_bound()))
     }
 
     /// The pending record, unless it has been erased.
@@ -403,10 +404,12 @@ impl PendingState {
             known.last_at = decision.at;
             known.active_at = decision.active_at();
         }
-        if decision.traced {
-            self.newest_signal = self.newest_signal.max(Some(decision.occurred));
-            let whole_second = Some(decision.occurred).filter(|time| is_whole_second(*time));
-            self.newest_whole_second = self.newest_whole_second.max(whole_second);
+        match &decision.cause {
+            _ if !decision.traced => {}
+            Cause::Signal(sent) => {
+                self.signals.add(&sent.r#type, decision.occurred, &decision.parts)
+            }
+            _ => self.signals.add_unknown(decision.occurred),
         }
         if let Some(hash) = decision.id_hash {
             known.remember_signal_id(RecentSignalId { hash, index: 0 });

@@ -237,6 +237,10 @@ impl CatalogState {
             let names = self.workspace_names().into_iter().map(str::to_owned);
             self.workspaces_before_consent_default = names.collect();
         }
+        if reaches(replay_levels::JOURNEY_DEFAULTS) && !self.journeys.is_empty() {
+            self.upgraded_at = Some(at);
+            self.position = index;
+        }
 
         self.cluster.level = old_level.max(level);
         self.adopt_corrections(index, at);

@@ -66,6 +66,7 @@ impl CatalogState {
             audiences: self.audiences.to_stored(),
             resumed: self.resumed,
             corrected: self.corrected,
+            upgraded_at: self.upgraded_at,
             key: self.hooks.key.clone().into(),
         };
         CatalogParts {
@@ -141,6 +142,7 @@ impl CatalogState {
             audiences: SavedTexts::from_stored(from.audiences),
             resumed: from.resumed,
             corrected: from.corrected,
+            upgraded_at: from.upgraded_at,
             secrets: StoredSecrets::from_stored(from.secrets),
             hook_data: HookData::from_stored(from.hook_data),
             hooks: Hooks::from_stored(from.hooks, from.key.into()),

@@ -1,10 +1,12 @@
 //! Records when an upgraded cluster switches from `ParsingRules::Earlier` to
 //! `ParsingRules::Current` for interpreting values in expressions, so that every node switches at
-//! the same catalog position.
+//! the same catalog position. Also says which [`Defaults`] a journey version has.
 
 use super::{CatalogState, replay_levels};
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compile::Defaults;
 use sojourn_proto::stored;
 
 impl CatalogState {
@@ -23,6 +25,19 @@ impl CatalogState {
     /// Whether audience conditions interpret values by the earlier or the current rules.
     pub fn parsing_rules(&self) -> ParsingRules {
         self.corrected.map_or(ParsingRules::Earlier, |_| ParsingRules::Current)
+    }
+
+    /// The defaults of a version that was published at this time, or of a new one.
+    pub fn journey_defaults(&self, published_at: Option<i64>) -> Defaults {
+        let has_defaults = [Feature::DefaultCatchUp, Feature::SafeEmailSignals]
+            .iter()
+            .all(|feature| feature.is_available_at(self.cluster.level));
+        let is_earlier = published_at.is_some_and(|at| Some(at) < self.upgraded_at);
+        if has_defaults && !is_earlier {
+            Defaults::Current
+        } else {
+            Defaults::Earlier { upgraded_at: self.upgraded_at.map(Time) }
+        }
     }
 
     /// The time from which a journey version's visits use the current rules. A version published

@@ -20,3 +20,5 @@ pub(super) const CURRENT_PARSING_RULES: u32 = 10;
 pub(super) const QUIET_CHANGES: u32 = 11;
 /// Broadcasts need consent by default, and the catalog lists the workspaces from before that.
 pub(super) const CONSENT_BY_DEFAULT: u32 = 13;
+/// The catalog records when its journeys began to catch up by default.
+pub(super) const JOURNEY_DEFAULTS: u32 = 13;

@@ -1,6 +1,7 @@
 //! Compiles a journey's published versions for a view.
 
 use crate::catalog::machine::CatalogState;
+use sojourn_journey::customers::is_generated_journey;
 use sojourn_journey::customers::plan::{DateCounters, JourneyState};
 use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::time::Time;
@@ -93,6 +94,7 @@ pub(super) fn compile(
     let known = CompileContext {
         syntax: if version.liquid { Syntax::Liquid } else { Syntax::Placeholders },
         ignores_email_extras: !version.email_extras,
+        defaults: state.journey_defaults(Some(version.at)),
         time_zone: time_zone.clone(),
         locale: locale.clone(),
         ..CompileContext::default()
@@ -128,6 +130,10 @@ pub(super) fn journey_view(
             counters.add(compiled, known.is_some() || is_earlier);
             if let Some(fresh) = Arc::get_mut(compiled) {
                 counters.rename(fresh);
+                // A generated journey sends one email, and waits for no signal that could overtake.
+                if is_generated_journey(name) {
+                    fresh.reorder_within = None;
+                }
             }
         }
 

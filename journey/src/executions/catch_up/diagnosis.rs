@@ -62,16 +62,14 @@ impl MissedMove {
 
         let age = now.since(arrived);
         let remedy = match compiled.reorder_within {
-            None if age <= MAX_REORDER_PERIOD => {
-                "add `reorder_within` to the journey and migrate this execution".to_owned()
+            Some(_) if Some(arrived) < compiled.catches_up_since && age <= MAX_REORDER_PERIOD => {
+                "it arrived before the upgrade, so publish a new version and migrate this execution"
+                    .to_owned()
             }
-            None => format!(
-                "that was over {MAX_REORDER_PERIOD} ago, so correct this execution manually, and add `reorder_within` \
-                 to the journey for future customers"
-            ),
-            Some(period) if age > period => format!(
-                "it is too old for `reorder_within: {period}`, so correct this execution manually"
-            ),
+            None => "this version does not catch up, so correct this execution manually".to_owned(),
+            Some(period) if age > period => {
+                format!("that was over {period} ago, so correct this execution manually")
+            }
             Some(_) => "correct this execution manually".to_owned(),
         };
         format!(

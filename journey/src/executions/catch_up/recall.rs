@@ -6,7 +6,6 @@ use super::usage::TimelineStep;
 use super::window::Purpose;
 use super::{CatchUpWindow, EarlySignal};
 use crate::customers::customer::Customer;
-use crate::customers::notice::is_internal;
 use crate::customers::plan::{Instance, SIGNAL_DROPPED_REASON, instance_of, matches_entry_rule};
 use crate::customers::replaced::ReplacedValues;
 use crate::customers::turn::DecisionPart;
@@ -100,7 +99,7 @@ impl RecalledHistory {
 
     /// Whether a signal of this type matters, if its event time is in the window.
     pub fn needs_signal_type(&self, kind: &str) -> bool {
-        self.compiled.catches_up_on(kind) || (self.compiled.starts_on(kind) && !is_internal(kind))
+        self.compiled.recalls(kind)
     }
 
     /// Whether the journey's conditions read the customer's attributes or earlier signals. If history

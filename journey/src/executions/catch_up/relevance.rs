@@ -8,11 +8,42 @@ use crate::customers::contact::consent::{
 use crate::customers::customer::Customer;
 use crate::customers::notice::is_internal;
 use crate::data::signal::Signal;
+use crate::data::time::{Span, Time};
 use crate::language::compiled::CompiledJourney;
 use crate::language::expr::{Expression, Scope};
 use std::collections::BTreeSet;
 
 impl CompiledJourney {
+    /// The earliest arrival of a signal that can be offered at `now`; `None` if this version does
+    /// not catch up.
+    pub fn earliest_arrival_to_offer(&self, now: Time) -> Option<Time> {
+        let start = now.plus(Span(-self.reorder_within?.0));
+        Some(self.catches_up_since.map_or(start, |since| since.max(start)))
+    }
+
+    /// Whether an earlier signal of this type can matter to an execution that catches up.
+    pub(super) fn recalls(&self, kind: &str) -> bool {
+        self.catches_up_on(kind) || (self.starts_on(kind) && !is_internal(kind))
+    }
+
+    /// Whether an execution that has received a signal of this type can use it again, because a rule
+    /// tests the signal itself or the values that it had set.
+    pub(super) fn can_reuse(&self, kind: &str) -> bool {
+        let mut variables = self.variables.iter();
+        let sets_tested_variable = variables.any(|variable| {
+            let may_be_set = variable.on.is_empty() || variable.on.iter().any(|on| on == kind);
+            may_be_set
+                && !variable.is_total()
+                && self.conditions().any(|condition| condition.reads_builtin("vars"))
+        });
+
+        self.can_move_on_signal_type(kind)
+            || self.any_signal_exit_conditions().next().is_some()
+            || sets_tested_variable
+            || (self.reads_facts_of(kind)
+                && self.conditions().any(|condition| !condition.mentioned_facts().is_empty()))
+    }
+
     /// Whether catching up may offer a signal of this type.
     pub fn catches_up_on(&self, kind: &str) -> bool {
         let hears_any_type = || {

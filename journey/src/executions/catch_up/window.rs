@@ -67,9 +67,12 @@ pub struct CatchUpWindow {
     /// So do those in this range, which may tie with the input.
     ties: Option<TiedTimes>,
     pub(super) purpose: Purpose,
+    /// The event time of the step that the window follows, unless signals may have been queued
+    /// since. A signal that is no newer has not overtaken that step.
+    pub(super) step: Option<Time>,
     /// Only decisions with a later processing time matter.
     pub decided_after: Time,
-    /// The start of the journey's `reorder_within`, if it has the key.
+    /// The start of the period in which arrivals count, unless `reorder_within` is `off`.
     arrived_since: Option<Time>,
     resends: Option<ResendPeriod>,
 }
@@ -162,6 +165,7 @@ impl CatchUpWindow {
         // its arrival, so the period counts back from there.
         let arrival = Moment { at: if was_queued { latest } else { moment.at }, ..moment };
         let mut window = CatchUpWindow::for_signals_after(catalog, compiled, latest, arrival)?;
+        window.step = Some(occurred).filter(|_| !was_queued);
 
         if window.offers_ties() && !is_date_only(compiled, occurred) {
             // An exact time ties only with times in whole seconds.
@@ -182,7 +186,7 @@ impl CatchUpWindow {
         time: Time,
         moment: Moment,
     ) -> Option<CatchUpWindow> {
-        let arrived_since = compiled.reorder_within.map(|period| moment.at.plus(Span(-period.0)));
+        let arrived_since = compiled.earliest_arrival_to_offer(moment.at);
         let resends = catalog
             .resend_period()
             .filter(|period| period.may_offer_signals_after(time, moment.at));
@@ -191,6 +195,7 @@ impl CatchUpWindow {
             occurred_after: time,
             ties: None,
             purpose: Purpose::Other,
+            step: None,
             decided_after: time,
             arrived_since,
             resends,
@@ -228,6 +233,7 @@ impl CatchUpWindow {
             occurred_after: started.plus(Span(-LONGEST_DAY.0)),
             ties: None,
             purpose: Purpose::Other,
+            step: None,
             decided_after: start_of_second(started).max(arrived_since).plus(Span(-1)),
             arrived_since: Some(arrived_since),
             resends: None,

@@ -48,10 +48,12 @@ pub fn migrate(
 }
 
 impl MigrationVersions<'_> {
-    /// Whether the new version adds or lengthens `reorder_within`, so that a migrated execution
-    /// catches up.
+    /// Whether the new version can offer signals that the old one could not, so that a migrated
+    /// execution catches up.
     pub fn extends_reordering(&self) -> bool {
-        self.new.reorder_within > self.old.reorder_within
+        let reaches_before_upgrade = self.new.reorder_within.is_some()
+            && self.new.catches_up_since < self.old.catches_up_since;
+        self.new.reorder_within > self.old.reorder_within || reaches_before_upgrade
     }
 }
 

@@ -66,8 +66,9 @@ pub(super) fn predates_run(
         started.since(last_covered_instant(compiled, time)) > limits::CLOCK_SKEW_TOLERANCE
     });
     // An invoice's payment counts whenever it occurred, unless an earlier run could have had it.
+    // A run from before the upgrade did not note whether it was the first.
     let is_for_this_case = || {
-        state.is_first_run()
+        (state.is_first_run() || Some(state.started.at) < compiled.catches_up_since)
             && matches!(instance_of(compiled, customer, signal, at), Instance::Known(Some(_)))
     };
     is_old && state.has_stated_start() && !is_date_only(compiled, started) && !is_for_this_case()

@@ -1,7 +1,8 @@
 //! Compiles journey-level settings: exit, deadlines, re-entry and variables.
 
-use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
-use crate::data::time::Span;
+use super::{Defaults, JourneyCompiler, MAX_LIST_ITEMS, MAX_VARIABLES, items_or_empty};
+use crate::data::time::{Span, Time};
+use crate::feature::Feature;
 use crate::language::compiled::{Deadline, Exit, Reentry, Variable, VariableKind};
 use crate::language::definition::{self, Several};
 use crate::language::place::Part;
@@ -170,7 +171,28 @@ impl JourneyCompiler<'_> {
         None
     }
 
-    pub(super) fn parse_reorder_period(&mut self, text: &definition::Prose) -> Option<Span> {
+    /// Returns [`CompiledJourney::reorder_within`] and [`CompiledJourney::catches_up_since`].
+    ///
+    /// [`CompiledJourney::reorder_within`]: crate::language::compiled::CompiledJourney::reorder_within
+    /// [`CompiledJourney::catches_up_since`]: crate::language::compiled::CompiledJourney::catches_up_since
+    pub(super) fn compile_catching_up(
+        &mut self,
+        written: Option<&definition::Prose>,
+    ) -> (Option<Span>, Option<Time>) {
+        match (written, self.known.defaults) {
+            (Some(written), _) if written.text == "off" => {
+                self.features.insert(Feature::DefaultCatchUp);
+                (None, None)
+            }
+            (Some(written), _) => (self.parse_reorder_period(written), None),
+            (None, Defaults::Current) => (Some(limits::MAX_REORDER_PERIOD), None),
+            (None, Defaults::Earlier { upgraded_at }) => {
+                (upgraded_at.map(|_| limits::MAX_REORDER_PERIOD), upgraded_at)
+            }
+        }
+    }
+
+    fn parse_reorder_period(&mut self, text: &definition::Prose) -> Option<Span> {
         let span = self.exact_duration(text)?;
         if (Span(1)..=limits::MAX_REORDER_PERIOD).contains(&span) {
             return Some(span);
@@ -178,7 +200,7 @@ impl JourneyCompiler<'_> {
         self.problems.error(
             &text.place,
             format!(
-                "`reorder_within: {}` is out of range; expected a positive duration of up to 7 days, such as `3d`",
+                "`reorder_within: {}` is out of range; expected a positive duration of up to 7 days, such as `3d`, or `off`",
                 crate::problem::shorten(&text.text)
             ),
         );
@@ -215,7 +237,7 @@ impl JourneyCompiler<'_> {
                 let on = self.listen_to_types(definition::items(variable.on.as_ref()));
 
                 let from = self.optional_expression(variable.from.as_ref())?;
-                Some(Variable { name: name.text.clone(), kind, from, on })
+                Some(Variable { name: name.text.clone(), kind, from, on, ignores: Vec::new() })
             })
             .collect();
         variables.into_iter().collect()

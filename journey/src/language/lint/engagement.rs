@@ -1,14 +1,10 @@
-//! Finds rules that wait for an email open, click or reply without saying which email, so that any email
-//! would trigger them.
+//! Finds rules that wait for an email open, click or reply that cannot reach them.
 
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{CompiledJourney, Trigger};
 use crate::language::definition::{self, Location, Problems};
-use crate::language::expr::Expression;
 
 const SIGNALS: [&str; 3] = ["email.opened", "email.clicked", "email.replied"];
-/// The fields of these signals that tell emails apart.
-const EMAIL_IDENTIFYING_FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
 pub(super) fn lint(
     definition: &definition::Journey,
@@ -28,14 +24,7 @@ pub(super) fn lint(
         compiled.actions().filter(|action| action.kind.has_destination(Destination::Relay));
     let emails_only_members = emails.all(|email| email.is_email_to_members());
 
-    let mut check = |place: &Location,
-                     kinds: &[String],
-                     tests: [&Option<Expression>; 2],
-                     filters: &[Option<Expression>]| {
-        let unfiltered = kinds.iter().enumerate().find(|(entry, kind)| {
-            let tests = tests.into_iter().chain(filters.get(*entry));
-            SIGNALS.contains(&kind.as_str()) && !tests.flatten().any(identifies_email)
-        });
+    let mut check = |place: &Location, kinds: &[String]| {
         let needs_tracking =
             |kind: &&String| ["email.opened", "email.clicked"].contains(&kind.as_str());
         let reaction = kinds.iter().find(|kind| SIGNALS.contains(&kind.as_str()));
@@ -51,17 +40,11 @@ pub(super) fn lint(
                 format!("this journey's emails are not tracked, so they never cause `{kind}`"),
                 "remove `track: false`, `cc` and `bcc` from the email that this waits for",
             );
-        } else if let Some((_, kind)) = unfiltered {
-            problems.warning(
-                place,
-                format!("`{kind}` from any email counts here, including those of other journeys and broadcasts"),
-                format!("add `where: signal.data.journey == \"{}\"`, or test `signal.data.template`", compiled.name),
-            );
         }
     };
 
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
-        check(&written.place, &rule.on, [&rule.where_, &rule.when], &[]);
+        check(&written.place, &rule.on);
     }
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
@@ -69,20 +52,12 @@ pub(super) fn lint(
             | Trigger::All { kinds, .. }
             | Trigger::Sequence { kinds, .. } = &way.trigger
             {
-                check(&written.place, kinds, [&way.where_, &way.when], way.trigger.filters());
+                check(&written.place, kinds);
             } else if let Trigger::Absent { kind, after, .. } = &way.trigger
                 && after.iter().all(|first| first.starts_with("email."))
             {
-                // `where` also applies to the signal in `after`. Suggest it only if that is an
-                // email signal too, since other signals would not pass the filter.
-                check(&written.place, std::slice::from_ref(kind), [&way.where_, &None], &[]);
+                check(&written.place, std::slice::from_ref(kind));
             }
         }
     }
-}
-
-fn identifies_email(test: &Expression) -> bool {
-    test.builtins().iter().any(|path| {
-        EMAIL_IDENTIFYING_FIELDS.iter().any(|field| path.0 == ["signal", "data", *field])
-    })
 }

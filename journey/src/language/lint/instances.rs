@@ -38,7 +38,7 @@ fn warn_of_rebooking(
         Reentry::AfterExit { wait } => wait.0 > 0,
         Reentry::Concurrent => false,
     };
-    if refuses_rebooking {
+    if refuses_rebooking || compiled.reorder_within.is_none() {
         return;
     }
 

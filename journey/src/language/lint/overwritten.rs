@@ -1,10 +1,11 @@
-//! Finds variables without `on` that a signal of an unintended type would overwrite.
+//! Finds variables without `on` that a signal of an unintended type would overwrite, or that
+//! only a signal about an email could set.
 
 use crate::customers::notice::is_internal;
-use crate::language::compiled::{CompiledJourney, FactPath};
+use crate::language::compiled::{CompiledJourney, FactPath, Variable};
 use crate::language::definition::{self, Problems};
 use crate::language::expr::Expression;
-use crate::language::seen::{MAX_FIELD_DEPTH, SeenNames, built_in_fields, is_built_in};
+use crate::language::seen::{MAX_FIELD_DEPTH, SeenNames, is_built_in};
 use std::collections::BTreeSet;
 
 /// The most signal types that one warning names.
@@ -25,7 +26,20 @@ pub(super) fn lint(
             continue;
         }
 
-        let sources = find_source_signal_types(from, compiled, seen);
+        let mut sources = find_source_signal_types(variable, from, compiled, seen);
+        let mut awaited = sources.iter().filter(|kind| compiled.listens.contains(**kind));
+        if sources.iter().all(|kind| variable.ignores.contains(kind))
+            && compiled.entry.iter().flat_map(|rule| &rule.on).all(|on| seen.types.contains_key(on))
+            && let Some(kind) = awaited.next()
+        {
+            problems.warning(
+                &name.place,
+                format!("`{kind}` does not set the variable `{}`", variable.name),
+                format!("if it should, add `on: [{kind}]`"),
+            );
+        }
+
+        sources.retain(|kind| !variable.ignores.contains(kind));
         let intended = guess_intended_sources(&sources, compiled, seen);
         let others = Vec::from_iter(sources.into_iter().filter(|kind| !intended.contains(kind)));
         if others.is_empty() {
@@ -49,6 +63,7 @@ pub(super) fn lint(
 
 /// The known signal types that can reach the journey and give `from` a value.
 fn find_source_signal_types<'a>(
+    variable: &Variable,
     from: &Expression,
     compiled: &CompiledJourney,
     seen: &'a SeenNames,
@@ -63,10 +78,8 @@ fn find_source_signal_types<'a>(
             sources.insert(kind.as_str());
         }
     }
-    for (kind, fields) in built_in_fields() {
-        if from.can_use_signal_data(&|field| fields.contains(&recorded_path(field).as_str())) {
-            sources.insert(kind);
-        }
+    for kind in variable.built_in_sources() {
+        sources.insert(kind);
     }
 
     // Notices and failures reach only the journeys that name them.

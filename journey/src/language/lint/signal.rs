@@ -54,7 +54,7 @@ pub(super) fn lint(
         }
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
             lint.check_transition(written, way);
-            lint.check_early_arrival(compiled, written, way, stage);
+            lint.check_early_arrival(written, way, stage);
         }
     }
 }
@@ -154,11 +154,10 @@ impl SignalUseLinter<'_> {
 
     /// Warns about a signal that may arrive before its `when` is true. With `on`, the condition is
     /// tested only when the signal arrives. If it reads a fact or result that arrives later, the
-    /// signal is lost unless another transition takes it. `reorder_within` repairs a fact that is
+    /// signal is lost unless another transition takes it. Catching up repairs a fact that is
     /// delivered late, but not one that really occurs after the signal.
     fn check_early_arrival(
         &mut self,
-        compiled: &CompiledJourney,
         written: &definition::Transition,
         way: &Transition,
         stage: &Stage,
@@ -189,15 +188,10 @@ impl SignalUseLinter<'_> {
             return;
         }
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
-        let message = if compiled.reorder_within.is_some() {
-            "even with `reorder_within`, a signal that occurs before this condition is true has no effect"
-        } else {
-            "this condition is evaluated only when the signal arrives, so a signal that arrives before it is true has no effect"
-        };
         self.problems.warning(
             place,
-            message,
-            "if the signal may come first, write `all` instead of `on`, because it remembers its signals; `reorder_within` covers only a fact that occurred first but arrived late",
+            "this condition is evaluated only when the signal arrives, so a signal that occurs before it is true has no effect",
+            "if the signal may come first, write `all` instead of `on`, because it remembers its signals",
         );
     }
 

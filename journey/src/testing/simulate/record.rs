@@ -75,7 +75,7 @@ impl Simulation<'_> {
         }
     }
 
-    /// Keeps a decision if a journey has `reorder_within`, or may be migrated to a version with it.
+    /// Keeps a decision if a journey catches up, or may be migrated to a version that does.
     pub(super) fn keep_decision(&mut self, changes: &Changes, signal: Option<&Signal>) {
         if self.timelines.is_none() && self.journeys.all().all(|v| v.reorder_within.is_none()) {
             return;

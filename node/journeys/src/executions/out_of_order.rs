@@ -33,12 +33,9 @@ impl MissedSignalReader<'_> {
     }
 
     /// The move that the execution has missed, however long ago.
-    pub fn missed_move(&self) -> Result<Option<MissedMove>, ReadError> {
-        self.missed_move_within(self.now.since(self.execution.started.occurred))
-    }
+    fn missed_move(&self) -> Result<Option<MissedMove>, ReadError> {
+        let period = self.now.since(self.execution.started.occurred);
 
-    /// The move that catching up over this period would make.
-    pub fn missed_move_within(&self, period: Span) -> Result<Option<MissedMove>, ReadError> {
         // Most customers have no relevant signal after their visit began, which memory can tell.
         let customer = &self.record.customer;
         let probe = self.empty_history(self.catch_up_window(period).during_visit(self.execution));
@@ -54,7 +51,6 @@ impl MissedSignalReader<'_> {
 
     fn explain(&self, why: &Explanation, response: &mut v1::WhyResponse) -> Result<(), ReadError> {
         if let Some(missed) = self.missed_move()? {
-            response.stranded = self.compiled.reorder_within.is_none();
             response.out_of_order.push(missed.describe(self.compiled, self.now));
         }
 
@@ -94,7 +90,7 @@ impl MissedSignalReader<'_> {
     }
 }
 
-/// Fills `out_of_order` and `stranded` in the explanation of a running execution. The rest of it
+/// Fills `out_of_order` in the explanation of a running execution. The rest of it
 /// needs no history, so a failed read only adds a remark.
 pub(super) fn add_explanation(
     found: &FoundExecution,

@@ -29,7 +29,6 @@ mod sender_warnings;
 mod stale_entries;
 mod state;
 pub mod stop_warnings;
-mod stranded;
 pub mod template_values;
 pub mod templates;
 pub mod trial;
@@ -95,6 +94,7 @@ impl JourneysService {
             audiences: Some(audiences.map(|saved| saved.audience.name.clone()).collect()),
             identity: view.identity(space).cloned(),
             contact: Some(contact.unwrap_or_default()),
+            defaults: state.journey_defaults(None),
             ..CompileContext::default()
         }
     }
@@ -115,7 +115,8 @@ impl JourneysService {
             _ => Syntax::Liquid,
         };
         let ignores_email_extras = published.is_some_and(|version| !version.email_extras);
-        CompileContext { syntax, ignores_email_extras, ..self.compile_context(space) }
+        let defaults = self.api.catalog.state().journey_defaults(published.map(|v| v.at));
+        CompileContext { syntax, ignores_email_extras, defaults, ..self.compile_context(space) }
     }
 
     /// Compiles a journey, and checks that it provides the values that its templates read.

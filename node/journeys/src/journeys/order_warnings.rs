@@ -1,4 +1,4 @@
-//! Warns that `reorder_within` cannot put a hook's signals in order if the hook supplies no time.
+//! Warns that an explicit `reorder_within` cannot put a hook's signals in order if the hook supplies no time.
 
 use prost::Message;
 use sojourn_formats::hook::{Definition, SOURCE_PREFIX};
@@ -58,16 +58,15 @@ pub(super) fn add_to_journey(
     let types = Vec::from_iter(journey.listens.iter().filter(|kind| !is_built_in(kind)));
     // The order makes no difference to a journey that a signal only starts.
     let only_starts = matches!(types[..], [kind] if !journey.can_move_on_signal_type(kind));
-    if journey.reorder_within.is_none() || only_starts {
-        return;
-    }
+    let line = (1..).zip(text.lines()).find(|(_, line)| line.contains("reorder_within"));
+    let catches_up = journey.reorder_within.is_some();
+    let Some((line, _)) = line.filter(|_| catches_up && !only_starts) else { return };
 
     let hooks = untimed_hooks(api, space);
     if hooks.is_empty() {
         return;
     }
     let received = api.shards.signal_types.types(space).types;
-    let line = (1..).zip(text.lines()).find(|(_, line)| line.contains("reorder_within"));
 
     for untimed in hooks {
         let name = &untimed.hook.name;
@@ -80,7 +79,7 @@ pub(super) fn add_to_journey(
 
         checked.warnings.push(Problem {
             path: "reorder_within".to_owned(),
-            line: line.map_or(1, |(number, _)| number),
+            line,
             column: 1,
             message: format!(
                 "`{kind}` comes from the hook `{name}`, which supplies no time, so its signals count in order of arrival \

@@ -1,7 +1,7 @@
 //! Registers the RPCs for journeys, drafts and endpoints.
 
 use super::endpoints::trial::{EndpointsService, MAX_CONCURRENT_TRIALS};
-use super::{JourneysService, drafts, endpoints, stale_entries, stranded};
+use super::{JourneysService, drafts, endpoints, stale_entries};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
@@ -17,7 +17,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish;
         Delete => JourneysService::delete, CatalogOwner, JourneysPublish;
         Report => JourneysService::report, Receiver, ReportsRead;
-        GetStranded => stranded::count_stranded_customers, Receiver, ReportsRead;
         GetDailyCounts => JourneysService::daily_counts, Receiver, ReportsRead;
         PutEndpoint => JourneysService::put_endpoint, CatalogOwner, EndpointsWrite;
         ListEndpoints => JourneysService::list_endpoints, Receiver, EndpointsRead;

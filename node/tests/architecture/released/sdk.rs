@@ -435,7 +435,7 @@ functions! { Client:
     fn start_export(this: &Client, selection: v1::ExportSelection, after: Option<&str>) -> impl Sendable<Result<v1::StartExportResponse, Error>>;
     fn start_paths_download(this: &Client) -> impl Sendable<Result<(), Error>>;
     fn stop(this: &Client, execution: &ExecutionRef, outcome: Option<&str>, command: &Command) -> impl Sendable<Result<v1::CommandResponse, Error>>;
-    fn stranded(this: &Client, name: &str, version: Option<u32>) -> impl Sendable<Result<v1::GetStrandedResponse, Error>>;
+    // Break: fn stranded(this: &Client, name: &str, version: Option<u32>) -> impl Sendable<Result<v1::GetStrandedResponse, Error>>;
     fn subscribe_integration(this: &Client, name: &str) -> impl Sendable<Result<v1::SubscribeIntegrationResponse, Error>>;
     fn suppressions(this: &Client, request: v1::ListSuppressionsRequest) -> impl Sendable<Result<v1::ListSuppressionsResponse, Error>>;
     fn tag_counts(this: &Client, attribute: &str, page_token: String) -> impl Sendable<Result<v1::ListTagsResponse, Error>>;

@@ -94,7 +94,6 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("GetReceiptRequest", &["customer", "source", "signal_id"]),
     ("GetReceiptResponse", &["receipt"]),
     ("GetStaleEntriesRequest", &["journey"]),
-    ("GetStrandedRequest", &["journey"]),
     ("GrantPersonRequest", &["person", "profile"]),
     ("Identifier", &["name", "value"]),
     ("ImportCustomersRequest", &["customers"]),
