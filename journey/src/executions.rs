@@ -13,6 +13,7 @@ pub mod notes;
 pub mod owed;
 pub mod receipt;
 pub mod reminder;
+pub mod restore_hold;
 pub(crate) mod rewind;
 pub(crate) mod satisfied;
 pub mod split;

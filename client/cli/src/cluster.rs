@@ -33,7 +33,7 @@ pub enum ClusterCommand {
     Restored,
     /// Use the backup's version of hooks and endpoints that wait for a decision after a restore
     AcceptRestored(changed::AcceptRestoredArgs),
-    /// Release the timers and messages that `begin-restored --hold` is holding
+    /// Release the timers and messages that `begin-restored` is holding
     Release(restored::ReleaseArgs),
     /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is
     /// unhealthy

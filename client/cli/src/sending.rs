@@ -202,6 +202,12 @@ fn print_sending_status(status: &SendingStatus, output: &mut Output) {
     for pause in &status.pauses {
         output.data(describe_pause(pause));
     }
+    if status.held_up_to.is_some() {
+        let up_to = show::time(status.held_up_to);
+        output.data(format_args!(
+            "after the restore, the messages that were due by {up_to} wait for `sojourn cluster release`"
+        ));
+    }
     output.data(format_args!(
         "{}, {} in flight",
         waiting_text(status),
@@ -263,6 +269,7 @@ fn to_json(status: &SendingStatus) -> Value {
     json!({
         "pauses": Value::from_iter(pauses), "waiting": waiting_count(status), "by_journey": Value::from_iter(rows),
         "in_flight": status.in_flight, "partial": status.partial, "unconfirmed_shards": status.unconfirmed_shards,
+        "held_up_to": json::time_to_json(status.held_up_to),
     })
 }
 

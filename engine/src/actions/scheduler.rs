@@ -39,6 +39,7 @@ use futures::future::{Fuse, FusedFuture, FutureExt};
 use linking::LinkJob;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::restore_hold::OverdueHold;
 use sojourn_proto::stored::ForwardedResult;
 use std::collections::VecDeque;
 use std::ops::Bound;
@@ -147,6 +148,8 @@ struct Scheduler {
     /// Whether timers are held while signals are resent after a restore. Such a hold can start only
     /// while the cluster is suspended, so this never changes back to true.
     is_held: bool,
+    /// The narrower hold of a cluster that began without that one. It too can only end.
+    overdue_hold: Option<OverdueHold>,
     /// When this leadership began.
     started: Time,
     // The customers whose workspace is deleted or out of quota.
@@ -172,6 +175,7 @@ pub async fn run(
     let blocked = blocked::BlockedCustomers::new(context.env.clock.now());
     let mut scheduler = Scheduler {
         is_held: context.view().sending.holds_timers(),
+        overdue_hold: context.view().overdue_hold,
         started: context.env.clock.now(),
         context,
         customers,
@@ -351,6 +355,9 @@ impl Scheduler {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
             self.is_held = false;
+            self.build_schedule();
+        }
+        if self.overdue_hold.take_if(|_| self.context.view().overdue_hold.is_none()).is_some() {
             self.build_schedule();
         }
 

@@ -5,6 +5,8 @@
 
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::{NodeId, ShardId};
+use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::restore_hold::OverdueHold;
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,6 +71,12 @@ impl ClusterState {
     /// sent.
     pub fn is_suspended(&self) -> bool {
         self.restored.as_ref().is_some_and(|restored| restored.suspended)
+    }
+
+    /// The hold on the messages that fell due before a restored cluster began, while it lasts.
+    pub fn overdue_hold(&self) -> Option<OverdueHold> {
+        let up_to = Time(self.restored.as_ref()?.held_up_to?);
+        Some(OverdueHold { up_to })
     }
 
     /// Nodes that were not removed.

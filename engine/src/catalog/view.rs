@@ -28,6 +28,7 @@ use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::data::reading::ParsingRules;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::catch_up::ResendPeriod;
+use sojourn_journey::executions::restore_hold::OverdueHold;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::endpoint;
 use sojourn_journey::language::expr::allowance;
@@ -51,6 +52,8 @@ pub struct View {
     /// The period from the backup to the end of the hold, if the cluster was restored with a hold
     /// and has been released.
     pub restore_gap: Option<(Time, Time)>,
+    /// The hold on the messages that fell due before a restored cluster began.
+    pub overdue_hold: Option<OverdueHold>,
     /// Whether the definitions were compiled with the earlier or the current rules for interpreting
     /// values.
     pub rules: ParsingRules,
@@ -74,7 +77,7 @@ pub struct View {
 fn resend_period(state: &CatalogState) -> Option<ResendPeriod> {
     let from = Time(state.cluster.restored.as_ref()?.at);
     let until =
-        if state.sending.holds_timers() { None } else { Some(Time(state.resumed?.released_at?)) };
+        if state.is_held_after_restore() { None } else { Some(Time(state.resumed?.released_at?)) };
     Some(ResendPeriod { from, until })
 }
 
@@ -91,6 +94,7 @@ impl View {
                 .restored
                 .as_ref()
                 .and_then(|backup| Some((Time(backup.at), Time(state.resumed?.released_at?)))),
+            overdue_hold: state.cluster.overdue_hold(),
             sending: state.sending.clone(),
             restored_consent: state.restored_consent.clone(),
             meters: old.meters.clone(),
@@ -147,7 +151,7 @@ impl View {
     fn add_journeys(&mut self, state: &CatalogState, old: &View) {
         for ((workspace, name), journey) in &state.journeys {
             let to = self.workspaces.entry(workspace.clone()).or_default();
-            to.holds_timers = self.sending.holds_timers();
+            to.holds_timers = state.is_held_after_restore();
             to.resend_period = resend_period(state);
             let before = old
                 .workspaces

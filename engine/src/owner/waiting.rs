@@ -8,11 +8,12 @@ use crate::convert::linking::result_to_proto;
 use crate::linking::owed;
 use crate::request::{CustomerKey, Reply};
 use crate::shard::queries::scan;
-use crate::shard::replica::customer::Slot;
+use crate::shard::replica::customer::{CustomerState, Slot};
 use sojourn_email::template::split_name;
 use sojourn_journey::customers::member_email::reporting_journey;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
+use sojourn_journey::executions::restore_hold::OverdueHold;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,15 +33,14 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 const DISCARD_REASON: &str = "discarded while sending was paused";
 
 impl Shard {
-    /// Visits the pending outgoing actions of the workspaces in `scope`, in the buckets that are
-    /// `wanted`. Returns false if some could not be read in time. This blocks.
+    /// Visits the customers with pending effects, in the buckets that are `wanted`. Returns false if
+    /// some could not be read in time. This blocks.
     #[must_use]
-    fn for_each_pending_message(
+    fn for_each_busy_customer(
         &self,
-        scope: &str,
         wanted: impl Fn(&Slot) -> bool,
         until: Option<Instant>,
-        mut visit: impl FnMut(WorkItem, &Action),
+        mut visit: impl FnMut(&CustomerState),
     ) -> bool {
         let mut from = 0;
         let mut is_complete = true;
@@ -53,17 +53,7 @@ impl Shard {
                     is_complete = false;
                     continue;
                 };
-                for record in
-                    bucket.iter().filter(|c| scope_includes_workspace(scope, &c.workspace))
-                {
-                    let who = || CustomerKey::new(&record.workspace, record.customer.key.clone());
-                    for execution in &record.executions {
-                        let pending = execution.owed.iter();
-                        for owed in pending.filter(|owed| owed.action.kind.is_outgoing()) {
-                            visit(WorkItem::new(who(), execution, owed), &owed.action);
-                        }
-                    }
-                }
+                bucket.iter().for_each(&mut visit);
             }
 
             let Some(next) = next else {
@@ -72,6 +62,45 @@ impl Shard {
             from = next;
         }
         false
+    }
+
+    /// Visits the pending outgoing actions of the workspaces in `scope`, in the buckets that are
+    /// `wanted`. Returns false if some could not be read in time. This blocks.
+    #[must_use]
+    fn for_each_pending_message(
+        &self,
+        scope: &str,
+        wanted: impl Fn(&Slot) -> bool,
+        until: Option<Instant>,
+        mut visit: impl FnMut(WorkItem, &Action),
+    ) -> bool {
+        self.for_each_busy_customer(wanted, until, |record| {
+            if !scope_includes_workspace(scope, &record.workspace) {
+                return;
+            }
+            let who = || CustomerKey::new(&record.workspace, record.customer.key.clone());
+            for execution in &record.executions {
+                let pending = execution.owed.iter();
+                for owed in pending.filter(|owed| owed.action.kind.is_outgoing()) {
+                    visit(WorkItem::new(who(), execution, owed), &owed.action);
+                }
+            }
+        })
+    }
+
+    /// Counts the timers and actions that would wait under a hold. Blocks, and returns `None` if it
+    /// cannot read every customer by `until`.
+    pub fn count_overdue(&self, hold: OverdueHold, until: Instant) -> Option<u64> {
+        let view = self.context.view();
+        let is_overdue = |slot: &Slot| slot.next_due().is_some_and(|due| due <= hold.up_to);
+        let mut count = 0;
+        let is_complete = self.for_each_busy_customer(is_overdue, Some(until), |record| {
+            for execution in &record.executions {
+                let version = view.version_of(&record.workspace, execution);
+                count += hold.count(version, execution) as u64;
+            }
+        });
+        is_complete.then_some(count)
     }
 
     fn is_in_flight(&self, message: &WorkItem) -> bool {

@@ -40,7 +40,7 @@ pub fn needs_queue_release(state: &Execution) -> bool {
 
 /// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history
 /// import.
-fn scheduled_timers(state: &Execution) -> impl Iterator<Item = &Timer> {
+pub(crate) fn scheduled_timers(state: &Execution) -> impl Iterator<Item = &Timer> {
     state.timers.iter().filter(|t| !t.waits && t.replay_at.is_none())
 }
 

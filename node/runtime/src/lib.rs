@@ -33,6 +33,7 @@ pub mod membership;
 pub mod metrics;
 pub mod node;
 pub mod node_error;
+pub mod overdue;
 pub mod page_token;
 mod register;
 pub mod registry;

@@ -17,13 +17,13 @@ const MAX_CONSENT_LOG_AGE_MICROS: i64 = 120_000_000;
 pub struct BeginArgs {
     #[command(flatten)]
     by: ActorArgs,
-    /// Do not ask about lost opt-outs or about pausing
+    /// Do not ask about lost opt-outs
     #[arg(long, short)]
     yes: bool,
     /// Accept signals, but hold outgoing messages until `sojourn sending resume --cluster`
     #[arg(long)]
     pause_sending: bool,
-    /// Accept signals, but hold timers and outgoing messages until `sojourn cluster release`
+    /// Hold all timers and outgoing messages, not only the overdue ones, until `sojourn cluster release`
     #[arg(long)]
     hold: bool,
     /// Keep hooks and endpoints that changed after the backup out of use until you decide on each
@@ -60,19 +60,6 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
     Err(format!("opt-outs and suppressions since {time:.0} may be lost: {why}"))
 }
 
-/// Reports the messages that are about to be sent, and asks whether to hold them.
-async fn offer_to_pause_sending(client: &Client, output: &mut Output) -> bool {
-    // The caller's permissions may not allow this.
-    let Ok(status) = client.sending_status(SendingScope::Cluster, true).await else {
-        return false;
-    };
-    output.talk(format_args!(
-        "the backup has {}, and overdue timers may add more; the original cluster may have sent them already",
-        sending::waiting_text(&status)
-    ));
-    output.confirm("Pause sending, so that you can review them first?") == Some(true)
-}
-
 /// Names the hooks and endpoints that go back into use although they changed after the backup.
 fn warn_about_outdated_definitions(restore: &v1::RestoreInfo, output: &mut Output) {
     let outdated = Vec::from_iter(
@@ -106,9 +93,7 @@ pub(super) async fn start_restored_cluster(
         Err(error) => Some(Err(format!("cannot tell whether opt-outs were lost: {error}"))),
     };
 
-    let may_ask =
-        consent.is_some() && !args.yes && !args.hold && !output.json() && output.terminal();
-    let pause = args.pause_sending || (may_ask && offer_to_pause_sending(client, output).await);
+    let pause = args.pause_sending;
     match &consent {
         Some(Err(warning)) => {
             output.talk(format_args!(
@@ -139,13 +124,19 @@ pub(super) async fn start_restored_cluster(
     if output.json() {
         output.value(&serde_json::json!({
             "begun": answer.begun, "repeated": answer.repeated, "consent_warning": consent.and_then(Result::err),
-            "paused_sending": pause || args.hold, "held": args.hold,
+            "paused_sending": pause || args.hold, "held": args.hold, "held_overdue": answer.held,
         }));
     } else if answer.begun {
         output.talk(format_args!(
             "the cluster is active; {} signals between customers were resent",
             answer.repeated
         ));
+        if answer.held > 0 {
+            output.talk(format_args!(
+                "overdue messages and timers that wait for `sojourn cluster release`: {}",
+                show::count(answer.held)
+            ));
+        }
     } else {
         output.talk("the cluster was already active");
     }
@@ -251,15 +242,16 @@ pub(super) async fn release_hold(
                 "the cluster is suspended; run `sojourn cluster begin-restored --hold{review}` first"
             )));
         }
-        Some(restore) => restore.consent_until.max(restore.at),
+        Some(ref restore) => restore.consent_until.max(restore.at),
     };
+    let held_everything = before.restored.is_some_and(|restore| restore.held_up_to.is_none());
 
     let released = if args.admit_stale {
         client.cluster_release_with_stale_entries(args.by.name()).await?
     } else {
         client.cluster_release(args.by.name()).await?
     };
-    if released && before.at - stopped_at > MAX_NOTICE_DELAY.0 {
+    if released && held_everything && before.at - stopped_at > MAX_NOTICE_DELAY.0 {
         let dropped =
             if args.admit_stale { "date entries" } else { "audience notices and date entries" };
         output.talk(format_args!(

@@ -107,8 +107,8 @@ impl Client {
         self.call_patiently(rpc::sending::PauseCluster, request).await.map(drop)
     }
 
-    /// Ends the hold set by [`Client::cluster_hold`], and returns whether there was one. Pauses
-    /// that were set separately stay in force.
+    /// Ends the hold set by [`Client::cluster_hold`] or [`Client::cluster_begin_restored`], and
+    /// returns whether there was one. Pauses that were set separately stay in force.
     ///
     /// # Errors
     /// The waiting messages are being discarded.
@@ -127,7 +127,8 @@ impl Client {
 
     async fn release_hold(&self, actor: &str, admit_stale_entries: bool) -> Result<bool, Error> {
         let status = self.sending_status(SendingScope::Cluster, false).await?;
-        let is_held = status.pauses.iter().any(|pause| pause.holds_timers);
+        let is_held =
+            status.held_up_to.is_some() || status.pauses.iter().any(|pause| pause.holds_timers);
         if is_held {
             let request = v1::ResumeClusterSendingRequest {
                 actor: actor.to_owned(),

@@ -15,6 +15,7 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::owed;
+use sojourn_journey::executions::restore_hold::OverdueHold;
 use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or
@@ -166,7 +167,7 @@ impl Scheduler {
         let space = view.workspace_or_empty(&customer.workspace);
         let is_paused = space.pause(&execution.journey).entries_wait;
         let awaits_quiet_change = execution.awaits_quiet_change(space, &customer.customer, now);
-        if !is_paused && !self.is_held && !awaits_quiet_change {
+        if !is_paused && !awaits_quiet_change && !self.holds_next_timer(customer, execution) {
             self.lag.observe_timers(execution, now);
         }
 
@@ -210,6 +211,9 @@ impl Scheduler {
                     }
                     later(at);
                 }
+                // The release rebuilds the schedule.
+                (SendStatus::Wanted, None)
+                    if self.overdue_hold.is_some_and(|hold| hold.holds_action(owed)) => {}
                 // An earlier action on the same external record, such as a CRM contact, is still
                 // pending. The customer is examined again when it is settled.
                 (SendStatus::Wanted, None) if waits(owed.number) => {}
@@ -326,7 +330,7 @@ impl Scheduler {
             return Some(now.plus(RETRY_DELAY));
         }
 
-        if !self.is_held {
+        if !self.holds_next_timer(customer, execution) {
             let input = CustomerInput::Timer {
                 execution: key.clone(),
                 visit: timer.visit,
@@ -337,6 +341,16 @@ impl Scheduler {
             self.lag.on_timer_sent(self.counter, timer.due);
         }
         None
+    }
+
+    /// Whether the execution's next timer waits for the release of a restored cluster.
+    fn holds_next_timer(&self, customer: &CustomerState, execution: &Execution) -> bool {
+        let is_overdue = |hold: OverdueHold| {
+            let view = self.context.view();
+            let version = view.version_of(&customer.workspace, execution);
+            owed::next_timer(execution).is_some_and(|timer| hold.holds_timer(version, timer))
+        };
+        self.is_held || self.overdue_hold.is_some_and(is_overdue)
     }
 
     fn journey_accepts_inputs(&self, who: &CustomerKey, key: &ExecutionKey) -> bool {

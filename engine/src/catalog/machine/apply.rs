@@ -487,20 +487,43 @@ impl CatalogState {
         actor: String,
         change: stored::SendingChange,
     ) -> Result<CatalogPositionChange, String> {
-        let was_held = self.sending.holds_timers();
-        if let Some(stored::sending_change::Step::AdmitStaleEntries(admits)) = change.step
-            && let Some(resumed) = &mut self.resumed
-        {
-            resumed.admits_stale_entries = admits;
-        }
+        use stored::sending_change::Step;
+
+        let was_held = self.is_held_after_restore();
+        let step = change.step.clone();
         self.sending.apply_change(index, at, actor, change)?;
+        match step {
+            Some(Step::AdmitStaleEntries(admits)) => {
+                if let Some(resumed) = &mut self.resumed {
+                    resumed.admits_stale_entries = admits;
+                }
+            }
+            Some(Step::HoldOverdue(up_to)) => self.set_overdue_hold(index, Some(up_to)),
+            Some(Step::Hold(false)) => self.set_overdue_hold(index, None),
+            _ => {}
+        }
+
         if was_held
-            && !self.sending.holds_timers()
+            && !self.is_held_after_restore()
             && let Some(resumed) = &mut self.resumed
         {
             resumed.released_at = Some(at);
         }
         Ok(Advance)
+    }
+
+    /// Whether a restored cluster holds any timers, so that applications can resend their signals.
+    pub fn is_held_after_restore(&self) -> bool {
+        self.sending.holds_timers() || self.cluster.overdue_hold().is_some()
+    }
+
+    fn set_overdue_hold(&mut self, index: u64, up_to: Option<i64>) {
+        if let Some(restored) = &mut self.cluster.restored
+            && restored.held_up_to != up_to
+        {
+            restored.held_up_to = up_to;
+            self.cluster.position = index;
+        }
     }
 
     fn put_batch(&mut self, batch: stored::CatalogBatch) -> CatalogPositionChange {

@@ -1,13 +1,17 @@
 //! The Setup service for a node that belongs to a cluster. Before that,
 //! `sojourn_node_runtime::identity::newcomer` serves it.
 
+use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::catalog::undecided::is_same_definition;
+use sojourn_engine::clock;
 use sojourn_engine::request::{CustomerInput, Reply};
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::service;
+use sojourn_node_runtime::{overdue, service};
 use sojourn_proto::stored::catalog_change::Change;
-use sojourn_proto::stored::{AcceptedDefinitions, RepeatedSignal};
+use sojourn_proto::stored::sending_change::Step;
+use sojourn_proto::stored::{AcceptedDefinitions, RepeatedSignal, SendingChange};
 use sojourn_proto::v1;
 use std::time::Duration;
 use tonic::{Code, Status};
@@ -77,6 +81,7 @@ impl SetupService {
             );
         }
 
+        let held = self.hold_overdue_messages(call, actor).await?;
         self.api
             .catalog
             .change(actor, call.time_left(), |_| Ok(Some(Change::BeginRestored(true))))
@@ -87,7 +92,32 @@ impl SetupService {
         for repeat in after_merges {
             self.resend_signal(repeat).await?;
         }
-        Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32, held: 0 })
+        Ok(v1::BeginRestoredResponse { begun: true, repeated: state.repeats.len() as u32, held })
+    }
+
+    /// Makes the messages that are already due wait for `cluster release`, and returns how many are
+    /// known to wait.
+    async fn hold_overdue_messages(&self, call: &CallContext, actor: &str) -> Result<u64, Status> {
+        let catalog = &self.api.catalog;
+        // In a held or paused cluster, every message already waits for the operator.
+        let is_paused = catalog.state().sending.get(ALL_WORKSPACES).is_some();
+        if is_paused || !catalog.level().has(Feature::RestoreHolds) {
+            return Ok(0);
+        }
+
+        let now = clock::wall();
+        let counts = overdue::count_by_shard(&self.api, call, now).await;
+        if counts.iter().all(|count| *count == Some(0)) {
+            return Ok(0);
+        }
+
+        let scope = ALL_WORKSPACES.to_owned();
+        let hold = Change::Sending(SendingChange { scope, step: Some(Step::HoldOverdue(now.0)) });
+        let held = catalog.change(actor, call.time_left(), |state| {
+            Ok(state.cluster.is_suspended().then_some(hold))
+        });
+        held.await.map_err(errors::catalog_change_status)?;
+        Ok(counts.into_iter().flatten().sum())
     }
 
     pub(super) async fn accept_restored(

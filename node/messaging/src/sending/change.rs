@@ -97,7 +97,8 @@ pub(super) async fn set_restore_hold(
     hold: bool,
 ) -> SendingResult {
     commit_step(api, call, ALL_WORKSPACES, actor, |state| {
-        let is_change = state.sending.holds_timers() != hold;
+        let is_change =
+            if hold { !state.sending.holds_timers() } else { state.is_held_after_restore() };
         if is_change && hold && !state.cluster.is_suspended() {
             return Err("only a restored cluster that has not begun can be held".to_owned());
         }

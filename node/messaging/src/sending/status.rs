@@ -4,8 +4,10 @@ use super::{SendingResult, SendingService};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::sending::scope_includes_workspace;
 use sojourn_engine::owner::Shard;
+use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::overdue;
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +35,8 @@ pub(super) async fn get(
 
 /// A status with only the pauses that affect a scope.
 pub(super) fn status_with_pauses(state: &CatalogState, scope: &str) -> v1::SendingStatus {
-    let mut status = v1::SendingStatus::default();
+    let held_up_to = state.cluster.overdue_hold().map(|hold| hold.up_to.0);
+    let mut status = v1::SendingStatus { held_up_to, ..Default::default() };
     for pause in state.sending.all() {
         if scope_includes_workspace(scope, &pause.workspace) {
             status.pauses.push(pause.clone());
@@ -164,6 +167,9 @@ async fn ask_shard(
             discarded: shard.discarded_count(&request.scope),
             ..Default::default()
         };
+        if let Some(due_by) = request.due_by {
+            response.overdue = overdue::count_in_shard(shard.clone(), &call, Time(due_by)).await;
+        }
         if request.count {
             let scope = request.scope.clone();
             let until = Instant::now() + call.time_left() * 3 / 4;

@@ -40,7 +40,7 @@ pub(super) fn paused_notices(state: &CatalogState) -> Vec<HealthProblem> {
         }
     }
 
-    let is_resending = state.cluster.is_suspended() || state.sending.holds_timers();
+    let is_resending = state.cluster.is_suspended() || state.is_held_after_restore();
     for one in state.journeys.values().filter(|journey| !journey.deleted) {
         if one.entries_wait && (is_resending || one.state_position <= restored.catalog_start) {
             add("journey", &one.journey, &one.workspace, "", "activate");
@@ -56,6 +56,12 @@ pub(super) fn paused_notices(state: &CatalogState) -> Vec<HealthProblem> {
         }
     }
 
+    if state.cluster.overdue_hold().is_some() {
+        found.push(Kind::PausedAfterRestore.notice(
+            "the messages that fell due before the restored cluster began are held",
+            "have your applications resend their signals, then run `sojourn cluster release`",
+        ));
+    }
     found.extend(
         state.cluster.definitions_awaiting_restore_decision().map(changed_since_backup_notice),
     );
