@@ -1,7 +1,7 @@
 // The choice of which messages need consent, with the number of people whom it leaves out.
 import { useCan } from "../api/access/can";
 import { type ConsentRequirement, useConsentTotals } from "../api/messaging/consent";
-import { Button, ErrorBox, MutedText, Notice, Tag } from "../components";
+import { Button, ErrorBox, MutedText, Notice } from "../components";
 import { type RadioCard, RadioCards } from "../components/radio-cards";
 import style from "./consent.module.css";
 import { describeLeftOut } from "./left-out";
@@ -9,11 +9,7 @@ import { describeLeftOut } from "./left-out";
 const requirements: RadioCard<ConsentRequirement>[] = [
   {
     value: "broadcasts",
-    label: (
-      <>
-        Broadcasts <Tag tone="accent">Recommended</Tag>
-      </>
-    ),
+    label: "Broadcasts",
     effect: "Newsletters go only to people who subscribed. Journeys also reach customers who were never asked.",
   },
   {

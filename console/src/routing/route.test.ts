@@ -36,7 +36,7 @@ const routes: WorkspaceRoute[] = [
   { page: "broadcasts", workspace },
   { page: "broadcasts", name: "news-1", workspace },
   { page: "new-broadcast", draft: "may", subject: "50% off & more ", utmTags: true, webVersion: true, workspace },
-  { page: "new-broadcast", everyone: true, exclude: ["a", "b"], resendOf: "news", workspace },
+  { page: "new-broadcast", everyone: true, exclude: ["a", "b"], resendOf: "news", noTopic: true, workspace },
   { page: "new-broadcast", step: "time", audience: "a", template: "b", at: "2027-01-05T09:00", local: true, workspace },
   { page: "customers", workspace },
   { page: "customers", search: "city=Paris müller", workspace },

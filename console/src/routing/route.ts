@@ -195,6 +195,7 @@ export type Route =
       audience?: string;
       template?: string;
       topic?: string;
+      noTopic?: boolean;
       at?: string;
       local?: boolean;
     }
@@ -294,8 +295,9 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "new-broadcast": {
       const { step, audience, everyone, tag, exclude, resendOf, template, topic, at, local } = place;
       const recipients = { audience, everyone, tag, exclude, resend: resendOf };
-      const message = { template, subject: place.subject, utm: place.utmTags, web: place.webVersion, topic };
-      return ["/new-broadcast", paramsToPairs({ draft: place.draft, step, ...recipients, ...message, at, local })];
+      const message = { template, subject: place.subject, utm: place.utmTags, web: place.webVersion };
+      const choices = { ...recipients, ...message, topic, "no-topic": place.noTopic, at, local };
+      return ["/new-broadcast", paramsToPairs({ draft: place.draft, step, ...choices })];
     }
     case "transactional":
       return [place.template === undefined ? "/transactional" : `/transactional/${name(place.template)}`, []];
@@ -479,6 +481,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       audience: taker.text("audience"),
       template: taker.text("template"),
       topic: taker.text("topic"),
+      noTopic: taker.one("no-topic", ["yes"]) && true,
       at: taker.text("at"),
       local: taker.one("local", ["yes"]) && true,
     };

@@ -1,4 +1,5 @@
 // Which messages need consent, how many customers have given it, and recording it for a whole list.
+import { clusterFeatureLevel } from "../access/session";
 import { call, callWrite } from "../core/client";
 import { collectPages } from "../core/pages";
 import { refreshAll, useApiQuery } from "../core/read";
@@ -10,6 +11,9 @@ const PAGE_TIMEOUT_MS = 60_000;
 
 /** The contact policy's `require_consent`. */
 export type ConsentRequirement = "none" | "broadcasts" | "all";
+
+/** What applies until a choice is saved. It changes when the upgrade to level 13 is finished. */
+export const defaultConsentRequirement = (): ConsentRequirement => (clusterFeatureLevel() < 13 ? "none" : "broadcasts");
 
 /** The customers with a tag, the members of an audience or, with neither, everyone. */
 export interface CustomerGroup {

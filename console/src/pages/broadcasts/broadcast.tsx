@@ -157,10 +157,10 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
 }
 
 function resend(workspace: string, { name: resendOf, subjectTest }: Broadcast, original: BroadcastChoices) {
-  const { audience, everyone, tag, exclude, template, utmTags, topic } = original;
+  const { audience, everyone, tag, exclude, template, utmTags, topic, noTopic } = original;
   const subject = original.subjectTest?.subjects[subjectTest?.winner ?? 0] ?? original.subject;
   const email = loadEdits({ workspace, resendOf })?.choices.email || withSubject(original.email, subject);
-  storeEdits({ workspace, resendOf }, { choices: { email } });
+  storeEdits({ workspace, resendOf }, { choices: { email, perCustomer: !original.oncePerAddress } });
   navigate({
     page: "new-broadcast",
     step: "message",
@@ -174,6 +174,7 @@ function resend(workspace: string, { name: resendOf, subjectTest }: Broadcast, o
     utmTags,
     webVersion: original.webVersion,
     topic: topic || undefined,
+    noTopic,
   });
 }
 

@@ -6,7 +6,6 @@ import { listMembers } from "../../api/audiences/audiences";
 import type { Identifier } from "../../api/generated/sojourn/v1/types_pb";
 import { Suppressions } from "../../api/messaging/suppressions";
 import { Templates } from "../../api/messaging/templates";
-import { useTopics } from "../../api/messaging/topics";
 import {
   Button,
   Checkbox,
@@ -27,7 +26,7 @@ import { EmailReview } from "../../email/review";
 import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, withSubject } from "./choices";
-import { type StepProps, useOriginalBroadcast } from "./steps";
+import type { StepProps } from "./steps";
 import { WebVersionCheckbox } from "./web-version";
 
 function SubjectField({ content, choose }: StepProps) {
@@ -42,31 +41,13 @@ function SubjectField({ content, choose }: StepProps) {
   );
 }
 
-function MessageOptions({ workspace, content, choose }: StepProps) {
-  const { topic, resendOf, utmTags } = content;
-  const topics = useTopics(workspace);
-  const original = useOriginalBroadcast(workspace, resendOf);
+function MessageOptions({ content, choose }: StepProps) {
   return (
     <>
-      {(topics.length > 0 || topic !== "") && (
-        <SelectField
-          label="Topic"
-          hint="Members who aren’t subscribed to the topic are skipped."
-          value={topic}
-          onChange={({ target }) => choose({ topic: target.value || undefined })}
-        >
-          {!original.data?.content?.topic && <option value="">None</option>}
-          {topics.map(([id, title]) => (
-            <option key={id} value={id}>
-              {title}
-            </option>
-          ))}
-        </SelectField>
-      )}
       <Checkbox
         label="Add UTM tags to links"
         hint="Your website’s analytics then credit visits to this broadcast. Tags can break signed download or login links."
-        checked={utmTags}
+        checked={content.utmTags}
         onChange={({ target }) => choose({ utmTags: target.checked })}
       />
       <WebVersionCheckbox checked={content.webVersion} set={(webVersion) => choose({ webVersion })} />
@@ -76,15 +57,14 @@ function MessageOptions({ workspace, content, choose }: StepProps) {
 
 /** The buttons beside the editor of a broadcast's own email. */
 export function InlineEmailActions(props: StepProps) {
-  const { workspace, content, choose } = props;
+  const { content, choose } = props;
   const [dialog, setDialog] = useState<"options" | "discard">();
   const close = () => setDialog(undefined);
   // Only the command line gives an email of its own a second subject.
   const [hasSecondSubject] = useState(content.subject !== "");
-  const hasTopics = useTopics(workspace).length > 0;
   return (
     <>
-      <Button onClick={() => setDialog("options")}>{hasTopics ? "Topic and options…" : "Options…"}</Button>
+      <Button onClick={() => setDialog("options")}>Options…</Button>
       <IconButton icon="trash" label="Discard this email…" onClick={() => setDialog("discard")} />
       {dialog === "options" && (
         <Dialog title="Options" close={close}>
@@ -200,9 +180,8 @@ async function listPreviewCandidates(workspace: string, { audience, tag }: Broad
 
 /** Asks the server whether the customer would be sent an email on the topic, which may be empty. */
 async function canReceiveEmail(workspace: string, customer: Identifier, topic: string, signal: AbortSignal) {
-  const { emailCheck } = await call(Customers.method.get, { workspace, customer }, signal);
-  // Without a relay, nobody can receive it yet, but a member still makes the best example.
-  if (!emailCheck || !["", "no_relay"].includes(emailCheck.code)) return false;
+  const { broadcastCheck } = await call(Customers.method.get, { workspace, customer }, signal);
+  if (!broadcastCheck?.receives) return false;
   if (topic === "") return true;
 
   const { topics } = await call(Suppressions.method.getTopics, { workspace, customer }, signal);

@@ -3,6 +3,7 @@ import { useState } from "react";
 import { type BroadcastStep, broadcastSteps, Link, navigate } from "../../routing";
 import { useRead } from "../../api";
 import { Audiences, type BroadcastDraft } from "../../api/audiences/audiences";
+import { useContactPolicy, useTopics } from "../../api/messaging/topics";
 import { Button, buttonClass, EmptyState, Icon, MutedText, Page, ReadResult, Tag } from "../../components";
 import { EmailEditor } from "../../email";
 import { EditorWindow } from "../../email/editor-window";
@@ -19,9 +20,10 @@ import { loadEdits, type NewBroadcastRoute, storeEdits, useBroadcastComposer } f
 const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
 /** The position of the first step that is incomplete, or else of the review. */
-function furthestStep(content: BroadcastChoices): number {
-  const { everyone, tag, audience, template, subjectTest } = content;
-  const hasRecipients = everyone || tag !== "" || audience !== "";
+function furthestStep(content: BroadcastChoices, needsTopic: boolean): number {
+  const { everyone, tag, audience, topic, noTopic, template, subjectTest } = content;
+  const hasTopic = !needsTopic || topic !== "" || noTopic;
+  const hasRecipients = (everyone || tag !== "" || audience !== "") && hasTopic;
   const hasEmail = template !== "" || inlineEmailSubject(content) !== "";
   const hasTime = hasCompleteTimes(content) && (!subjectTest || isCompleteSubjectTest(subjectTest));
   return [hasRecipients, hasEmail, hasTime, false].indexOf(false);
@@ -62,7 +64,8 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
   const { content } = composition;
   const [leftoverEmail] = useState(draft === undefined && !place.resendOf ? content.email : "");
 
-  const furthest = furthestStep(content);
+  const topics = useTopics(workspace);
+  const furthest = furthestStep(content, topics.length > 0);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
   const show = (next: BroadcastStep | undefined) => navigate({ ...place, step: next });
@@ -151,7 +154,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
           </>
         ) : (
           <ReviewStep
-            key={JSON.stringify({ ...content, oncePerAddress: undefined })}
+            key={JSON.stringify({ ...content, oncePerAddress: undefined, perCustomer: undefined })}
             workspace={workspace}
             draft={draft}
             revision={composition.revision}
@@ -172,6 +175,11 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
   const options = { every: false, when: draft !== undefined } as const;
   const read = useRead(Audiences.method.listBroadcastDrafts, { workspace, name: draft }, options);
   const saved = read.data?.drafts.find(({ name }) => name === draft);
+
+  // The topics decide which step opens.
+  const policy = useContactPolicy(workspace);
+  if (!policy.data && !policy.error) return null;
+
   if (draft === undefined || saved || (read.data && loadEdits(place))) {
     return <Composer key={[workspace, draft, resendOf].join()} place={place} saved={saved} />;
   }

@@ -38,6 +38,7 @@ import style from "./broadcasts.module.css";
 import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
 import { requireDraftRevision } from "./drafts";
 import { MessagePreview } from "./message";
+import { RefusalNotice } from "./refusal";
 import { ContentRows } from "./status";
 import type { StepProps } from "./steps";
 
@@ -55,7 +56,7 @@ const subjectTestFlags = ({ subjects, percent, waitMinutes, pickBy }: SubjectTes
 ];
 
 function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | undefined) {
-  const { audience, everyone, tag, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
+  const { audience, everyone, tag, exclude, resendOf, template, topic, at, local } = content;
   const flags = Object.entries({
     audience,
     tag,
@@ -75,7 +76,8 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   if (content.webVersion) given.push("--web-version");
   if (content.subjectTest) given.push(...subjectTestFlags(content.subjectTest));
   if (local) given.push("--local");
-  if (oncePerAddress) given.push("--once-per-address");
+  if (content.noTopic) given.push("--no-topic");
+  if (content.perCustomer) given.push("--per-customer");
   return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
 }
 
@@ -108,7 +110,7 @@ interface ReviewStepProps extends StepProps {
 }
 
 export function ReviewStep({ workspace, draft, revision, content, choose, back, onSent }: ReviewStepProps) {
-  const { oncePerAddress } = content;
+  const { perCustomer } = content;
   const who = useActorFields({ why: false });
   const [name, setName] = useState(() => draft ?? suggestBroadcastName(content));
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
@@ -116,7 +118,7 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
   );
   // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
   const { read, estimate } = useReachReview(
-    ["broadcast review", useId(), oncePerAddress],
+    ["broadcast review", useId(), perCustomer],
     (isSample, signal) =>
       call(Audiences.method.previewBroadcast, { workspace, content, estimate: isSample }, signal, COUNT_TIMEOUT_MS),
     !isComputing,
@@ -153,6 +155,7 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
     reach &&
     !lacksTestResults &&
     (reach.reached > 0n || !isNow) &&
+    !read.data?.refusal &&
     ceiling.value !== undefined &&
     isBroadcastName(name) &&
     who.needs.length === 0;
@@ -165,7 +168,7 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
             <dl className={style.details}>
               <ContentRows
                 workspace={workspace}
-                content={{ ...content, oncePerAddress: false }}
+                content={{ ...content, oncePerAddress: true }}
                 zone={read.data?.timeZone ?? "the workspace’s time zone"}
               />
               {read.data?.duration && !waitsForSender && (
@@ -194,11 +197,11 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
               )}
             </dl>
             <Checkbox
-              label="Send once per address"
-              hint="Members who share an email address get one email between them."
-              checked={oncePerAddress}
+              label="Send one email per customer"
+              hint="For notices about a contract. Otherwise, customers who share an address get one email between them."
+              checked={perCustomer}
               disabled={send.error?.unknown}
-              onChange={({ target }) => choose({ oncePerAddress: target.checked })}
+              onChange={({ target }) => choose({ perCustomer: target.checked })}
             />
             {isComputing && (
               <Notice tone="warn">
@@ -208,10 +211,11 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
             {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
             {estimate && <EstimatedReach estimate={estimate} verb="be contacted" noun={noun} />}
             <ReadResult read={read} lines={2}>
-              {({ warnings }) =>
+              {({ warnings, refusal }) =>
                 reach && (
                   <>
                     <ReachSummary reach={reach} verb="be contacted" noun={noun} />
+                    {refusal && <RefusalNotice workspace={workspace} code={refusal.code} reach={reach} />}
                     <MutedText>
                       These are today’s numbers. Membership, consent and frequency caps are checked again as each email
                       is sent.

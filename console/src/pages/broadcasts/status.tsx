@@ -123,10 +123,10 @@ export function ContentRows({
           <dd>{formatList(exclude.map(audienceTitle))}</dd>
         </>
       )}
-      {content.oncePerAddress && (
+      {!content.oncePerAddress && (
         <>
           <dt>Copies</dt>
-          <dd>One per address</dd>
+          <dd>One per customer</dd>
         </>
       )}
       {template !== "" && (
@@ -149,10 +149,10 @@ export function ContentRows({
           <dd>With a “View in browser” link</dd>
         </>
       )}
-      {topic !== "" && (
+      {(topic !== "" || content.noTopic) && (
         <>
           <dt>Topic</dt>
-          <dd>{topics.get(topic) ?? topic}</dd>
+          <dd>{content.noTopic ? "None" : (topics.get(topic) ?? topic)}</dd>
         </>
       )}
       {content.subjectTest && <SubjectTestRows test={content.subjectTest} />}

@@ -4,6 +4,7 @@ import { type TagCount, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState } from "../../api/audiences/audiences";
 import { useTagCounts } from "../../api/customers/tags";
+import { useTopics } from "../../api/messaging/topics";
 import { useWording } from "../../api/signals/wording";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Checkbox, Icon, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
@@ -21,7 +22,7 @@ export interface StepProps {
   choose: (choices: Partial<BroadcastChoices>) => void;
 }
 
-// An audience's name has neither of these characters.
+// The name of an audience or a topic has neither of these characters.
 const EVERYONE_OPTION = "*";
 const TAG_OPTION_PREFIX = "#";
 
@@ -44,8 +45,37 @@ function renderTagOptions(counts: readonly TagCount[], chosen: string) {
 }
 
 /** The broadcast that is being resent, if any. */
-export const useOriginalBroadcast = (workspace: string, name: string) =>
+const useOriginalBroadcast = (workspace: string, name: string) =>
   useRead(Audiences.method.getBroadcast, { workspace, name }, { every: false, when: name !== "" });
+
+function TopicField({ workspace, content: { topic, noTopic }, choose }: StepProps) {
+  const topics = useTopics(workspace);
+  if (topics.length === 0 && topic === "") return null;
+
+  const hint = noTopic
+    ? "Readers who have left only some topics get it too. Those who have left every topic are skipped."
+    : "Readers who aren’t subscribed to the topic are skipped.";
+  return (
+    <SelectField
+      label="Topic"
+      hint={hint}
+      value={noTopic ? EVERYONE_OPTION : topic}
+      onChange={({ target: { value } }) =>
+        choose(value === EVERYONE_OPTION ? { topic: undefined, noTopic: true } : { topic: value, noTopic: false })
+      }
+    >
+      <option value="" disabled>
+        Choose a topic
+      </option>
+      {topics.map(([id, title]) => (
+        <option key={id} value={id}>
+          {title}
+        </option>
+      ))}
+      <option value={EVERYONE_OPTION}>No topic: everyone in the audience</option>
+    </SelectField>
+  );
+}
 
 export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
@@ -93,6 +123,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                 <option disabled>{tagCounts.error ? "The tags could not be loaded" : "Loading tags…"}</option>
               )}
             </SelectField>
+            <TopicField workspace={workspace} content={content} choose={choose} />
             {others.length > 0 && (
               <SelectField
                 label="Exclude (optional)"

@@ -48,14 +48,14 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
 
   /** `step` is the one being shown, which stays open even if the address asked for a later one. */
   const choose = (choices: Partial<BroadcastChoices>, step: NewBroadcastRoute["step"]) => {
-    const { email = edits?.choices.email, oncePerAddress = content.oncePerAddress, ...others } = choices;
+    const { email = edits?.choices.email, perCustomer = content.perCustomer, ...others } = choices;
     const { subjectTest, sendUntil, ...inAddress } = {
       subjectTest: content.subjectTest,
       sendUntil: content.sendUntil,
       ...others,
     };
     if (isDraft) updateEdits({ choices: completeChoices({ ...content, ...choices }), revision: String(revision) });
-    else updateEdits({ choices: { email, subjectTest, sendUntil, oncePerAddress } });
+    else updateEdits({ choices: { email, subjectTest, sendUntil, perCustomer } });
     navigate({ ...place, step, ...(!isDraft && inAddress) }, true);
   };
 

@@ -2,7 +2,6 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../components";
-import { ConsentQuestion } from "../../consent/question";
 import type { ApiError } from "../../format/api-error";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDateTime } from "../../format/times";
@@ -270,7 +269,6 @@ export function ImportRun({ file, lacksConsentColumn, back }: ImportRunProps) {
           </div>
         </div>
       </Panel>
-      {phase === "finished" && <ConsentQuestion workspace={file.workspace} />}
       <RowProblems title="Rejected rows" file="rejected-rows" rows={contactsWithStatus(ImportStatus.REJECTED)} />
       <RowProblems title="Warnings" file="warnings" rows={warnings} />
     </>

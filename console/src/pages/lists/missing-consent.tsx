@@ -67,7 +67,7 @@ function describeReach(results: readonly ImportResult[]) {
   else if (reached === results.length) who = reached === 1 ? "the person in the file" : `all ${people} people`;
 
   return results.some(({ broadcastExclusion }) => broadcastExclusion === "no_consent")
-    ? `and this workspace requires consent, so ${who} can get broadcasts`
+    ? `and broadcasts need consent, so ${who} can get them`
     : `so ${who} can be emailed`;
 }
 

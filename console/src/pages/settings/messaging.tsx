@@ -16,6 +16,7 @@ import {
 import { toSentence } from "../../format/states";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { call, callWrite, Journeys, queryKeyOf, queryClient, toApiError, useRead } from "../../api";
+import { defaultConsentRequirement } from "../../api/messaging/consent";
 import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
 import { RecordConsentDialog } from "../../consent/record-dialog";
@@ -83,7 +84,7 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
       <Panel title="Consent">
         <RequirementFields
           workspace={workspace}
-          value={policy.requireConsent ?? "none"}
+          value={policy.requireConsent ?? defaultConsentRequirement()}
           choose={(requireConsent) => edit({ requireConsent })}
           onRecordConsent={onRecordConsent}
         />

@@ -19,7 +19,6 @@ import {
   Time,
   useActorFields,
 } from "../../../components";
-import { ConsentQuestion } from "../../../consent/question";
 import { formatNumber, pluralise } from "../../../format/numbers";
 import { humaniseId, toSentence } from "../../../format/states";
 import { formatClockTime, toMicros } from "../../../format/times";
@@ -158,7 +157,6 @@ const FormPanels = ({ details, ...form }: FormProps & { details: GetHookResponse
       </Notice>
     ))}
     <PrivacyLinkNotice workspace={form.workspace} />
-    <ConsentQuestion workspace={form.workspace} />
     <div className={style.columns}>
       <PeoplePanel {...form} />
       {details.form?.confirmedType && <WelcomePanel {...form} details={details.form} />}

@@ -18,7 +18,6 @@ import {
 import { InlineCode } from "../../../components/inline-code";
 import { useBusinessEvents } from "../../../api/signals/meanings";
 import { connectionTitle } from "../../../api/integrations/connection-title";
-import { ConsentQuestion } from "../../../consent/question";
 import { Link } from "../../../routing";
 import { credentialLabel } from "../credentials";
 import { SetSecretDialog } from "../secret-dialogs";
@@ -207,7 +206,6 @@ export function ConnectionPage({ workspace, name, integration, outcome, setOutco
       ))}
       {integration && <MissingSecrets workspace={workspace} integration={integration} />}
       {showsChecklist && <ReadResult read={read}>{renderChecklist}</ReadResult>}
-      {isIncoming && isShop && <ConsentQuestion workspace={workspace} />}
       {integration?.outgoing && preset && (
         <OperationsPanel integration={integration} preset={preset} isFolded={read.data?.guided ?? false} />
       )}
