@@ -23,3 +23,4 @@ mod smtp;
 mod template_formats;
 mod template_usage;
 pub mod transactional;
+mod versioned_emails;

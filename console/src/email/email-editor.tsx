@@ -90,10 +90,11 @@ export interface EmailEditorProps {
   webVersionLink?: boolean;
   /** Shown beside the choice of views. */
   tabs?: ReactNode;
+  subjectField?: FieldsProps["subjectField"];
 }
 
 export default function EmailEditor(props: EmailEditorProps) {
-  const { workspace, name = "", value, onChange, error, messageClass, webVersionLink, tabs } = props;
+  const { workspace, name = "", value, onChange, error, messageClass, webVersionLink, tabs, subjectField } = props;
   const email = useEditedEmail(value, onChange);
   const { parts, design, unsupported } = email;
   const [chosenView, chooseView] = useState<View>("design");
@@ -107,7 +108,7 @@ export default function EmailEditor(props: EmailEditorProps) {
     chooseView(view);
     email.editParts(changes);
   };
-  const form = { workspace, variant: splitVariantName(name)[1], parts, edit, error };
+  const form = { workspace, variant: splitVariantName(name)[1], parts, edit, error, subjectField };
   const Fields = isLayout(parts) ? LayoutFields : TemplateFields;
   const previewText = printTemplate(parts.subject?.trim() === "" ? { ...parts, subject: "(no subject)" } : parts);
 

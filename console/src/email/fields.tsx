@@ -1,5 +1,5 @@
 // The fields of a template and of a layout.
-import { useRef } from "react";
+import { type ReactNode, useRef } from "react";
 import { Link } from "../routing";
 import { SelectField, TextField } from "../components";
 import { type FieldGroup, FieldPicker } from "../components/field-picker";
@@ -20,6 +20,8 @@ export interface FieldsProps {
   edit: (part: Partial<TemplateParts>) => void;
   /** The server's objection to the text. */
   error: { part: Part; message: string } | undefined;
+  /** Replaces the subject's field, if something else decides the subject. */
+  subjectField?: ReactNode;
 }
 
 const partByField = {
@@ -160,7 +162,7 @@ export function TemplateFields(props: FieldsProps) {
   const fields = usePersonalisationFields(workspace);
   return (
     <>
-      <LineField {...props} name="subject" label="Subject" fields={fields} />
+      {props.subjectField ?? <LineField {...props} name="subject" label="Subject" fields={fields} />}
       <LineField
         {...props}
         name="preheader"

@@ -84,10 +84,10 @@ async function reviewJourneyEmails(context: ReviewContext, actions: readonly Jou
   return all;
 }
 
-/** Reviews the emails of a journey whose templates are all saved, as `JourneyEmails` does. */
-export function reviewEmailsOf(workspace: string, journeyText: string) {
+/** Reviews the emails of a journey, as `JourneyEmails` does. */
+export function reviewEmailsOf(workspace: string, journeyText: string, unsaved: UnsavedTemplates = {}) {
   const actions = journeyEmails(parsePlainValue(journeyText) ?? null, {});
-  return reviewJourneyEmails({ workspace, unsaved: {}, journeyText, useExamples: true }, actions);
+  return reviewJourneyEmails({ workspace, unsaved, journeyText, useExamples: true }, actions);
 }
 
 function EmailList({ emails }: { emails: readonly ListedEmail[] }) {
@@ -124,16 +124,24 @@ interface JourneyEmailsProps {
   workspace: string;
   /** The journey's definition. */
   text: string;
+  /** The ready-made emails that publishing saves. */
   unsaved?: UnsavedTemplates;
+  /** The draft's edits, which take the place of saved templates. */
+  edited?: UnsavedTemplates;
   /** The data of the signal that starts the journey, as JSON. Without it, the latest real signal is shown. */
   entryData?: string;
 }
 
-export function JourneyEmails({ workspace, text, unsaved = {}, entryData }: JourneyEmailsProps) {
+export function JourneyEmails({ workspace, text, unsaved = {}, edited, entryData }: JourneyEmailsProps) {
   const actions = journeyEmails(parsePlainValue(text) ?? null, JSON.parse(entryData ?? "{}") as Value);
-  const context = { workspace, unsaved, journeyText: text, useExamples: entryData === undefined };
+  const context = {
+    workspace,
+    unsaved: { ...unsaved, ...edited },
+    journeyText: text,
+    useExamples: entryData === undefined,
+  };
   const read = useApiQuery(
-    ["journey emails", workspace, text, entryData, unsaved],
+    ["journey emails", workspace, text, entryData, context.unsaved],
     (signal) => reviewJourneyEmails(context, actions, signal),
     { every: false, keep: 3 },
   );

@@ -8,15 +8,15 @@ import type { FieldGroup } from "../components/field-picker";
 import { fillWithSamples } from "../document/samples";
 import { formatList } from "../format/numbers";
 import { journeyTitle } from "../format/states";
-import { loadDraft, storeDraft } from "./draft";
+import { loadDraft, parseTemplate, storeDraft } from "./draft";
 import style from "./email.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
 import type { PlainMessage } from "./plain-message";
 import { SendingJourneyContext } from "./sending-journey";
-import { TemplateForm } from "./template-form";
+import { type DraftEmailTarget, TemplateForm } from "./template-form";
 import { LeaveGuard, UnsavedChangesDialog } from "./unsaved-changes";
 import { JourneyFieldsContext } from "./use-fields";
-import { useSenders } from "./use-senders";
+import { useOtherSenders, useSenders } from "./use-senders";
 
 export interface TemplateDialogProps {
   workspace: string;
@@ -29,31 +29,37 @@ export interface TemplateDialogProps {
   fields?: readonly FieldGroup[];
   /** The text of the draft journey that sends it, given the template's text. */
   journey?: (templateText: string) => string;
+  /** Without it, saving changes the template itself. */
+  inDraft?: DraftEmailTarget;
+  /** Called once the template itself has been saved. */
   onSaved: (name: string, text: string) => void;
   close: () => void;
 }
 
-/** A template is not part of a journey's draft, so its author must know whom saving affects. */
-function SaveImpactNotice({ workspace, name }: { workspace: string; name: string }) {
+/** An email's author must know whom saving affects, and when. */
+function SaveImpactNotice({ workspace, name, inDraft }: Pick<TemplateDialogProps, "workspace" | "name" | "inDraft">) {
   const saved = useRead(Templates.method.list, { workspace, name, usage: true }).data?.templates[0];
   const all = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates ?? [];
   const senders = useSenders(workspace, saved).map(({ journey, title }) => journeyTitle({ name: journey, title }));
+  const others = useOtherSenders(workspace, saved, inDraft?.journey ?? "");
   const languages = variantsOf(name, all).map(({ language }) => languageName(language));
   return (
     <MutedText>
-      {senders.length > 0 && `Saving takes effect at once in ${formatList(senders)}, without publishing. `}
-      {senders.length > 0 && "Customers who have already entered have no value for a signal’s field that you add. "}
+      {inDraft && `Your changes take effect when you publish the draft${others ? `, also in ${others}` : ""}. `}
+      {inDraft && senders.length > 0 && "To correct emails that are already waiting, edit it under Templates. "}
+      {!inDraft && senders.length > 0 && `Saving takes effect at once in ${formatList(senders)}, without publishing. `}
       {languages.length > 0 && `Change the ${formatList(languages)} text under Templates.`}
     </MutedText>
   );
 }
 
 /** In a journey, an email is known by its subject. Its template's name is generated. */
-function EmailTitle({ workspace, name }: { workspace: string; name: string }) {
+function EmailTitle({ workspace, name, inDraft }: Pick<TemplateDialogProps, "workspace" | "name" | "inDraft">) {
   const read = useRead(Templates.method.list, { workspace, name, usage: true });
   const saved = read.data?.templates[0];
-  if (!saved) return read.data ? "New email" : "Email";
-  return fillWithSamples(saved.subject) || templateTitle(name);
+  const subject = inDraft?.text === undefined ? saved?.subject : parseTemplate(inDraft.text).subject;
+  if (subject === undefined) return read.data ? "New email" : "Email";
+  return fillWithSamples(subject) || templateTitle(name);
 }
 
 export default function TemplateDialog({
@@ -63,13 +69,14 @@ export default function TemplateDialog({
   plainMessage,
   fields,
   journey,
+  inDraft,
   onSaved,
   close,
 }: TemplateDialogProps) {
   const [bar, setBar] = useState<HTMLElement | null>(null);
   const [isDiscarding, setDiscarding] = useState(false);
   const finish = (savedName: string, text: string) => {
-    onSaved(savedName, text);
+    if (!inDraft) onSaved(savedName, text);
     close();
   };
   const isUnsaved = () => loadDraft(workspace, name) !== undefined;
@@ -92,13 +99,18 @@ export default function TemplateDialog({
 
   const actions = (
     <div className={style.dialogActions}>
-      <SaveImpactNotice workspace={workspace} name={name} />
+      <SaveImpactNotice workspace={workspace} name={name} inDraft={inDraft} />
       <div ref={setBar} className={style.buttons} />
     </div>
   );
   return createPortal(
     <div role="presentation" onKeyDown={onKeyDown} onSubmit={(event) => event.stopPropagation()}>
-      <Dialog fullWindow title={<EmailTitle workspace={workspace} name={name} />} actions={actions} close={askToClose}>
+      <Dialog
+        fullWindow
+        title={<EmailTitle workspace={workspace} name={name} inDraft={inDraft} />}
+        actions={actions}
+        close={askToClose}
+      >
         <div className={style.sheet}>
           <JourneyFieldsContext value={fields}>
             <SendingJourneyContext value={journey}>
@@ -108,6 +120,7 @@ export default function TemplateDialog({
                 isUnnamed={isUnnamed}
                 bar={bar}
                 plainMessage={plainMessage}
+                inDraft={inDraft}
                 saveLabel="Save email"
                 onSaved={finish}
               />

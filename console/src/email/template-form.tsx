@@ -59,6 +59,22 @@ function NewerVersionNotice({ theirs, take, replace }: { theirs: Template; take:
   );
 }
 
+/** The draft of a journey, which keeps an edit to a template until it is published. */
+export interface DraftEmailTarget {
+  journey: string;
+  /** The draft's text, if it has edited the template before. */
+  text: string | undefined;
+  keep: (text: string, saved: Template | undefined) => void;
+}
+
+/** Refuses a text as saving it would. */
+async function checkSyntax(workspace: string, name: string, text: string) {
+  const { syntaxError } = await call(Templates.method.preview, { workspace, name, text });
+  if (!syntaxError) return;
+  const refusal = clientSideError("The email has a mistake", "Correct it, and save again.");
+  throw new OperationError({ ...refusal, fields: [{ field: "text", description: syntaxError.message }] });
+}
+
 interface TemplateFormProps {
   workspace: string;
   name: string;
@@ -70,6 +86,7 @@ interface TemplateFormProps {
   plainMessage?: PlainMessage;
   /** `name` only identifies the unsaved changes, and the template is saved under a name from its subject. */
   isUnnamed?: boolean;
+  inDraft?: DraftEmailTarget;
   saveLabel?: string;
   onSaved?: (name: string, text: string) => void;
 }
@@ -88,21 +105,34 @@ function TemplateWorkbench({
   tabs,
   plainMessage,
   isUnnamed,
+  inDraft,
   saveLabel,
   onSaved,
 }: TemplateWorkbenchProps) {
   const who = useActorFields({ why: false });
   const [draft, keep] = useDraft(workspace, name);
-  const begun = { ...parseTemplate(saved?.text ?? ""), revision: saved?.revision ?? 0n };
-  const shown = draft ?? (saved ? begun : withPlainMessage(newTemplate(starter, name), plainMessage));
+  const begunText = inDraft?.text ?? saved?.text;
+  const exists = begunText !== undefined;
+  const begun = { ...parseTemplate(begunText ?? ""), revision: saved?.revision ?? 0n };
+  const shown = draft ?? (exists ? begun : withPlainMessage(newTemplate(starter, name), plainMessage));
   const kind = isLayout(shown) ? "layout" : "template";
-  const changed = saved ? printTemplate(shown) !== printTemplate(begun) : true;
+  const changed = exists ? printTemplate(shown) !== printTemplate(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
   const edit = (edited: string) => {
     save.reset();
-    keep(saved && edited === printTemplate(begun) ? undefined : { ...parseTemplate(edited), revision: shown.revision });
+    keep(
+      exists && edited === printTemplate(begun) ? undefined : { ...parseTemplate(edited), revision: shown.revision },
+    );
   };
-  const save = useWrite(async () => {
+  const saveInDraft = async (target: DraftEmailTarget) => {
+    const edited = printTemplate(shown);
+    await checkSyntax(workspace, name, edited);
+    target.keep(edited, saved);
+    keep(undefined);
+    announce("Email saved to the draft");
+    onSaved?.(name, edited);
+  };
+  const saveTemplate = async () => {
     const request = {
       workspace,
       name: isUnnamed ? await findFreeName(workspace, shown.subject ?? "") : name,
@@ -131,7 +161,8 @@ function TemplateWorkbench({
         clientSideError(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."),
       );
     }
-  }, toApiError);
+  };
+  const save = useWrite(() => (inDraft ? saveInDraft(inDraft) : saveTemplate()), toApiError);
   const { busy, error } = save;
   const { errors, rest } = fieldErrors(error, { body: "text" });
   // A preview of the refused text says where the mistake is.
@@ -151,7 +182,8 @@ function TemplateWorkbench({
         };
   const lacksSubject = shown.subject?.trim() === "";
   const lacksAddress = !saved && !shown.layout && !splitVariantName(name)[1] && !starter.company?.address;
-  const maySave = useCan("journeys.publish");
+  const permission = inDraft ? "journeys.draft" : "journeys.publish";
+  const maySave = useCan(permission);
   return (
     <div className={style.form}>
       {newer && (
@@ -162,7 +194,7 @@ function TemplateWorkbench({
         />
       )}
       {saved?.outdated && <Notice tone="warn">{toSentence(saved.warnings[0] ?? "")}</Notice>}
-      {saved?.journeyWarnings.map((warning) => (
+      {(inDraft ? undefined : saved)?.journeyWarnings.map((warning) => (
         <Notice key={warning} tone="warn">
           {toSentence(warning)}
         </Notice>
@@ -180,7 +212,7 @@ function TemplateWorkbench({
         createPortal(
           <>
             {changed && <MutedText>{lacksSubject ? "Enter a subject to save" : "Unsaved changes"}</MutedText>}
-            {draft && changed && saved && !newer && <Button onClick={() => keep(undefined)}>Discard changes</Button>}
+            {draft && changed && exists && !newer && <Button onClick={() => keep(undefined)}>Discard changes</Button>}
             {!saved && splitVariantName(name)[1] && (
               <Button
                 onClick={() => {
@@ -192,7 +224,7 @@ function TemplateWorkbench({
               </Button>
             )}
             <Button
-              needs="journeys.publish"
+              needs={permission}
               onClick={save.submit}
               look="primary"
               disabled={busy || !changed || newer !== undefined || lacksSubject || who.needs.length > 0}

@@ -1,6 +1,8 @@
 import { call, useApiQuery } from "../api";
 import type { Template } from "../api/messaging/templates";
 import { useMessageTemplates } from "../api/messaging/transactional";
+import { formatList } from "../format/numbers";
+import { journeyTitle } from "../format/states";
 
 /** The builder does not wait for this service's code. */
 const useBroadcasts = (workspace: string) =>
@@ -19,4 +21,12 @@ export function useSenders(workspace: string, template: Template | undefined): {
   const own = broadcasts.filter(({ content, endedAt }) => endedAt === undefined && content?.template === template.name);
   const isRequested = requested.some((one) => one.template === template.name);
   return [...template.usedBy, ...own, ...(isRequested ? [{ journey: `message.${template.name}` }] : [])];
+}
+
+/** Lists what else sends a template, as in "Welcome and Win-back". Undefined if only this journey does. */
+export function useOtherSenders(workspace: string, template: Template | undefined, own: string): string | undefined {
+  const others = useSenders(workspace, template).filter(({ journey }) => journey !== own);
+  return others.length > 0
+    ? formatList(others.map(({ journey, title }) => journeyTitle({ name: journey, title })))
+    : undefined;
 }

@@ -33,7 +33,7 @@ function useCardText({ workspace, journey, unsavedEmails }: StepsCanvasProps) {
   const wording = useWording(workspace, journey.definition);
   const templates = useSavedTemplates(workspace);
   const subjectOf = (template: string) =>
-    templates?.find(({ name }) => name === template)?.subject ??
+    (!unsavedEmails?.has(template) && templates?.find(({ name }) => name === template)?.subject) ||
     parseTemplate(unsavedEmails?.get(template) ?? "").subject;
   return { wording, describe: (step: FlowStep) => describeStep(step, wording, subjectOf) };
 }

@@ -114,13 +114,12 @@ test("an email's panel changes its subject, previews the latest signal and sends
   await panel.frameLocator("iframe").getByText("It comes to 61.").waitFor();
   await checkScreen(user, "steps-email");
   await fillField(panel, "Subject", "You left something");
-  await panel.getByText("Saving takes effect at once in Abandoned checkout").waitFor();
-  await checkScreen(user, "steps-subject");
-  expect((await api.templates.list({ workspace, name: "basket" })).templates[0]?.subject).toBe("Your basket");
-  await button(panel, "Save subject").click();
   await stepButton(page, "Email You left something").waitFor();
-  const { templates } = await api.templates.list({ workspace, name: "basket" });
-  expect(templates[0]?.text).toMatch(/^Subject: You left something\n\nIt comes to/);
+  await checkScreen(user, "steps-subject");
+  const draftEmail = async () =>
+    (await api.journeys.getDraft({ workspace, journey: "checkout" })).draft?.edited?.emails[0]?.text;
+  await expect.poll(draftEmail).toMatch(/^Subject: You left something\n\nIt comes to/);
+  expect((await api.templates.list({ workspace, name: "basket" })).templates[0]?.subject).toBe("Your basket");
 
   await button(panel, "Send a test…").click();
   await fillField(page, "Send to", "kim@example.com");

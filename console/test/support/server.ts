@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../../src/api";
+import { Audiences } from "../../src/api/generated/sojourn/v1/audiences_pb";
 import { SignalCatalogue } from "../../src/api/signals/catalogue";
 import { Dashboards } from "../../src/api/analytics/dashboards";
 import { Suppressions } from "../../src/api/messaging/suppressions";
@@ -29,6 +30,7 @@ export function binary(): string {
 }
 
 export interface Api {
+  audiences: Client<typeof Audiences>;
   catalogue: Client<typeof SignalCatalogue>;
   cluster: Client<typeof Cluster>;
   customers: Client<typeof Customers>;
@@ -60,6 +62,7 @@ export interface Sojourn {
 export function apiOf(url: string): Api {
   const transport = createGrpcWebTransport({ baseUrl: url, defaultTimeoutMs: 60_000 });
   return {
+    audiences: createClient(Audiences, transport),
     catalogue: createClient(SignalCatalogue, transport),
     cluster: createClient(Cluster, transport),
     customers: createClient(Customers, transport),

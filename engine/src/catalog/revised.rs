@@ -255,3 +255,34 @@ impl SavedTexts {
         self.0.values().map(|text| text.written_bytes()).sum()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_proto::stored::TemplatePin;
+
+    /// Saves revision `index`, with room for one earlier revision, and returns those that are kept.
+    fn save(templates: &mut SavedTexts, index: u64, pins: &[TemplatePin]) -> Vec<u64> {
+        let new = SavedText { keep_earlier: 1, pins: pins.to_vec(), ..SavedText::default() };
+        let change =
+            templates.with_history(DraftChange::new("shop", "offer", index - 1, Some(new)));
+        templates.apply_change(index, 0, String::new(), change).unwrap();
+        templates.get("shop", "offer").unwrap().earlier.iter().map(|old| old.revision).collect()
+    }
+
+    #[test]
+    fn a_pinned_revision_outlives_the_history_until_its_pin_is_dropped() {
+        let pins = [TemplatePin { journey: "trial".to_owned(), version: 1, revision: 1 }];
+        let mut templates = SavedTexts::default();
+        save(&mut templates, 1, &[]);
+        save(&mut templates, 2, &pins);
+        save(&mut templates, 3, &pins);
+        assert_eq!(save(&mut templates, 4, &pins), [3, 1]);
+
+        let offer = templates.get("shop", "offer").unwrap();
+        assert_eq!(offer.pinned_revision("trial", 1).map(|pinned| pinned.revision), Some(1));
+        assert_eq!(offer.pinned_revision("trial", 2), None);
+        assert_eq!(offer.pinned_revision("renewal", 1), None);
+        assert_eq!(save(&mut templates, 5, &[]), [4]);
+    }
+}

@@ -35,6 +35,9 @@ let currentFeatureLevel = 0;
 /** The cluster's feature level when the session was loaded. Pages hide a new feature until the upgrade is finished. */
 export const clusterFeatureLevel = () => currentFeatureLevel;
 
+/** Whether a draft can hold edits to emails, and a scheduled broadcast's subjects can change. */
+export const hasVersionedEdits = () => currentFeatureLevel >= 13;
+
 export const sessionKey = ["session"];
 export const refreshSession = () => queryClient.invalidateQueries({ queryKey: sessionKey });
 

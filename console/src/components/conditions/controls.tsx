@@ -1,7 +1,8 @@
 // Inputs for forms that edit a document. A text input commits after a pause in typing, and all edits between focus and
 // blur form one undo step.
-import { type ComponentProps, type KeyboardEvent, useEffect, useId, useRef, useState } from "react";
+import { type ComponentProps, type KeyboardEvent, useEffect, useEffectEvent, useId, useRef, useState } from "react";
 import { type DurationUnit, parseDuration, durationUnits } from "../../document/duration";
+import { announce } from "../announce";
 import style from "./controls.module.css";
 
 export const controlClass = style.control;
@@ -54,7 +55,19 @@ export function CommittingInput({
   useEffect(() => {
     latestSave.current = save;
   });
-  useEffect(() => () => clearTimeout(timer.current), []);
+  // A refused value disappears with its form, for example when another step is selected.
+  const reportRefusal = useEffectEvent(() => {
+    const typed = draft?.trim() ?? value;
+    const refusal = typed === value ? undefined : validate?.(typed);
+    if (refusal !== undefined) announce(`Your last change was not saved. ${refusal}`);
+  });
+  useEffect(
+    () => () => {
+      clearTimeout(timer.current);
+      reportRefusal();
+    },
+    [],
+  );
 
   const finish = (refusal?: string) => {
     clearTimeout(timer.current);

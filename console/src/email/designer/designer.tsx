@@ -65,14 +65,16 @@ function Sidebar({ emailSettings }: { emailSettings: ReactNode }) {
   );
 }
 
-const EmailHeaderFields = ({ parts, edit, error }: FieldsProps) => (
+const EmailHeaderFields = ({ parts, edit, error, subjectField }: FieldsProps) => (
   <div className={style.envelope}>
-    <ChipField
-      label="Subject"
-      value={parts.subject ?? ""}
-      error={errorAt("subject", error)}
-      onChange={(subject) => edit({ subject })}
-    />
+    {subjectField ?? (
+      <ChipField
+        label="Subject"
+        value={parts.subject ?? ""}
+        error={errorAt("subject", error)}
+        onChange={(subject) => edit({ subject })}
+      />
+    )}
     <ChipField
       label="Preheader"
       placeholder="Inboxes show it after the subject"

@@ -19,17 +19,20 @@ import { useRecipientLimit } from "../../components/reach";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle, toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
+import { hasVersionedEdits } from "../../api/access/session";
 import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, broadcastHeading, completeChoices, withSubject } from "./choices";
 import { DuplicateButton } from "./drafts";
 import { EditEmailPage } from "./edit-email";
+import { EditSubjectsDialog } from "./edit-subjects";
 import { RecipientsPanel } from "./recipients";
 import { RevenuePanel } from "./revenue";
 import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { hasCompleteTimes, isDateTime, TimeFields } from "./steps";
 import { SubjectTestResults } from "./subject-test-results";
+import { subjectsOf } from "./subjects";
 import { loadEdits, storeEdits } from "./use-composition";
 import { WebVersionPanel } from "./web-version";
 
@@ -309,8 +312,18 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const hasNonOpeners = !broadcast?.untracked && counts && trackedCount(counts) > counts.opened;
 
   const [isEditing, setEditing] = useState(false);
-  if (isEditing && content) {
-    return <EditEmailPage workspace={workspace} name={name} content={content} close={() => setEditing(false)} />;
+  const isWaitingToStart = listed === undefined && endedAt === undefined && !isSending;
+  const canEditSubjects = isWaitingToStart && hasVersionedEdits();
+  if (isEditing && content?.email) {
+    return (
+      <EditEmailPage
+        workspace={workspace}
+        name={name}
+        content={content}
+        canEditSubjects={canEditSubjects}
+        close={() => setEditing(false)}
+      />
+    );
   }
   return (
     <Page
@@ -320,7 +333,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
       actions={
         broadcast && (
           <>
-            {mayPublish && listed === undefined && endedAt === undefined && !isSending && (
+            {mayPublish && isWaitingToStart && (
               <Button needs="executions.act" onClick={() => setOpen("reschedule")}>
                 Reschedule…
               </Button>
@@ -328,6 +341,11 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
             {mayPublish && content?.email && endedAt === undefined && (
               <Button needs="executions.act" onClick={() => setEditing(true)}>
                 Edit email
+              </Button>
+            )}
+            {mayPublish && content?.template && canEditSubjects && subjectsOf(content).length > 0 && (
+              <Button needs="executions.act" onClick={() => setEditing(true)}>
+                {content.subjectTest ? "Edit subjects…" : "Edit subject…"}
               </Button>
             )}
             {mayCompose && content && <DuplicateButton workspace={workspace} name={name} content={content} />}
@@ -353,6 +371,9 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
       )}
       {broadcast && open && open !== "reschedule" && (
         <ControlDialog workspace={workspace} broadcast={broadcast} control={open} close={close} />
+      )}
+      {isEditing && content && (
+        <EditSubjectsDialog workspace={workspace} name={name} content={content} close={() => setEditing(false)} />
       )}
     </Page>
   );

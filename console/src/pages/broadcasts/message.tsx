@@ -27,6 +27,8 @@ import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, withSubject } from "./choices";
 import type { StepProps } from "./steps";
+import { SubjectFields } from "./subject-test-fields";
+import { followTemplateSubject, subjectsOf } from "./subjects";
 import { WebVersionCheckbox } from "./web-version";
 
 function SubjectField({ content, choose }: StepProps) {
@@ -60,8 +62,6 @@ export function InlineEmailActions(props: StepProps) {
   const { content, choose } = props;
   const [dialog, setDialog] = useState<"options" | "discard">();
   const close = () => setDialog(undefined);
-  // Only the command line gives an email of its own a second subject.
-  const [hasSecondSubject] = useState(content.subject !== "");
   return (
     <>
       <Button onClick={() => setDialog("options")}>Options…</Button>
@@ -79,7 +79,6 @@ export function InlineEmailActions(props: StepProps) {
               </Button>
             }
           >
-            {hasSecondSubject && <SubjectField {...props} />}
             <MessageOptions {...props} />
           </DialogForm>
         </Dialog>
@@ -90,10 +89,13 @@ export function InlineEmailActions(props: StepProps) {
           title="Discard this email"
           verb="Discard email"
           close={close}
-          act={async () => choose({ email: "", subject: undefined })}
+          act={async () => choose({ email: "", subject: undefined, subjectTest: undefined })}
           done="Email discarded"
         >
-          <p>You can then write another one, or choose a template.</p>
+          <p>
+            {content.subjectTest && "Its subject test is discarded too. "}You can then write another one, or choose a
+            template.
+          </p>
         </ConfirmDialog>
       )}
     </>
@@ -111,9 +113,12 @@ export function MessageStep(props: StepProps) {
 
   const start = useWrite(async (from: string | undefined) => {
     const copied = from && (await call(Templates.method.list, { workspace, name: from })).templates[0]?.text;
-    const email = withSubject(copied || (await newEmailText(workspace)), content.subject);
+    const email = withSubject(copied || (await newEmailText(workspace)), subjectsOf(content)[0] ?? "");
     choose({ email, template: undefined, subject: undefined });
   }, toApiError);
+  const subjectOf = (wanted: string) => all.find(({ name }) => name === wanted)?.subject ?? "";
+  const chooseTemplate = (name: string) =>
+    choose({ ...followTemplateSubject(content, subjectOf(template), subjectOf(name)), template: name });
 
   return (
     <Panel title="What do they get?">
@@ -127,11 +132,7 @@ export function MessageStep(props: StepProps) {
               <MutedText>or send one of your templates</MutedText>
             </div>
             <div className={style.pair}>
-              <SelectField
-                label="Template"
-                value={template}
-                onChange={({ target }) => choose({ template: target.value })}
-              >
+              <SelectField label="Template" value={template} onChange={({ target }) => chooseTemplate(target.value)}>
                 <option value="" disabled>
                   {templates.length > 0 ? "Choose a template" : "No templates yet"}
                 </option>
@@ -143,6 +144,7 @@ export function MessageStep(props: StepProps) {
               </SelectField>
               {template !== "" && !content.subjectTest && <SubjectField {...props} />}
             </div>
+            {template !== "" && content.subjectTest && <SubjectFields {...props} />}
             {template !== "" && (
               <>
                 <p className={style.buttons}>
@@ -218,7 +220,7 @@ export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">
       {isKnown && (
         <EmailReview
           request={{ workspace, name: template, text: email, customer, webVersionLink: webVersion }}
-          subject={subject || undefined}
+          subject={subjectsOf(content)[0] || undefined}
         />
       )}
     </Panel>

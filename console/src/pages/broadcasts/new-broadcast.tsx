@@ -15,6 +15,8 @@ import { DraftActions, SaveAsDraftButton } from "./drafts";
 import { InlineEmailActions, MessagePreview, MessageStep } from "./message";
 import { ReviewStep } from "./review";
 import { AudienceStep, hasCompleteTimes, TimeStep } from "./steps";
+import { SubjectFields } from "./subject-test-fields";
+import { subjectsOf } from "./subjects";
 import { loadEdits, type NewBroadcastRoute, storeEdits, useBroadcastComposer } from "./use-composition";
 
 const formsByStep = { audience: AudienceStep, message: MessageStep, time: TimeStep };
@@ -125,6 +127,9 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
           workspace={workspace}
           value={content.email}
           onChange={(email) => choose({ email })}
+          subjectField={
+            subjectsOf(content).length > 0 ? <SubjectFields content={content} choose={choose} /> : undefined
+          }
         />
         {guard}
       </EditorWindow>

@@ -15,6 +15,7 @@ import { Link } from "../../routing";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, completeSubjectTest } from "./choices";
 import type { StepProps } from "./steps";
+import { subjectsOf, withSubjects } from "./subjects";
 
 const MIN_SUBJECTS = 2;
 const MAX_SUBJECTS = 4;
@@ -36,11 +37,11 @@ function usePlainReview(workspace: string, choices: BroadcastChoices) {
   ).data;
 }
 
-/** The subject that the broadcast would have without a test. */
-function useOwnSubject(workspace: string, { subject, template, email }: BroadcastChoices): string {
+/** The subject that is written in the broadcast's email or template. */
+function useEmailSubject(workspace: string, { template, email }: BroadcastChoices): string {
   const read = useRead(Templates.method.list, { workspace, name: template }, { every: false, when: template !== "" });
   const text = template === "" ? email : (read.data?.templates[0]?.text ?? "");
-  return subject || (parseTemplate(text).subject ?? "");
+  return parseTemplate(text).subject ?? "";
 }
 
 interface FieldsProps {
@@ -48,38 +49,42 @@ interface FieldsProps {
   change: (part: Partial<SubjectTest>) => void;
 }
 
-function SubjectFields({ test: { subjects }, change }: FieldsProps) {
+/** The only fields for the subjects that replace the email's own, wherever they can be changed. */
+export function SubjectFields({ content, choose }: Pick<StepProps, "content" | "choose">) {
+  const subjects = subjectsOf(content);
+  const isTest = content.subjectTest !== undefined;
+  const change = (next: string[]) => choose(withSubjects(content, next));
   const isRepeat = (subject: string, position: number) =>
     subject.trim() !== "" && subjects.slice(0, position).some((earlier) => earlier.trim() === subject.trim());
   return (
-    <>
-      {subjects.map((subject, position) => (
+    <div className={style.stack}>
+      {(subjects.length > 0 ? subjects : [""]).map((subject, position) => (
         // oxlint-disable-next-line react/no-array-index-key -- a subject has no identity but its position
         <div key={position} className={style.removable}>
           <TextField
             spellCheck
-            label={`Subject ${position + 1}`}
+            label={isTest ? `Subject ${position + 1}` : "Subject"}
             error={isRepeat(subject, position) ? "Each subject must be different." : undefined}
             value={subject}
-            onChange={({ target }) => change({ subjects: subjects.with(position, target.value) })}
+            onChange={({ target }) => change(subjects.toSpliced(position, 1, target.value))}
           />
           {subjects.length > MIN_SUBJECTS && (
             <IconButton
               icon="trash"
               label={`Remove subject ${position + 1}`}
-              onClick={() => change({ subjects: subjects.toSpliced(position, 1) })}
+              onClick={() => change(subjects.toSpliced(position, 1))}
             />
           )}
         </div>
       ))}
-      {subjects.length < MAX_SUBJECTS && (
+      {isTest && subjects.length < MAX_SUBJECTS && (
         <div className={style.buttons}>
-          <Button small onClick={() => change({ subjects: [...subjects, ""] })}>
+          <Button small onClick={() => change([...subjects, ""])}>
             Add a subject
           </Button>
         </div>
       )}
-    </>
+    </div>
   );
 }
 
@@ -132,10 +137,14 @@ function WinnerFields({ test, change, reached }: FieldsProps & { reached: bigint
 export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
   const { subjectTest: test, local } = content;
   const review = usePlainReview(workspace, content);
-  const ownSubject = useOwnSubject(workspace, content);
+  const emailSubject = useEmailSubject(workspace, content);
 
   const change = (part: Partial<SubjectTest>) => choose({ subjectTest: completeSubjectTest({ ...test, ...part }) });
-  const start = () => change({ subjects: [ownSubject, ""] });
+  const start = () => change({ subjects: [content.subject || emailSubject, ""] });
+  const stop = () => {
+    const first = test?.subjects[0]?.trim();
+    choose({ subjectTest: undefined, subject: (first !== emailSubject && first) || undefined });
+  };
   return (
     <Panel title="Subject test">
       <div className={style.stack}>
@@ -148,7 +157,7 @@ export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
           }
           checked={test !== undefined}
           disabled={local && !test}
-          onChange={({ target }) => (target.checked ? start() : choose({ subjectTest: undefined }))}
+          onChange={({ target }) => (target.checked ? start() : stop())}
         />
         {test && (
           <>
@@ -158,7 +167,7 @@ export function SubjectTestPanel({ workspace, content, choose }: StepProps) {
                 <Link to={{ page: "settings", part: "messaging" }}>Messaging</Link>.
               </Notice>
             )}
-            <SubjectFields test={test} change={change} />
+            <SubjectFields content={content} choose={choose} />
             <WinnerFields test={test} change={change} reached={(review?.reach ?? review?.estimate)?.reached} />
             <MutedText>These subjects replace the email’s own. Nobody gets more than one.</MutedText>
           </>

@@ -4,7 +4,8 @@ import { Button, Icon } from "../../components";
 import { diffLines } from "../../document";
 import { formatClockTime } from "../../format/times";
 import style from "./dialogs.module.css";
-import type { DraftContent } from "./drafts";
+import { type DraftContent, contentOf } from "./drafts";
+import { isSameEdits } from "./email-edits";
 import { authorOf } from "./saved";
 
 interface ConflictDialogProps {
@@ -41,7 +42,8 @@ export default function ConflictDialog({ mine, theirs, take, overwrite }: Confli
           ? `${who} changed this draft at ${formatClockTime(theirs.savedAt)}, after you opened it. Nothing was overwritten.`
           : "Somebody published, renamed or deleted this draft after you opened it. Your changes are still here."}
       </p>
-      {theirs && theirs.text === mine.text && <p>The journeys are the same, but their tests differ.</p>}
+      {theirs && theirs.tests !== mine.tests && <p>The drafts’ tests differ.</p>}
+      {theirs && !isSameEdits(contentOf(theirs).emails, mine.emails) && <p>The drafts’ emails differ.</p>}
       {theirs && theirs.text !== mine.text && (
         <div className={style.both}>
           {column(`${who}’s`, "-")}

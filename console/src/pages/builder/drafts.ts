@@ -7,12 +7,14 @@ import { currentUserName } from "../../format/me";
 import { type Draft, Journeys, call, callWrite } from "../../api";
 import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
+import { type EmailEdits, NO_EMAIL_EDITS, editsFromResponse, editsToRequest, isSameEdits } from "./email-edits";
 import { blankJourney } from "./gestures";
 
-/** A journey and its tests. */
+/** A journey, its tests, and the unpublished edits to its emails. */
 export interface DraftContent {
   text: string;
   tests: string;
+  emails: EmailEdits;
 }
 
 export interface OpenedDraft extends DraftContent {
@@ -30,7 +32,21 @@ export interface OpenedDraft extends DraftContent {
   local: boolean;
 }
 
-export const isSameContent = (a: DraftContent, b: DraftContent) => a.text === b.text && a.tests === b.tests;
+export const isSameContent = (a: DraftContent, b: DraftContent) =>
+  a.text === b.text && a.tests === b.tests && isSameEdits(a.emails, b.emails);
+
+export const contentOf = ({ text, tests, edited }: Draft): DraftContent => ({
+  text,
+  tests,
+  emails: editsFromResponse(edited),
+});
+
+const withoutEdits = (version?: { text?: string; tests?: string }): DraftContent => ({
+  text: version?.text ?? "",
+  tests: version?.tests ?? "",
+  emails: NO_EMAIL_EDITS,
+});
+
 const storageKey = (workspace: string, name: string | undefined) => `draft ${workspace}/${name ?? ""}`;
 
 export function loadLocalDraft(workspace: string, name: string | undefined): OpenedDraft | undefined {
@@ -41,8 +57,8 @@ export function loadLocalDraft(workspace: string, name: string | undefined): Ope
     if (typeof text !== "string" || typeof tests !== "string" || typeof base !== "number") return undefined;
     if (typeof at !== "number" || typeof revision !== "string" || !/^\d+$/.test(revision)) return undefined;
     const old = (typeof before === "object" && before !== null ? before : {}) as Partial<DraftContent>;
-    const version = { text: old.text ?? "", tests: old.tests ?? "" };
-    return { name, text, tests, base, before: version, revision: BigInt(revision), at, local: true };
+    const { emails = NO_EMAIL_EDITS } = draft as Partial<DraftContent>;
+    return { name, text, tests, emails, base, before: withoutEdits(old), revision: BigInt(revision), at, local: true };
   } catch {
     return undefined;
   }
@@ -84,7 +100,7 @@ export async function openDraft(
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
     const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
-    return uneditedDraft({ text: prepareNewJourney(blankJourney(taken, zone)), tests: "" }, 0);
+    return uneditedDraft(withoutEdits({ text: prepareNewJourney(blankJourney(taken, zone)) }), 0);
   }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);
@@ -95,13 +111,13 @@ export async function openDraft(
   const draft = drafts.status === "fulfilled" ? drafts.value.draft : undefined;
   if (!draft) {
     if (live.status === "rejected") throw live.reason;
-    return uneditedDraft({ text: live.value.text, tests: live.value.tests }, live.value.version);
+    return uneditedDraft(withoutEdits(live.value), live.value.version);
   }
-  const { text, tests, baseVersion: base, revision, savedAt } = draft;
+  const { baseVersion: base, revision, savedAt } = draft;
   const isLive = live.status === "fulfilled" && live.value.version === base;
   const version = base === 0 ? undefined : isLive ? live.value : await get(base);
-  const before = { text: version?.text ?? "", tests: version?.tests ?? "" };
-  return { name, text, tests, base, before, revision, at: Number(savedAt / 1000n), local: false };
+  const before = withoutEdits(version);
+  return { ...contentOf(draft), name, base, before, revision, at: Number(savedAt / 1000n), local: false };
 }
 
 /** Where a draft is stored on the server. */
@@ -130,10 +146,11 @@ export async function storeDraft(
   baseVersion: number,
 ): Promise<StoreResult> {
   const put = async (name: string, expectedRevision: bigint): Promise<StoreResult> => {
-    const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: currentUserName() };
+    const content = { text: work.text, tests: work.tests, edited: editsToRequest(work.emails) };
+    const request = { workspace, journey: name, ...content, baseVersion, expectedRevision, actor: currentUserName() };
     const { saved, draft } = await callWrite(Journeys.method.putDraft, request);
     // If the server's draft already has this content, an earlier attempt succeeded and its response was lost.
-    return draft && (saved || isSameContent(draft, work))
+    return draft && (saved || isSameContent(contentOf(draft), work))
       ? { slot: { name, revision: draft.revision } }
       : { conflict: draft };
   };

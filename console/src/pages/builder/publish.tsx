@@ -30,6 +30,8 @@ import {
   useApiQuery,
   useRead,
 } from "../../api";
+import { loadDraft } from "../../email/draft";
+import { EmailChanges } from "../../email/email-changes";
 import { JourneyEmails } from "../../email/journey-emails";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useWording } from "../../api/signals/wording";
@@ -38,9 +40,11 @@ import { useMigration } from "../../api/journeys/migrations";
 import { type ChangeWording, changeWording } from "./change-words";
 import style from "./dialogs.module.css";
 import type { DraftContent } from "./drafts";
+import { editedText, editedTexts, editsToRequest } from "./email-edits";
 import { InlineCode } from "../../components/inline-code";
 import { describeProblemLocation } from "./notices";
 import { Replay } from "./replay";
+import { listSentTemplates } from "./signal-data/use-signal-data";
 import { loadUnsavedEmails, saveEmails } from "./starters/unsaved-emails";
 import { type TestRun, TestRunTag } from "./tried";
 import type { LocatedProblem } from "./use-problems";
@@ -97,11 +101,11 @@ function VersionDifferences({
       <ChangeSign kind={one.kind} /> <span>{words.change(one)}</span>
     </li>
   );
-  if (text.length === 0) return <p>The code is unchanged.</p>;
+  if (text.length === 0) return plan.emailChanges.length === 0 && <p>The code is unchanged.</p>;
   return (
     <>
       {plan.changes.length + changed.length === 0 ? (
-        <p>Only names, comments or formatting changed.</p>
+        <p>{plan.emailChanges.length > 0 ? "Otherwise, only" : "Only"} names, comments or formatting changed.</p>
       ) : (
         <ul className={style.differences}>
           {plan.changes.map(line)}
@@ -165,7 +169,7 @@ function CustomersInProgress({
           {plan.inside === 1n
             ? "The customer in progress stays"
             : `The ${pluralise(plan.inside, "customer")} in progress stay`}{" "}
-          on their current version.
+          on their current version{plan.emailChanges.length > 0 && ", with its emails"}.
         </p>
       )}
       {stages.length > 0 && (
@@ -189,6 +193,21 @@ function CustomersInProgress({
       )}
     </>
   );
+}
+
+/** Names the emails whose editor was left with changes that were never saved to the draft. */
+function UnsavedEmailNotices({ workspace, journey }: { workspace: string; journey: Journey }) {
+  return listSentTemplates(journey.definition).map((template) => {
+    const unsaved = loadDraft(workspace, template);
+    return (
+      unsaved && (
+        <Notice key={template} tone="warn">
+          The email “{unsaved.subject}” has unsaved changes, which will not be published. To keep them, choose Edit
+          email in its step, and save it.
+        </Notice>
+      )
+    );
+  });
 }
 
 /** Who enters a new journey, who leaves it early, and what it aims for. */
@@ -238,10 +257,11 @@ export default function PublishDialog({
   published,
 }: PublishDialogProps) {
   const who = useActorFields({ why: "Version note", optional: true });
-  const { text, tests } = work;
+  const { text, tests, emails } = work;
+  const edited = editsToRequest(emails);
   // Set once the version is published, so that only the migration is repeated if starting it fails.
   const [response, setResponse] = useState<PublishResponse>();
-  const planned = useRead(Journeys.method.planPublish, { workspace, text }, { every: false, when: !response });
+  const planned = useRead(Journeys.method.planPublish, { workspace, text, edited }, { every: false, when: !response });
   const plan = planned.data;
   const first = plan?.liveVersion === 0;
   // Publishing would replace a journey other than the one that was opened.
@@ -268,8 +288,11 @@ export default function PublishDialog({
   const migration = useMigration({ workspace, journey: journey.name, sources, to, text, share });
   const oldTitle = useStageTitles(workspace, journey.name, [migration.form.from]);
   const unsavedEmails = useApiQuery(
-    ["unsaved emails", workspace, text],
-    (signal) => loadUnsavedEmails(workspace, text, signal),
+    ["unedited starter emails", workspace, text, ...Object.keys(emails)],
+    async (signal) => {
+      const starters = Object.entries(await loadUnsavedEmails(workspace, text, signal));
+      return Object.fromEntries(starters.filter(([template]) => editedText(emails, template) === undefined));
+    },
     { every: false },
   );
   const publish = async () => {
@@ -278,6 +301,7 @@ export default function PublishDialog({
       workspace,
       text,
       tests,
+      edited,
       actor: who.actor(),
       note: who.reason,
       share,
@@ -326,6 +350,7 @@ export default function PublishDialog({
       done={`${journey.title} is published`}
     >
       {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <LoadingSkeleton />)}
+      <UnsavedEmailNotices workspace={workspace} journey={journey} />
       {plan?.valid && first && <JourneyOutline journey={journey} wording={wording} />}
       {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
         <p>Customers who have finished can enter again. To allow it only once, change How often in Journey settings.</p>
@@ -334,6 +359,13 @@ export default function PublishDialog({
         <p>It will show no conversion rate until you say what counts as success, in Journey settings.</p>
       )}
       {first && <TestRunTag tried={tried} />}
+      {first && (
+        <EmailChanges
+          workspace={workspace}
+          journey={journey.name}
+          changes={plan.emailChanges.filter(({ before }) => before !== "")}
+        />
+      )}
       {plan && !plan.valid && (
         <ul className={style.warnings} role="alert">
           {plan.problems
@@ -367,6 +399,7 @@ export default function PublishDialog({
             {plan.publishedBefore && (
               <p>This draft is identical to version {plan.version}, which becomes live again.</p>
             )}
+            <EmailChanges workspace={workspace} journey={journey.name} changes={plan.emailChanges} />
             {live && <VersionDifferences plan={plan} words={words} before={live.text} after={text} />}
           </section>
           <section>
@@ -416,7 +449,9 @@ export default function PublishDialog({
         </section>
       )}
       {unsavedEmails.error && <ErrorBox error={unsavedEmails.error} again={unsavedEmails.again} />}
-      {unsavedEmails.data && <JourneyEmails workspace={workspace} text={text} unsaved={unsavedEmails.data} />}
+      {unsavedEmails.data && (
+        <JourneyEmails workspace={workspace} text={text} unsaved={unsavedEmails.data} edited={editedTexts(emails)} />
+      )}
       {who.fields}
     </ConfirmDialog>
   );

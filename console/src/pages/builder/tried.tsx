@@ -3,6 +3,7 @@ import { useEffect, useState } from "react";
 import { Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
 import { Journeys, type TriedTest, type TryResponse, call, toApiError } from "../../api";
+import { type EmailEdits, editsToRequest } from "./email-edits";
 import { loadUnsavedEmails } from "./starters/unsaved-emails";
 import { parseJourneyTests } from "./trial";
 
@@ -15,7 +16,7 @@ export interface TestRun {
 }
 
 /** Runs the tests 300 ms after the last edit to them or to the journey. Outdated responses are ignored. */
-export function useTestRun(workspace: string, text: string, tests: string): TestRun | undefined {
+export function useTestRun(workspace: string, text: string, tests: string, emails: EmailEdits): TestRun | undefined {
   const [tried, setTried] = useState<TestRun>();
   const some = tests.trim() !== "";
   useEffect(() => {
@@ -24,7 +25,11 @@ export function useTestRun(workspace: string, text: string, tests: string): Test
     const timer = setTimeout(() => {
       loadUnsavedEmails(workspace, text, control.signal)
         .then((unsavedTemplates) =>
-          call(Journeys.method.try, { workspace, text, tests, unsavedTemplates }, control.signal),
+          call(
+            Journeys.method.try,
+            { workspace, text, tests, unsavedTemplates, edited: editsToRequest(emails) },
+            control.signal,
+          ),
         )
         .then(
           (response) => setTried({ tests, response }),
@@ -37,7 +42,7 @@ export function useTestRun(workspace: string, text: string, tests: string): Test
       clearTimeout(timer);
       control.abort();
     };
-  }, [workspace, text, tests, some]);
+  }, [workspace, text, tests, emails, some]);
   return some ? tried : undefined;
 }
 

@@ -5,6 +5,7 @@ import {
   type OpenedDraft,
   type DraftSlot,
   type DraftContent,
+  contentOf,
   deleteDraft,
   deleteLocalDraft,
   isSameContent,
@@ -152,7 +153,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
     name,
     base,
     newer:
-      settled && onServer && onServer.revision > state.revision && !isSameContent(onServer, work)
+      settled && onServer && onServer.revision > state.revision && !isSameContent(contentOf(onServer), work)
         ? onServer
         : undefined,
     save: () => void save(),
@@ -170,6 +171,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
     },
     published: async (version, published) => {
       live.current.base = { version, work: published };
+      live.current.work = published;
       await save();
       setBase({ version, work: published });
     },

@@ -18,6 +18,7 @@ import { Journeys, type Problem as ServerProblem, Problem_Code, call, toApiError
 import { findStarterEmail } from "../../email/designs/starter-emails";
 import { NUDGE_SIGNAL_PREFIX } from "../../format/notices";
 import { type ValidationFinding, checkJourney } from "./checks";
+import { type EmailEdits, editsToRequest } from "./email-edits";
 import { rewordProblem } from "./plain-problems";
 import { checkEmailActivity } from "./signal-data/email-activity";
 import { checkRecordKey } from "./signal-data/record-key";
@@ -45,22 +46,27 @@ interface ValidationResult {
   isKey: (path: Path) => boolean;
 }
 
-async function validateOnServer(workspace: string, text: string, signal?: AbortSignal): Promise<ValidationResult> {
+async function validateOnServer(
+  workspace: string,
+  text: string,
+  emails: EmailEdits,
+  signal?: AbortSignal,
+): Promise<ValidationResult> {
   // The schema is only needed to place the server's problems, so it is loaded with the first of them.
   const [{ problems }, { schemasAt }] = await Promise.all([
-    call(Journeys.method.validate, { workspace, text }, signal),
+    call(Journeys.method.validate, { workspace, text, edited: editsToRequest(emails) }, signal),
     import("../../document/schema"),
   ]);
   return { text, problems, isKey: (path) => schemasAt(path).length > 0 };
 }
 
 /** Validates 250 ms after the last change. Only the response for the newest text counts. */
-function useServerValidation(workspace: string, text: string): ValidationResult | undefined {
+function useServerValidation(workspace: string, text: string, emails: EmailEdits): ValidationResult | undefined {
   const [validated, setValidated] = useState<ValidationResult>();
   useEffect(() => {
     const control = new AbortController();
     const timer = setTimeout(() => {
-      validateOnServer(workspace, text, control.signal).then(
+      validateOnServer(workspace, text, emails, control.signal).then(
         (result) => {
           if (!control.signal.aborted) setValidated(result);
         },
@@ -80,7 +86,7 @@ function useServerValidation(workspace: string, text: string): ValidationResult 
       clearTimeout(timer);
       control.abort();
     };
-  }, [workspace, text]);
+  }, [workspace, text, emails]);
   return validated;
 }
 
@@ -194,11 +200,12 @@ function ownFindings(text: string, properties: PropertiesBySignal, signalData: S
 export async function findProblems(
   workspace: string,
   text: string,
+  emails: EmailEdits,
   properties: PropertiesBySignal,
   signalData: SignalDataContext,
 ): Promise<LocatedProblem[]> {
   const own = ownFindings(text, properties, signalData).map((finding, index) => locateProblem(text, finding, index));
-  return [...own, ...serverProblems(await validateOnServer(workspace, text))];
+  return [...own, ...serverProblems(await validateOnServer(workspace, text, emails))];
 }
 
 export interface ProblemsState {
@@ -216,11 +223,12 @@ export const ID_TAKEN_MESSAGE = "Another journey or draft already uses this ID."
 export function useProblems(
   workspace: string,
   text: string,
+  emails: EmailEdits,
   idTaken: boolean,
   properties: PropertiesBySignal,
   signalData: SignalDataContext,
 ): ProblemsState {
-  const validated = useServerValidation(workspace, text);
+  const validated = useServerValidation(workspace, text, emails);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
   return useMemo(() => {
     const own = ownFindings(text, properties, signalData);

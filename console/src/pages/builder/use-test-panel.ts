@@ -9,7 +9,7 @@ import { type BuilderRoute, updateRoute } from "./use-selection";
 
 export function useTestPanel(
   place: BuilderRoute,
-  { text, tests }: DraftContent,
+  { text, tests, emails }: DraftContent,
   value: Value,
   journey: Journey | undefined,
 ) {
@@ -17,7 +17,7 @@ export function useTestPanel(
   const testing = place.try !== undefined;
   const [testStart, setTestStart] = useState(() => new Date());
   const trials = testing && tests.trim() === "" ? withJourneyTest("", value, testStart) : tests;
-  const tried = useTestRun(place.workspace, text, trials);
+  const tried = useTestRun(place.workspace, text, trials, emails);
   const results = tried?.response?.tests;
   const shownTest =
     place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];

@@ -12,6 +12,7 @@ import { BuilderCanvas } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";
 import type { EditQuestion } from "./edits";
+import { NO_EMAIL_EDITS } from "./email-edits";
 import { type FormContextValue, FormContext } from "./forms/context";
 import { SidePanel } from "./forms/panel";
 import { Palette } from "./palette";
@@ -22,6 +23,7 @@ import { useSignalData } from "./signal-data/use-signal-data";
 import { Toolbar } from "./toolbar";
 import { useApplyEdit } from "./use-act";
 import { useDraft } from "./use-draft";
+import { DraftEmailsContext } from "./use-email-edits";
 import { useWorkspaceVocabulary, useTakenIds } from "./use-known";
 import { useProblems } from "./use-problems";
 import { usePublication } from "./use-publication";
@@ -65,7 +67,12 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const [listingProblems, setListingProblems] = useState(false);
   const [counting, setCounting] = useState(true);
   const publication = usePublication(place);
-  const { source, work, setTests, autosave, isNew, isChanged, publishedStages } = useDraft(workspace, session, opened);
+  const { source, work, setTests, emails, autosave, isNew, isChanged, publishedStages } = useDraft(
+    workspace,
+    session,
+    opened,
+    editor,
+  );
   const { value } = source;
   const journey = useTitledJourney(workspace, source.journey);
   const { base } = autosave;
@@ -78,11 +85,11 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const liveVersion = live.data?.journey?.liveVersion;
   const counted = useJourneyResults({ workspace, journey: counting ? name : undefined, liveVersion, isDraft: true });
 
-  const known = useWorkspaceVocabulary(workspace, journey, value);
-  const signalData = useSignalData(workspace, value, known.received);
+  const known = useWorkspaceVocabulary(workspace, journey, value, work.emails);
+  const signalData = useSignalData(workspace, value, known.received, work.emails);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
   const isIdTaken = takenIds?.includes(journey?.name ?? "") ?? false;
-  const problems = useProblems(workspace, source.shown, isIdTaken, known.properties, signalData);
+  const problems = useProblems(workspace, source.shown, work.emails, isIdTaken, known.properties, signalData);
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
   const act = useApplyEdit(editor, selection, setTests, publishedStages, setQuestion, signalData);
@@ -97,8 +104,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   usePageShortcuts({
     nextProblem,
     save: autosave.save,
-    undo: () => editor.current?.undo(),
-    redo: () => editor.current?.redo(),
+    undo: emails.undo,
+    redo: emails.redo,
     help: () => setDialog("shortcuts"),
   });
 
@@ -139,8 +146,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         needsCode={source.unreadable !== undefined}
         view={view}
         showView={showView}
-        undo={source.canUndo ? () => editor.current?.undo() : undefined}
-        redo={source.canRedo ? () => editor.current?.redo() : undefined}
+        undo={source.canUndo || emails.canUndo ? emails.undo : undefined}
+        redo={source.canRedo || emails.canRedo ? emails.redo : undefined}
         problems={problems}
         listingProblems={listingProblems}
         toggleProblems={() => setListingProblems(!listingProblems)}
@@ -182,77 +189,85 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           <JourneySummary results={counted.results} live={counted.live} rate={counted.rate} />
         </div>
       )}
-      <div className={style.columns}>
-        {view !== "code" && target && (
-          <Palette
-            target={target}
-            act={act}
-            counting={isNew ? undefined : counting}
-            setCounting={setCounting}
-            showShortcuts={() => setDialog("shortcuts")}
-          />
-        )}
-        <div className={style.centre}>
-          <Suspense>
-            {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
-          </Suspense>
-          <div className={style.view} hidden={view === "code"}>
-            <BuilderCanvas
-              workspace={workspace}
+      <DraftEmailsContext value={emails}>
+        <div className={style.columns}>
+          {view !== "code" && target && (
+            <Palette
               target={target}
-              steps={steps}
-              counted={counting ? name : undefined}
-              results={counted.results}
-              unreadable={source.unreadable}
-              problems={problems.list}
-              selection={selection}
-              route={route}
               act={act}
-            >
-              {takenIds && (
-                <Suspense>
-                  <StarterGallery takenIds={takenIds} act={act} setTests={setTests} />
-                </Suspense>
-              )}
-            </BuilderCanvas>
-          </div>
-          <div className={`${style.view} ${style.code}`} hidden={view !== "code"}>
-            <Editor
-              ref={editor}
-              initial={opened.text}
-              label="Code of the journey"
-              remarks={problems.list}
-              onText={source.onText}
-              onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
-              complete={async (now, offset) =>
-                (await import("../../document/complete")).suggestCompletions(now, offset, known)
-              }
+              counting={isNew ? undefined : counting}
+              setCounting={setCounting}
+              showShortcuts={() => setDialog("shortcuts")}
             />
-          </div>
-          {place.try !== undefined && journey && (
+          )}
+          <div className={style.centre}>
             <Suspense>
-              <TestPanel
-                workspace={workspace}
-                journey={journey}
-                value={value}
-                known={known.signals}
-                received={known.received}
-                tests={trials}
-                tried={tried}
-                change={setTests}
-                at={place.try}
-                show={(at) => updateRoute({ try: at })}
-                close={() => updateRoute({ try: undefined })}
-              />
+              {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
             </Suspense>
+            <div className={style.view} hidden={view === "code"}>
+              <BuilderCanvas
+                workspace={workspace}
+                target={target}
+                steps={steps}
+                counted={counting ? name : undefined}
+                results={counted.results}
+                unreadable={source.unreadable}
+                problems={problems.list}
+                selection={selection}
+                route={route}
+                act={act}
+              >
+                {takenIds && (
+                  <Suspense>
+                    <StarterGallery takenIds={takenIds} act={act} setTests={setTests} />
+                  </Suspense>
+                )}
+              </BuilderCanvas>
+            </div>
+            <div className={`${style.view} ${style.code}`} hidden={view !== "code"}>
+              <Editor
+                ref={editor}
+                initial={opened.text}
+                label="Code of the journey"
+                remarks={problems.list}
+                onText={source.onText}
+                onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
+                complete={async (now, offset) =>
+                  (await import("../../document/complete")).suggestCompletions(now, offset, known)
+                }
+              />
+            </div>
+            {place.try !== undefined && journey && (
+              <Suspense>
+                <TestPanel
+                  workspace={workspace}
+                  journey={journey}
+                  value={value}
+                  known={known.signals}
+                  received={known.received}
+                  tests={trials}
+                  tried={tried}
+                  change={setTests}
+                  at={place.try}
+                  show={(at) => updateRoute({ try: at })}
+                  close={() => updateRoute({ try: undefined })}
+                />
+              </Suspense>
+            )}
+          </div>
+          {journey && selection.panelOpen && (
+            <FormContext value={{ ...form, journey }}>
+              <SidePanel
+                ref={panel}
+                stage={stage}
+                way={way}
+                steps={steps}
+                close={() => selection.setPanelOpen(false)}
+              />
+            </FormContext>
           )}
         </div>
-        {journey && selection.panelOpen && (
-          <FormContext value={{ ...form, journey }}>
-            <SidePanel ref={panel} stage={stage} way={way} steps={steps} close={() => selection.setPanelOpen(false)} />
-          </FormContext>
-        )}
-      </div>
+      </DraftEmailsContext>
       {question && <QuestionDialog question={question} act={act} close={() => setQuestion(undefined)} />}
       <Suspense>
         {dialog === "shortcuts" && <ShortcutsDialog canvas={steps.canvas} close={() => setDialog(undefined)} />}
@@ -269,7 +284,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
             warnings={problems.list.filter((problem) => problem.warning)}
             close={() => setDialog(undefined)}
             published={async (response) => {
-              await autosave.published(response.version, work);
+              emails.clear();
+              await autosave.published(response.version, { ...work, emails: NO_EMAIL_EDITS });
               publication.show(response);
             }}
           />

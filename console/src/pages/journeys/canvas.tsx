@@ -1,5 +1,6 @@
 // A published journey as steps, as stages or as a table.
 import { useCallback, useMemo, useState } from "react";
+import { Journeys, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useMessagePeriod } from "../../api/analytics/daily";
 import { type DiagramSelection, FullHeightContainer, JourneyDiagram } from "../../components/drawing";
@@ -27,8 +28,16 @@ interface ViewProps {
   results: JourneyResults | undefined;
 }
 
+/** The texts that an earlier version sends instead of its templates' current ones. */
+function useEarlierEmails({ workspace, name, version }: JourneyRoute) {
+  const read = useRead(Journeys.method.get, { workspace, journey: name, version }, { when: version !== undefined });
+  const emails = read.data?.earlierEmails;
+  return useMemo(() => new Map(emails?.map(({ template, text }) => [template, text])), [emails]);
+}
+
 function Steps({ place, journey, results, flow }: ViewProps & { flow: Flow }) {
   const note = useMessagePeriod(place.workspace, place.name);
+  const earlierEmails = useEarlierEmails(place);
   // The URL names only the stage, which several cards can share.
   const [clicked, setClicked] = useState<Path>();
   const stage = findStageByName(journey, place.at);
@@ -38,6 +47,7 @@ function Steps({ place, journey, results, flow }: ViewProps & { flow: Flow }) {
       workspace={place.workspace}
       journey={journey}
       flow={flow}
+      unsavedEmails={earlierEmails}
       results={results}
       note={note}
       selected={selected}

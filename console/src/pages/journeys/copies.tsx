@@ -1,15 +1,17 @@
 // Reusing a version: restoring it, or duplicating it as a new journey.
-import { useRef, useState } from "react";
+import { Suspense, lazy, useRef, useState } from "react";
 import { navigate } from "../../routing";
 import { slugify } from "../../document/ids";
-import { ConfirmDialog, TextField, useActorFields } from "../../components";
+import { ConfirmDialog, ErrorBox, TextField, useActorFields } from "../../components";
 import { MigrationOffer } from "../../components/migration";
 import { currentUserName } from "../../format/me";
 import { OperationError } from "../../format/api-error";
-import { type GetJourneyResponse, Journeys, JourneyState, callWrite, refreshAll, toApiError } from "../../api";
+import { type GetJourneyResponse, Journeys, JourneyState, callWrite, refreshAll, toApiError, useRead } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { createUnderFreeId } from "../../api/journeys/journey-ids";
 import { useMigration } from "../../api/journeys/migrations";
+
+const RestoredEmails = lazy(() => import("./restored-emails"));
 
 interface Props {
   workspace: string;
@@ -30,10 +32,12 @@ export function RestoreVersionDialog({ workspace, title, source, close, rollback
   const sources = live !== undefined && isOccupied ? [live] : [];
   const migration = useMigration({ workspace, journey: name, sources, to: version, initiallyOn: rollback });
   const stageTitle = useStageTitles(workspace, name, [live, version]);
+  const plan = useRead(Journeys.method.planPublish, { workspace, text, version }, { every: false });
   const isPublished = useRef(false);
   const submit = async () => {
     const actor = who.actor();
-    if (!isPublished.current) await callWrite(Journeys.method.publish, { workspace, text, actor, expectedLive: live });
+    if (!isPublished.current)
+      await callWrite(Journeys.method.publish, { workspace, text, version, actor, expectedLive: live });
     isPublished.current = true;
     const done = `Version ${version} is live again, but its migration may not have started.`;
     const batch = migration.isOn ? await migration.start(actor, `Return to version ${version}`, done) : undefined;
@@ -46,7 +50,7 @@ export function RestoreVersionDialog({ workspace, title, source, close, rollback
       wide={migration.isOffered}
       title={rollback ? `Roll ${title} back to version ${version}` : `Restore version ${version} of ${title}`}
       verb={rollback ? "Roll back" : `Restore version ${version}`}
-      ready={migration.isReady}
+      ready={migration.isReady && plan.data !== undefined}
       needs={[...migration.needs, ...who.needs]}
       close={close}
       act={submit}
@@ -61,6 +65,10 @@ export function RestoreVersionDialog({ workspace, title, source, close, rollback
           <MigrationOffer {...migration.form} title={stageTitle} label={`Migrate the customers on version ${live}`} />
         )}
       </div>
+      {plan.error && <ErrorBox error={plan.error} again={plan.again} />}
+      <Suspense>
+        {plan.data && <RestoredEmails workspace={workspace} source={source} changes={plan.data.emailChanges} />}
+      </Suspense>
       {journey?.state !== JourneyState.ACTIVE && (
         <p>The journey is not active, and restoring a version does not activate it.</p>
       )}

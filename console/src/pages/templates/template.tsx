@@ -13,6 +13,7 @@ import { LeaveGuard } from "../../email/unsaved-changes";
 import { useSenders } from "../../email/use-senders";
 import { TemplateUsage } from "./card";
 import { DuplicateDialog } from "./duplicate";
+import { EarlierTextNotice, listEarlierTextVersions, UseInEveryVersionDialog } from "./earlier-texts";
 import { HistoryDialog } from "./history";
 import { LanguageTabs } from "./language-tabs";
 import style from "./templates.module.css";
@@ -90,6 +91,13 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
   const [duplicating, setDuplicating] = useState(false);
   const [using, setUsing] = useState(false);
   const [deleting, setDeleting] = useState(false);
+  const [correcting, setCorrecting] = useState(false);
+  const hasEarlierTexts = saved !== undefined && listEarlierTextVersions(saved).length > 0;
+  const correctItem = {
+    label: "Use in every version…",
+    needs: "journeys.publish",
+    run: () => setCorrecting(true),
+  } as const;
 
   // The tabs of a template's languages keep one another's changes.
   const isThisTemplate = (other: string) => splitVariantName(other)[0] === base;
@@ -135,6 +143,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
               label="More actions"
               items={[
                 { label: "History…", run: () => setBrowsing(true) },
+                ...(hasEarlierTexts ? [correctItem] : []),
                 { label: "Delete…", danger: true, needs: "journeys.publish", run: () => setDeleting(true) },
               ]}
             />
@@ -143,6 +152,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
         </>
       }
     >
+      {saved && <EarlierTextNotice saved={saved} correct={correctItem.run} />}
       <TemplateForm
         key={`${workspace}/${name}/${restores}`}
         workspace={workspace}
@@ -153,6 +163,9 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
       {duplicating && <DuplicateDialog workspace={workspace} name={base} close={() => setDuplicating(false)} />}
       {browsing && saved && (
         <HistoryDialog workspace={workspace} saved={saved} restored={handleRestored} close={() => setBrowsing(false)} />
+      )}
+      {correcting && saved && (
+        <UseInEveryVersionDialog workspace={workspace} saved={saved} close={() => setCorrecting(false)} />
       )}
       {using && <UseInJourneyDialog workspace={workspace} name={base} close={() => setUsing(false)} />}
       {deleting && saved && <DeleteDialog workspace={workspace} saved={saved} close={() => setDeleting(false)} />}

@@ -121,3 +121,25 @@ async fn without_tracking_only_the_sender_can_pick_and_is_reminded_to() -> Resul
     ensure_contains(&run(&cli, 1, "broadcast pick news 2").await?, "already been picked")?;
     ensure_contains(&run(&cli, 0, "audit list --all").await?, "Audiences.PickBroadcastSubject")
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn subjects_can_be_corrected_until_the_broadcast_starts() -> Result<()> {
+    let (shop, cli) = open_shop_with_members(setup(), 20).await?;
+    let test = "--test-subject Sprnig --test-subject Ferns --test-share 90 --pick-by sender";
+    run(&cli, 0, &format!("{SEND_COMMAND} {test} --at 2099-01-01T09:00 --at-most 20")).await?;
+
+    for (flags, problem) in [
+        ("--subject Spring", "expected 2 to 4"),
+        ("--subject Ferns --subject Ferns", "two subjects are the same"),
+        ("--subject Ferns --subject {{oops", "subject_test.subjects"),
+    ] {
+        ensure_contains(&run(&cli, 1, &format!("broadcast edit news {flags}")).await?, problem)?;
+    }
+    run(&cli, 0, "broadcast edit news --subject Spring --subject Ferns").await?;
+    run(&cli, 0, "broadcast reschedule news --now").await?;
+    until_test_is_sent(&shop.client).await?;
+    ensure!(subjects(&shop.relay.received()) == ["Ferns", "Spring"]);
+
+    let late = run(&cli, 1, "broadcast edit news --subject Summer --subject Ferns").await?;
+    ensure_contains(&late, "already")
+}

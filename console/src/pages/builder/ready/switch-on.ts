@@ -6,8 +6,9 @@ import { reviewEmailsOf } from "../../../email/journey-emails";
 import { toSentence } from "../../../format/states";
 import { changeWording } from "../change-words";
 import { type OpenedDraft, deleteDraft, openDraft } from "../drafts";
+import { editedTexts, editsToRequest } from "../email-edits";
 import { loadKnownSignals } from "../known-signals";
-import { listSentTemplates, loadTemplateTexts } from "../signal-data/use-signal-data";
+import { listSentTemplates, loadTemplateTexts, withEditedTexts } from "../signal-data/use-signal-data";
 import { countFailures } from "../tried";
 import { findProblems } from "../use-problems";
 
@@ -24,9 +25,9 @@ export interface CheckedDraft {
 
 export const asWarning = (text: string): Finding => ({ text: toSentence(text), isError: false });
 
-async function testFindings(workspace: string, { text, tests }: OpenedDraft): Promise<Finding[]> {
+async function testFindings(workspace: string, { text, tests, emails }: OpenedDraft): Promise<Finding[]> {
   if (tests.trim() === "") return [];
-  const tried = await call(Journeys.method.try, { workspace, text, tests });
+  const tried = await call(Journeys.method.try, { workspace, text, tests, edited: editsToRequest(emails) });
   if (tried.passed) return [];
 
   const failed = tried.tests.filter((test) => countFailures(test) > 0);
@@ -35,8 +36,8 @@ async function testFindings(workspace: string, { text, tests }: OpenedDraft): Pr
     : [asWarning("Its tests could not be run")];
 }
 
-async function emailFindings(workspace: string, { text }: OpenedDraft): Promise<Finding[]> {
-  const emails = await reviewEmailsOf(workspace, text);
+async function emailFindings(workspace: string, draft: OpenedDraft): Promise<Finding[]> {
+  const emails = await reviewEmailsOf(workspace, draft.text, editedTexts(draft.emails));
   const isShared = (warning: string) => emails.every(({ warnings }) => warnings.includes(warning));
   return emails.flatMap(({ title, error, warnings }) => [
     ...(error === "" ? [] : [asWarning(`The email “${title}” would fail to send: ${error}`)]),
@@ -45,7 +46,7 @@ async function emailFindings(workspace: string, { text }: OpenedDraft): Promise<
 }
 
 /** This runs once, so it cannot use the page's cache, which may be empty or older than the latest connection. */
-async function problemFindings(workspace: string, { text }: OpenedDraft) {
+async function problemFindings(workspace: string, { text, emails }: OpenedDraft) {
   const sent = listSentTemplates(parsePlainValue(text) ?? null);
   const [known, meanings, templates] = await Promise.all([
     loadKnownSignals(workspace),
@@ -53,10 +54,10 @@ async function problemFindings(workspace: string, { text }: OpenedDraft) {
     loadTemplateTexts(workspace, sent),
   ]);
 
-  const signalData = { received: known.fieldsBySignal, meanings, templates: new Map(templates) };
+  const signalData = { received: known.fieldsBySignal, meanings, templates: withEditedTexts(templates, emails) };
   const [problems, plan] = await Promise.all([
-    findProblems(workspace, text, known.properties, signalData),
-    call(Journeys.method.planPublish, { workspace, text }),
+    findProblems(workspace, text, emails, known.properties, signalData),
+    call(Journeys.method.planPublish, { workspace, text, edited: editsToRequest(emails) }),
   ]);
 
   const words = changeWording("", text);
@@ -86,8 +87,9 @@ export function newFindings(findings: readonly Finding[], seen: readonly string[
 
 /** Publishes exactly what was checked, and never replaces a live version. */
 export async function publishDraft(workspace: string, draft: OpenedDraft, actor: string): Promise<PublishResponse> {
-  const { text, tests } = draft;
-  const response = await callWrite(Journeys.method.publish, { workspace, text, tests, actor, expectedLive: 0 });
+  const { text, tests, emails } = draft;
+  const request = { workspace, text, tests, edited: editsToRequest(emails), actor, expectedLive: 0 };
+  const response = await callWrite(Journeys.method.publish, request);
   // The journey is live even if this fails. Its page then shows the leftover draft.
   await deleteDraft(workspace, draft).catch(() => undefined);
   return response;

@@ -4,6 +4,7 @@ import { call, useApiQuery } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
 import { useVocabulary } from "../../../api/signals/wording";
 import type { Value } from "../../../document";
+import type { EmailEdits } from "../email-edits";
 import type { FieldsBySignal } from "./received";
 import { type SignalDataContext, listEmailPaths, templateAt } from "./sync";
 
@@ -24,7 +25,22 @@ export async function loadTemplateTexts(workspace: string, names: readonly strin
   return (await Promise.all(entries)).filter(([, texts]) => texts.length > 0);
 }
 
-export function useSignalData(workspace: string, root: Value, received: FieldsBySignal): SignalDataContext {
+/** A draft edits only a template's default language, which comes first. */
+export function withEditedTexts(
+  saved: Iterable<readonly [string, readonly string[]]>,
+  emails: Readonly<Record<string, { text: string }>>,
+) {
+  const texts = new Map(saved);
+  for (const [name, { text }] of Object.entries(emails)) texts.set(name, [text, ...(texts.get(name)?.slice(1) ?? [])]);
+  return texts;
+}
+
+export function useSignalData(
+  workspace: string,
+  root: Value,
+  received: FieldsBySignal,
+  emails: EmailEdits,
+): SignalDataContext {
   const names = listSentTemplates(root);
   const meanings = useVocabulary(workspace);
   const { data } = useApiQuery(
@@ -32,5 +48,8 @@ export function useSignalData(workspace: string, root: Value, received: FieldsBy
     (signal) => loadTemplateTexts(workspace, names, signal),
     { every: 60_000, keep: 2 },
   );
-  return useMemo(() => ({ received, meanings, templates: new Map(data) }), [received, meanings, data]);
+  return useMemo(
+    () => ({ received, meanings, templates: withEditedTexts(data ?? [], emails) }),
+    [received, meanings, data, emails],
+  );
 }

@@ -4,6 +4,7 @@ import { fetchJourneyIds } from "../../../api/journeys/journey-ids";
 import { ErrorBox, useWrite } from "../../../components";
 import { navigate } from "../../../routing";
 import { openDraft, storeDraft } from "../drafts";
+import { NO_EMAIL_EDITS } from "../email-edits";
 import { StarterButtons } from "./gallery";
 import { type Starter, starterText } from "./starters";
 

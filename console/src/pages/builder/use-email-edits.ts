@@ -1,0 +1,56 @@
+// The edited emails of the open draft, which share one undo history with its text.
+import { type RefObject, createContext, useMemo, useState } from "react";
+import type { EditorHandle } from "../../components/editor";
+import type { Value } from "../../document";
+import {
+  type EmailEdits,
+  type HistoryMove,
+  NO_EMAIL_EDITS,
+  recordEmailEdit,
+  redoEdit,
+  startEmailHistory,
+  undoEdit,
+} from "./email-edits";
+import { listSentTemplates } from "./signal-data/use-signal-data";
+
+export interface DraftEmails {
+  /** The edits to the templates that the draft sends. */
+  edits: EmailEdits;
+  /** Replaces the edits. `editText` makes the change to the journey's text that belongs to the same undo step. */
+  change: (edits: (now: EmailEdits) => EmailEdits, editText: () => void, join?: boolean) => void;
+}
+
+export const DraftEmailsContext = createContext<DraftEmails>({ edits: NO_EMAIL_EDITS, change: () => undefined });
+
+export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObject<EditorHandle | null>) {
+  const [history, setHistory] = useState(() => startEmailHistory(opened));
+  const currentText = () => editor.current?.text() ?? "";
+
+  // The history keeps the edits of a deleted step, which may be put back.
+  const sent = listSentTemplates(journey).join("\n");
+  const edits = useMemo(() => {
+    const names = new Set(sent.split("\n"));
+    return Object.fromEntries(Object.entries(history.emails).filter(([template]) => names.has(template)));
+  }, [history.emails, sent]);
+
+  const change: DraftEmails["change"] = (next, editText, join = false) => {
+    const before = currentText();
+    editText();
+    const text = currentText();
+    setHistory((now) => recordEmailEdit(now, before, { text, emails: next(now.emails) }, join));
+  };
+  const move = ({ history: next, movesText }: HistoryMove, direction: "undo" | "redo") => {
+    setHistory(next);
+    if (movesText) editor.current?.[direction]();
+  };
+  return {
+    edits,
+    change,
+    canUndo: history.past.length > 0,
+    canRedo: history.future.length > 0,
+    undo: () => move(undoEdit(history, currentText()), "undo"),
+    redo: () => move(redoEdit(history, currentText()), "redo"),
+    /** Starts again once the edits have been published. */
+    clear: () => setHistory(startEmailHistory(NO_EMAIL_EDITS)),
+  };
+}
