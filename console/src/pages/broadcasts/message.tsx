@@ -205,7 +205,6 @@ async function findSampleRecipient(workspace: string, content: BroadcastChoices,
 /** The email as one of the members would get it, or else a sample customer. */
 export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
   const { audience, tag, topic, template, email, webVersion } = content;
-  const subject = content.subjectTest?.subjects[0] ?? content.subject;
   const sample = useApiQuery(
     ["broadcast sample", workspace, audience, tag, topic],
     async (signal) => ({ customer: await findSampleRecipient(workspace, content, signal) }),

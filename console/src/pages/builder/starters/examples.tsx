@@ -11,7 +11,7 @@ import { type Starter, starterText } from "./starters";
 export default function ExampleList({ workspace }: { workspace: string }) {
   const start = useWrite(async (starter: Starter) => {
     const [blank, takenIds] = await Promise.all([openDraft(workspace, undefined), fetchJourneyIds(workspace)]);
-    const work = { text: starterText(starter, blank.text, takenIds), tests: starter.tests };
+    const work = { text: starterText(starter, blank.text, takenIds), tests: starter.tests, emails: NO_EMAIL_EDITS };
     const stored = await storeDraft(workspace, blank, work, 0);
     if ("slot" in stored) navigate({ page: "builder", workspace, draft: stored.slot.name });
     void refreshAll();
