@@ -48,6 +48,13 @@ impl SavedText {
         self.earlier.iter().find(|earlier| earlier.revision == pin.revision)
     }
 
+    /// Each pin of a template, with the earlier revision that it keeps.
+    pub fn pinned_revisions(&self) -> impl Iterator<Item = (&TemplatePin, &Arc<SavedText>)> {
+        self.pins
+            .iter()
+            .filter_map(|pin| Some((pin, self.pinned_revision(&pin.journey, pin.version)?)))
+    }
+
     /// The bytes of what its author wrote, without earlier revisions.
     pub fn written_bytes(&self) -> usize {
         let emails = self.edited_emails.iter().map(|email| email.template.len() + email.text.len());

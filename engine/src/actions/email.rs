@@ -431,7 +431,10 @@ pub(super) fn dry_run<'a>(
     templates: Option<&Library>,
     to: impl Fn() -> Recipient<'a>,
 ) -> Result<(), Refusal> {
-    let templates = templates.cloned().unwrap_or_else(|| context.templates(workspace));
+    let templates = templates.cloned().unwrap_or_else(|| {
+        let execution = to().execution;
+        context.templates(workspace).for_version(&execution.journey, execution.version)
+    });
     let to = || to().for_review();
     EmailAction::read(action)
         .and_then(|email| Ok(email.build_message(relay, &templates, Some(to()), None)?))

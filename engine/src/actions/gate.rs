@@ -139,7 +139,7 @@ pub fn screen_pending_action(
                 || recipients::declared_recipient(view, workspace, action).is_some()
         },
         is_swept: &|| is_swept(catalog.audiences.fingerprint()),
-        template_text: &|name| request::template_text(context, workspace, name),
+        template_text: &|name| request::template_text(context, workspace, execution, name),
         now: clock::wall(),
         resumed,
     };

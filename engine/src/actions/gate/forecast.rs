@@ -286,7 +286,9 @@ impl Forecast<'_> {
             execution,
             is_channel: &|_| true,
             is_swept: &|| true,
-            template_text: &|name| request::template_text(self.context, self.workspace, name),
+            template_text: &|name| {
+                request::template_text(self.context, self.workspace, execution, name)
+            },
             now: self.at,
             resumed: None,
         };

@@ -15,12 +15,18 @@ use sojourn_journey::customers::form::form_of_journey;
 use sojourn_journey::data::signal::CONFIRMATION_REQUESTED;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::AttemptResult;
+use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::v1::{self, consent_statement};
 use std::sync::Arc;
 
-/// The text of a template, in all of its languages.
-pub(super) fn template_text(context: &ActionContext, workspace: &str, name: &str) -> String {
-    let library = context.templates(workspace);
+/// The text of a template as an execution sends it, in all of its languages.
+pub(super) fn template_text(
+    context: &ActionContext,
+    workspace: &str,
+    execution: &Execution,
+    name: &str,
+) -> String {
+    let library = context.templates(workspace).for_version(&execution.journey, execution.version);
     let name = normalise_template_name(name);
     let texts = Vec::from_iter(library.with_variants(&name).map(|saved| saved.text.as_str()));
     texts.join("\n")

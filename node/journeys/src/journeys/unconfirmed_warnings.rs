@@ -51,10 +51,11 @@ pub(super) fn add_to_journey(
     api: &ApiContext,
     space: &str,
     text: &str,
+    library: &Library,
     checked: &mut CheckedJourney,
 ) {
     let mut found =
-        find_early_emails(api, space, &saved_forms(api, space), Some(&checked.compiled));
+        find_early_emails(api, space, &saved_forms(api, space), Some((&checked.compiled, library)));
     found.retain(|email| email.journey == checked.compiled.name);
 
     for email in found {
@@ -76,12 +77,13 @@ fn find_early_emails(
     api: &ApiContext,
     space: &str,
     hooks: &[v1::Hook],
-    draft: Option<&CompiledJourney>,
+    draft: Option<(&CompiledJourney, &Library)>,
 ) -> BTreeSet<EarlyEmail> {
+    let (draft, library) = draft.unzip();
     let mut found = BTreeSet::new();
     for hook in hooks {
         let Some(form) = &hook.form else { continue };
-        let library = api.actions.templates(space);
+        let library = library.map_or_else(|| api.actions.templates(space), Library::clone);
         let policy = api.actions.contact_policy(space).unwrap_or_default();
         let view = api.catalog.newest_view();
 

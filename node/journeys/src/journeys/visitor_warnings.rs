@@ -72,12 +72,14 @@ pub(super) fn add_to_journey(
     api: &ApiContext,
     space: &str,
     text: &str,
+    library: &Library,
     checked: &mut CheckedJourney,
 ) {
     let forms = saved_forms(api, space);
     let before = find_emails_with_visitor_text(api, space, &forms, None);
 
-    for exposure in find_emails_with_visitor_text(api, space, &forms, Some(&checked.compiled)) {
+    let draft = Some((&checked.compiled, library));
+    for exposure in find_emails_with_visitor_text(api, space, &forms, draft) {
         if exposure.journey != checked.compiled.name && before.contains(&exposure) {
             continue;
         }
@@ -128,13 +130,14 @@ fn find_emails_with_visitor_text(
     api: &ApiContext,
     space: &str,
     hooks: &[v1::Hook],
-    draft: Option<&CompiledJourney>,
+    draft: Option<(&CompiledJourney, &Library)>,
 ) -> BTreeSet<EmailWithVisitorText> {
     if hooks.iter().all(|hook| hook.form.is_none()) {
         return BTreeSet::new();
     }
 
-    let library = api.actions.templates(space);
+    let (draft, library) = draft.unzip();
+    let library = library.map_or_else(|| api.actions.templates(space), Library::clone);
     let view = api.catalog.newest_view();
     let journeys = journeys_with_draft(&view, space, draft);
 

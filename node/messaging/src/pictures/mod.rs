@@ -6,6 +6,7 @@ mod register;
 pub(crate) use register::register;
 
 use crate::limits::MAX_PICTURE_BYTES;
+use crate::templates::usage::earlier_text_user;
 use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -154,6 +155,21 @@ fn check_unused(state: &CatalogState, space: &str, name: &str) -> Result<(), Str
         if let Some(user) = texts.in_workspace(space).find(|one| one.text.contains(&reference)) {
             let user = &user.name;
             return Err(format!("{kind} `{user}` uses {name}; remove the picture from it first"));
+        }
+    }
+
+    for draft in state.drafts.in_workspace(space) {
+        if draft.edited_emails.iter().any(|email| email.text.contains(&reference)) {
+            let journey = &draft.name;
+            return Err(format!(
+                "the draft of journey {journey} uses {name}; remove the picture from it first"
+            ));
+        }
+    }
+    for template in state.templates.in_workspace(space) {
+        if let Some(user) = earlier_text_user(template, |earlier| earlier.text.contains(&reference))
+        {
+            return Err(format!("{name} is used by {user}"));
         }
     }
 

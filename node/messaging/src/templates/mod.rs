@@ -6,7 +6,7 @@ mod inbox;
 mod preview;
 mod register;
 mod saved;
-mod usage;
+pub(crate) mod usage;
 
 pub(crate) use register::register;
 

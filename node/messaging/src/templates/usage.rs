@@ -94,6 +94,11 @@ pub(super) fn check_delete(
         ));
     }
 
+    let has_layout = |earlier: &SavedText| layout_name(earlier) == Some(name);
+    if let Some(user) = others().find_map(|template| earlier_text_user(template, has_layout)) {
+        return Err(format!("layout `{name}` is used by {user}"));
+    }
+
     let variants = others().filter(|t| split_name(&t.name).0 == name);
     match join_names(variants.map(|t| &t.name)) {
         Some(variants) => Err(format!(
@@ -104,6 +109,18 @@ pub(super) fn check_delete(
         )),
         None => Ok(()),
     }
+}
+
+/// Names a journey's version that keeps a matching earlier text of a template, and the remedy.
+pub(crate) fn earlier_text_user(
+    template: &SavedText,
+    matches: impl Fn(&SavedText) -> bool,
+) -> Option<String> {
+    let (pin, _) = template.pinned_revisions().find(|(_, earlier)| matches(earlier))?;
+    Some(format!(
+        "the earlier text of template `{}` in version {} of journey {}: first save the template again, which changes it in every version",
+        template.name, pin.version, pin.journey
+    ))
 }
 
 fn join_names<'a>(mut names: impl Iterator<Item = &'a String>) -> Option<String> {
