@@ -2,7 +2,6 @@
 import { Link, type Route } from "../routing";
 import { SegmentBar, Sparkline } from "./chart/small";
 import { pluralise, formatNumber, formatPercent } from "../format/numbers";
-import { humaniseId } from "../format/states";
 import style from "./journey-cells.module.css";
 import { MutedText, ScreenReaderText } from "./text";
 
@@ -12,17 +11,18 @@ const MAX_NAMED_STAGES = 2;
 interface StageBarProps {
   journey: string;
   /** In the journey's order. */
-  stages: readonly { stage: string; title: string; here: bigint; end: boolean }[];
+  stages: readonly { stage: string; here: bigint; end: boolean }[];
+  titleOf: (stage: string) => string;
 }
 
 /** The customers in progress, by stage. Later stages are darker. */
-export function StageBar({ journey, stages }: StageBarProps) {
+export function StageBar({ journey, stages, titleOf }: StageBarProps) {
   const occupied = stages
     .filter(({ end, here }) => !end && here > 0n)
-    .map(({ stage, title, here }, at, all) => ({
+    .map(({ stage, here }, at, all) => ({
       key: stage,
       value: Number(here),
-      name: title === "" || title === stage ? humaniseId(stage) : title,
+      name: titleOf(stage),
       colour: `color-mix(in srgb, var(--in-progress) ${35 + (65 * (at + 1)) / all.length}%, var(--surface))`,
     }));
   const fullest = occupied.toSorted((a, b) => b.value - a.value);

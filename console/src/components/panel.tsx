@@ -1,6 +1,7 @@
 // Areas of a page, and their empty, loading and error states.
 import { type ReactNode, useId } from "react";
-import type { ApiError } from "../format/api-error";
+import { type ApiError, describeField } from "../format/api-error";
+import { toSentence } from "../format/states";
 import type { ReportProgress } from "../format/progress";
 import { toMicros } from "../format/times";
 import { Button } from "./button";
@@ -44,7 +45,7 @@ export function ErrorBox({ error, again, children }: { error: ApiError; again?: 
         {error.detail && <p>{error.detail}</p>}
         {error.fields.map(({ field, description }) => (
           <p key={`${field} ${description}`}>
-            <code>{field}</code> {description}
+            {[describeField(field), toSentence(description)].filter(Boolean).join(": ")}
           </p>
         ))}
         <p className={style.quiet}>{error.advice}</p>

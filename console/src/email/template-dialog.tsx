@@ -40,7 +40,7 @@ export interface TemplateDialogProps {
 function SaveImpactNotice({ workspace, name, inDraft }: Pick<TemplateDialogProps, "workspace" | "name" | "inDraft">) {
   const saved = useRead(Templates.method.list, { workspace, name, usage: true }).data?.templates[0];
   const all = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates ?? [];
-  const senders = useSenders(workspace, saved).map(({ journey, title }) => journeyTitle({ name: journey, title }));
+  const senders = useSenders(workspace, saved).map(({ title }) => title);
   const others = useOtherSenders(workspace, saved, inDraft?.journey ?? "");
   const languages = variantsOf(name, all).map(({ language }) => languageName(language));
   return (

@@ -1,4 +1,6 @@
 // An error as it is shown to the user. api/core/errors.ts builds these from server errors.
+import { humaniseId } from "./states";
+
 export interface ApiError {
   /** What failed, in one sentence. */
   title: string;
@@ -37,6 +39,26 @@ export const clientSideError = (title: string, advice: string): ApiError => ({
   passing: false,
   missing: false,
 });
+
+/** Request fields whose names do not say what the page calls them. */
+const fieldLabels = new Map([
+  ["actor", "Your name"],
+  ["at", "Time"],
+  ["at_most", "Limit"],
+  ["exclude", "Excluded audiences"],
+  ["resend_of", "Original broadcast"],
+  ["send_until", "End time"],
+]);
+
+/** The parts of requests that only group other fields. */
+const WRAPPER = /^(?:answers|command|content|settings)(?:\.|$)/;
+
+/** A request field in words: `content.at` is "Time", and `cards[0].title` is "Cards 1, title". It may be empty. */
+export function describeField(path: string): string {
+  const field = path.replace(WRAPPER, "");
+  const words = field.replaceAll(/\[(\d+)\]/g, (_, index: string) => ` ${Number(index) + 1}`).replaceAll(".", ", ");
+  return fieldLabels.get(field) ?? humaniseId(words);
+}
 
 /**
  * Assigns validation errors to the inputs of a form. `inputs` maps each input to the prefix of the request fields it fills;

@@ -13,7 +13,10 @@ export const toSentence = (text: string) =>
 /**
  * A journey's display title. The server returns an untitled journey's name as its title, so that counts as no title.
  */
-export function journeyTitle({ name, title = "" }: { name: string; title?: string }): string {
+export function journeyTitle(
+  { name, title = "" }: { name: string; title?: string },
+  broadcastTitle = broadcastNameInWords,
+): string {
   const broadcast = broadcastOfJourney(name);
   if (broadcast !== undefined) return `Broadcast “${broadcastTitle(broadcast)}”`;
   const form = formOfJourney(name);
@@ -43,8 +46,11 @@ export const membersJourneyOf = (sender: string) => `members.${sender}`;
 export const isGeneratedJourney = (journey: string) =>
   [broadcastOfJourney, formOfJourney, templateOfJourney, senderOfJourney].some((of) => of(journey) !== undefined);
 
-/** `spring_sale-2027-03-01`, as the console names broadcasts, becomes "Spring sale, 2027-03-01". */
-export function broadcastTitle(name: string): string {
+/** The broadcast whose own email a template name stands for, if any. */
+export const broadcastOfTemplate = (template: string) => /^broadcast:(\S+)$/.exec(template)?.[1];
+
+/** For a broadcast without a title: `spring_sale-2027-03-01` becomes "Spring sale, 2027-03-01". */
+export function broadcastNameInWords(name: string): string {
   const [, words = name, day] = /^(.+)-(\d{4}-\d\d-\d\d)$/.exec(name) ?? [];
   return humaniseId(words.replaceAll(/(?<!\d)-|-(?!\d)/g, " ")) + (day ? `, ${day}` : "");
 }

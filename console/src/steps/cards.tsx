@@ -2,6 +2,7 @@
 import type { ReactNode } from "react";
 import { Icon, type IconName } from "../components";
 import { actionIcons } from "../components/drawing/words";
+import { isPlaceholderTitle } from "../document/placeholder-titles";
 import { SEND_SMS_OPERATION } from "../document/sms";
 import {
   type ActionStep,
@@ -15,6 +16,7 @@ import {
   type TriggerStep,
   findStep,
   isChoice,
+  isStep,
 } from "../document/steps/flow";
 import { answerLabel, entryLabel, openEndLabel, timingLabel, triggerLines } from "../document/steps/words";
 import { textOf, valueAt } from "../document/values";
@@ -46,6 +48,18 @@ function Notes({ step, notes }: { step: FlowStep; notes: readonly string[] }) {
   );
 }
 
+/** The title that the author gave a stage, on its first card, because every other page calls the stage by it. */
+function StageName({ step }: { step: FlowStep }) {
+  const { journey, parts, describe } = useSteps();
+  if (step.kind === "trigger") return null;
+
+  const { stage } = step;
+  const typed = textOf(valueAt(journey.definition, [...stage.path, "title"]));
+  const first = parts.find((part) => isStep(part) && part.kind !== "trigger" && part.stage === stage);
+  if (first !== step || typed === "" || isPlaceholderTitle(typed) || typed === describe(step).title) return null;
+  return <small className={style.stageName}>{typed}</small>;
+}
+
 interface CardProps {
   step: FlowStep;
   picture: ReactNode;
@@ -69,6 +83,7 @@ function Card({ step, picture, timing, details, children }: CardProps) {
             {caption && <small>{caption} </small>}
             {title}
           </StepButton>
+          <StageName step={step} />
           <Notes step={step} notes={notes} />
           {details}
         </div>
@@ -162,6 +177,7 @@ function ChoiceCard({ step }: { step: ChoiceStep }) {
         <StepButton step={step}>
           <Icon name="clock" size={14} /> {title}
         </StepButton>
+        <StageName step={step} />
         {waiting}
         <Badges box={step} />
       </div>

@@ -239,10 +239,14 @@ test("a newsletter scheduled for Tuesday at 9:00 is sent at that local time in e
     await button(page, `${verb}…`).click();
     await button(page, `${verb} broadcast`).click();
   };
-  await page.getByRole("heading", { level: 1, name: `Newsletter, ${tuesday}` }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Newsletter" }).waitFor();
+  await button(page, "Rename…").click();
+  await fillField(page, "Title", "Новости недели");
+  await button(page, "Rename broadcast").click();
+  await page.getByRole("heading", { level: 1, name: "Новости недели" }).waitFor();
   await page.getByRole("region", { name: "Email" }).getByText("This week’s news").waitFor();
   await user.link("Templates").click();
-  await user.link(`Broadcast “Newsletter, ${tuesday}”`).click();
+  await user.link("Broadcast “Новости недели”").click();
   await control("Pause");
   await control("Resume");
   await button(page, "Pause…").waitFor();

@@ -122,7 +122,7 @@ test(
     await button(page, "Save draft").click();
     expect(await subjectField(user).textContent()).toBe("Winter sale");
     await user.link("Broadcasts").first().click();
-    await user.link("Copy of sale").waitFor();
+    await user.link("Copy of Sale").waitFor();
     await checkAccessibility(user, "broadcast-list");
 
     await user.link("Audiences").click();

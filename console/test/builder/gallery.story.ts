@@ -43,6 +43,11 @@ test(
     expect([await live(), await drafts()]).toEqual([[], ["welcome_series"]]);
     await expectFitsPhone(user, "ready-journey");
 
+    // The saved draft can still be switched on after leaving the page.
+    await page.reload();
+    await user.sees("You already have a draft of this journey");
+    await button(page, "Switch on").click();
+    await user.sees(/the link to https:\/\/moss\.example is a sample/);
     await button(page, "Switch on anyway").click();
     await user.sees("Welcome series is on");
     expect([await live(), await drafts()]).toEqual([["welcome_series"], []]);

@@ -104,12 +104,12 @@ describe("a support person", () => {
     await user.type("Kim");
     await user.page.getByLabel("Reason").fill("She called us");
     await user.click(user.page.getByRole("radio", { name: /^Confirmed/ }));
-    await user.sees(/Then waits for/);
+    await user.sees(/What comes next: /);
     expect(await user.accessibilityViolations()).toEqual([]);
     await user.click(user.button("Move to Confirmed"));
     expect(user.clicks).toBe(3);
     await user.sees(`ines-${runId}@example.com moved to Confirmed`);
-    await user.sees(/Kim/);
+    await user.sees(/→ Confirmed by Kim: She called us/);
     expect((await executionOf(`ines-${runId}`)).stage).toBe("confirmed");
     expect(user.errors).toEqual([]);
   });

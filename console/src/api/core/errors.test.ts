@@ -1,6 +1,7 @@
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { expect, test } from "vitest";
+import { describeField } from "../../format/api-error";
 import { toApiError } from "./errors";
 
 const writeTextField = (field: number, value: string, writer = new BinaryWriter()) =>
@@ -31,6 +32,28 @@ test("an error's reason selects its message, and its retry delay is decoded", ()
   expect(error.title).toContain("shard");
 });
 
+test("every status code has its own title, and only a call without an answer blames the connection", () => {
+  const codes = Object.values(Code).filter((code) => typeof code === "number");
+  const titleOf = (code: Code) => toApiError(connectError(code, "no", [errorInfoDetail("other")])).title;
+  expect(new Set(codes.map(titleOf)).size).toBe(codes.length);
+  expect(codes.filter((code) => titleOf(code).includes("not responding"))).toEqual([Code.Unknown]);
+  expect(toApiError(new ConnectError("HTTP 502", Code.Unavailable)).title).toBe("The server is not responding");
+
+  const taken = connectError(Code.AlreadyExists, "workspace shop already exists", [errorInfoDetail("already_exists")]);
+  expect(toApiError(taken, true)).toMatchObject({
+    title: "This already exists",
+    detail: "Workspace shop already exists",
+    unknown: false,
+  });
+});
+
+test.each([
+  ["content.at", "Time"],
+  ["content.subject_test.subjects", "Subject test, subjects"],
+  ["cards[0].title", "Cards 1, title"],
+  ["content", ""],
+])("the field %s is called “%s”", (field, words) => expect(describeField(field)).toBe(words));
+
 test("an error lists its invalid fields", () => {
   const violation = writeTextField(2, "expected at most 256 bytes", writeTextField(1, "actor")).finish();
   const bad = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(violation).finish();
@@ -47,7 +70,7 @@ test("without a response, a write has an unknown outcome but a read has failed",
   ]) {
     expect(toApiError(error, true).unknown).toBe(true);
     expect(toApiError(error).unknown).toBe(false);
-    expect(toApiError(error).title).toBe("The server is not responding");
+    expect(toApiError(error).title).toMatch(/^The server (is not responding|took too long to respond)$/);
   }
   expect(
     toApiError(connectError(Code.FailedPrecondition, "it has ended", [errorInfoDetail("refused")]), true),

@@ -116,7 +116,12 @@ const unreachableText: ErrorText = {
   advice: "The page retries automatically. If this continues, check that the node is running.",
 };
 
-const textsByCode: Partial<Record<Code, ErrorText>> = {
+const textsByCode: Record<Code, ErrorText> = {
+  [Code.Canceled]: { title: "The request was interrupted", advice: "Try again." },
+  [Code.Unknown]: unreachableText,
+  [Code.DeadlineExceeded]: { title: "The server took too long to respond", advice: "Try again in a moment." },
+  [Code.AlreadyExists]: { title: "This already exists", advice: "Nothing was changed." },
+  [Code.OutOfRange]: { title: "A value is out of range", advice: "Correct it and try again." },
   [Code.InvalidArgument]: { title: "Invalid input", advice: "Correct it and try again." },
   [Code.NotFound]: { title: "Not found", advice: "Check the name and the workspace." },
   [Code.FailedPrecondition]: { title: "The request was refused", advice: "Nothing was changed." },
@@ -131,7 +136,7 @@ const textsByCode: Partial<Record<Code, ErrorText>> = {
   [Code.PermissionDenied]: { title: "Permission denied", advice: "An administrator can give you the permission." },
   [Code.Unauthenticated]: { title: "You are not logged in", advice: "Log in, and come back to this page." },
   [Code.Unimplemented]: { title: "The server doesn't support this", advice: "Upgrade the server to use this feature." },
-  [Code.Unavailable]: unreachableText,
+  [Code.Unavailable]: { title: "This is unavailable right now", advice: "Try again in a moment." },
   [Code.Internal]: { title: "Internal server error", advice: "See the server log for details, and please report it." },
   [Code.DataLoss]: {
     title: "Stored data cannot be read",
@@ -161,7 +166,7 @@ export function toApiError(error: unknown, changes = false): ApiError {
         title: "The outcome is unknown",
         advice: "The server didn't respond in time. It is safe to try again: the change is applied only once.",
       }
-    : (textsByReason[cause] ?? (silent ? unreachableText : textsByCode[wrong.code]) ?? unreachableText);
+    : (textsByReason[cause] ?? (broken ? unreachableText : textsByCode[wrong.code]));
   const detail = capitalise(wrong.rawMessage);
   // The message of a validation error only repeats its fields.
   const informative = (cause === "" || textsByReason[cause] === undefined) && details.fields.length === 0;

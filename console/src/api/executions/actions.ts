@@ -1,7 +1,7 @@
 // Actions, described for timelines and dialogs.
 import { describeReportedTeam } from "../../document/members";
 import { MEMBER_EMAIL_SIGNAL } from "../../format/notices";
-import { humaniseId } from "../../format/states";
+import { broadcastOfTemplate, humaniseId } from "../../format/states";
 import type { Action } from "../generated/sojourn/v1/types_pb";
 import { readJson } from "../core/values";
 
@@ -24,7 +24,9 @@ export function subjectOf(body: Uint8Array): string {
   if (typeof fields !== "object" || fields === null) return "";
   const { subject, template } = fields as Record<string, unknown>;
   if (typeof subject === "string") return ` “${subject}”`;
-  return typeof template === "string" ? ` “${humaniseId(template)}”` : "";
+  // A broadcast's own email has no name. Its line already says which broadcast it belongs to.
+  if (typeof template !== "string" || broadcastOfTemplate(template) !== undefined) return "";
+  return ` “${humaniseId(template)}”`;
 }
 
 /** The server reports an email to members as the signal that carries it to each of them. */

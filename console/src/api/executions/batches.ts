@@ -1,7 +1,8 @@
 // Batches, which apply one operation to every record that matches a filter.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { OperationError, clientSideError } from "../../format/api-error";
-import { broadcastTitle, humaniseId } from "../../format/states";
+import { humaniseId } from "../../format/states";
+import type { TitleLookup } from "../journeys/titles";
 import { call, callWrite } from "../core/client";
 import {
   type Batch,
@@ -39,7 +40,7 @@ export async function startBatch(request: MessageInitShape<typeof StartBatchRequ
   return number;
 }
 
-export function describeOperation({ operation: wrapped }: Batch): string {
+export function describeOperation({ operation: wrapped, filter }: Batch, titles: TitleLookup): string {
   const operation = wrapped?.operation;
   switch (operation?.case) {
     case "hold":
@@ -49,7 +50,7 @@ export function describeOperation({ operation: wrapped }: Batch): string {
     case "stop":
       return operation.value.outcome === undefined ? "Stop records" : `Stop as ${humaniseId(operation.value.outcome)}`;
     case "override":
-      return `Move to ${humaniseId(operation.value.to)}`;
+      return `Move to ${titles.stage(filter?.journeys[0] ?? "", operation.value.to)}`;
     case "retry":
       return "Retry failed actions";
     case "skip":
@@ -61,8 +62,8 @@ export function describeOperation({ operation: wrapped }: Batch): string {
     case "enrol": {
       const { broadcast, journey, audience } = operation.value;
       return broadcast
-        ? `Broadcast “${broadcastTitle(broadcast)}”`
-        : `Start ${humaniseId(journey)} for ${humaniseId(audience)}`;
+        ? `Broadcast “${titles.broadcast(broadcast)}”`
+        : `Start ${titles.journey(journey)} for ${humaniseId(audience)}`;
     }
     default:
       return "Unknown operation";

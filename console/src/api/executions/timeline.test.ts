@@ -82,6 +82,14 @@ test("out-of-order signals are marked early and late, and each stage change is s
   ]);
 });
 
+test("a manual move says who made it and why, also in the plain timeline", () => {
+  const cause = { by: { actor: "Kim", reason: "She called us" } };
+  const moved = { what: { case: "moved", value: { from: "waiting", to: "finished", cause } } } as const;
+  expect(plainTimelineItems([entry(1, { case: "command", value: "override 1" }, [moved])], noJourney)).toMatchObject([
+    { title: "Moved manually", effects: [{ text: "Waiting → Finished by Kim: She called us" }] },
+  ]);
+});
+
 test("without catch-up, a signal is marked late only if the journey uses the newer signal that arrived first", () => {
   const journey = journeyFromJson(
     '{ "journey": "loan", "stages": [{ "stage": "y", "transitions": [{ "on": "signed" }] }] }',

@@ -10,6 +10,7 @@ import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/exe
 import { type Event, SkipCode, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";
 import { type ArrivalTiming, classifyArrivals, splitAtCatchUps } from "./arrival";
+import { stageTitleLookup } from "../journeys/journey";
 import { toStatusKeyword } from "./list";
 import { ATTRIBUTE_EDIT_SIGNAL } from "../signals/signals";
 import { readJson, formatPlainValue, formatProtoValue } from "../core/values";
@@ -57,10 +58,6 @@ export interface TimelineItem {
 }
 
 export type JourneyLookup = (journey: string) => Journey | undefined;
-
-/** Returns a lookup from stage ID to title. */
-const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
-  journey?.stages.find((stage) => stage.name === name)?.title ?? humaniseId(name);
 
 /** `Shop.Order.status`, from a signal of type `Shop.Order.updated`, is `status`. */
 function shortFieldName(path: string, type: string): string {
@@ -199,15 +196,17 @@ function describeEvent(
   }
 }
 
-/** Joins consecutive moves into one path: Applied → Nudged → Live. */
+/** Joins consecutive moves into one path: Applied → Nudged → Live. A manual move says who made it, and why. */
 function joinMoves(events: readonly Event[], title: (stage: string) => string): string | undefined {
   const path: string[] = [];
+  let manual = "";
   for (const { what } of events) {
     if (what.case !== "moved") continue;
     if (path.length === 0) path.push(title(what.value.from));
     path.push(title(what.value.to));
+    manual ||= describeActor(what.value.cause?.by);
   }
-  return path.length > 0 ? path.join(" → ") : undefined;
+  return path.length > 0 ? path.join(" → ") + manual : undefined;
 }
 
 const worstTone = (tones: Tone[]): Tone =>

@@ -6,6 +6,7 @@ import { formatList } from "../../format/numbers";
 import { parsePlace } from "../../document/place";
 import { humaniseId } from "../../format/states";
 import { formatTimePhrase, nowMicros } from "../../format/times";
+import { stageTitleLookup } from "../journeys/journey";
 import {
   type Condition,
   Condition_State,
@@ -104,9 +105,6 @@ function describeTransitionState(way: Way, sign: TriggerCategory, signals: numbe
 }
 
 /** Returns a lookup from stage ID to title. */
-export const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
-  journey?.stages.find((stage) => stage.name === name)?.title ?? humaniseId(name);
-
 export function transitionRow(way: Way, journey: Journey | undefined): TransitionRow {
   const { index } = parsePlace(way.place);
   const { sign, text } = describeTrigger(way, journey);

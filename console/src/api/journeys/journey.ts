@@ -2,8 +2,10 @@
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
 import type { Journey, Stage } from "../../document/model";
+import { isPlaceholderTitle } from "../../document/placeholder-titles";
 import { humaniseId } from "../../format/states";
 import { call } from "../core/client";
+import { useApiQuery } from "../core/read";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 
 export interface JourneyVersionRef {
@@ -12,6 +14,22 @@ export interface JourneyVersionRef {
 }
 
 const versionKey = ({ name, version }: JourneyVersionRef) => `${name} ${version}`;
+
+/** Returns a function that names a journey's stages as its canvas does. It gives one result for each journey. */
+async function loadStageNamer(workspace: string, signal: AbortSignal) {
+  const [{ loadVocabulary }, { withStageNames }] = await Promise.all([
+    import("../signals/wording"),
+    import("../../document/steps/names"),
+  ]);
+  const vocabulary = await loadVocabulary(workspace, signal);
+  const results = new WeakMap<Journey, Journey>();
+  const name = (journey: Journey) => {
+    const named = results.get(journey) ?? withStageNames(journey, vocabulary);
+    results.set(journey, named);
+    return named;
+  };
+  return { name };
+}
 
 /** Loads up to 50 versions and returns a lookup, which yields undefined until a version has loaded. */
 export function useJourneys(
@@ -38,7 +56,16 @@ export function useJourneys(
     })),
   });
   const found = new Map(wanted.map((version, at) => [versionKey(version), answers[at]?.data ?? undefined]));
-  return (version) => found.get(versionKey(version));
+
+  const needsNames = answers.some(({ data }) => data?.stages.some(({ title }) => isPlaceholderTitle(title)));
+  const namer = useApiQuery(["stage names", workspace], (signal) => loadStageNamer(workspace, signal), {
+    when: needsNames,
+    every: 60_000,
+  }).data;
+  return (version) => {
+    const journey = found.get(versionKey(version));
+    return journey && namer ? namer.name(journey) : journey;
+  };
 }
 
 export const findStage = (journey: Journey | undefined, name: string): Stage | undefined =>
@@ -46,6 +73,9 @@ export const findStage = (journey: Journey | undefined, name: string): Stage | u
 
 export const stageTitle = (journey: Journey | undefined, name: string): string =>
   findStage(journey, name)?.title ?? humaniseId(name);
+
+/** Returns a lookup from stage ID to title. */
+export const stageTitleLookup = (journey: Journey | undefined) => (name: string) => stageTitle(journey, name);
 
 /** Looks up the titles of stages in several versions of one journey. */
 export function useStageTitles(workspace: string, name: string, versions: readonly (number | undefined)[]) {

@@ -20,7 +20,7 @@ async function readPresetTitles(workspace: string, signal: AbortSignal) {
 }
 
 /** Returns a JSON string, so that unchanged titles compare equal and the canvas does not render again. */
-async function readTitles(workspace: string, signal: AbortSignal) {
+export async function readTitles(workspace: string, signal: AbortSignal) {
   // Imported on demand, so that this service's code does not delay the canvas.
   const { Signals } = await import("../generated/sojourn/v1/signals_pb");
   const [{ titles }, ofPresets] = await Promise.all([

@@ -6,10 +6,11 @@ import { withProducts } from "../../document/wording/products";
 import { titledJourney } from "../../document/wording/titled-journey";
 import { type Meanings, type Vocabulary, type Wording, noMeanings } from "../../document/wording/vocabulary";
 import { describeNoticeSignal } from "../../format/notices";
-import { useAudienceOptions } from "../audiences/audience-list";
+import { audienceTitle, useAudienceOptions } from "../audiences/audience-list";
 import { call } from "../core/client";
-import { useApiQuery } from "../core/read";
-import { useTitlesByType } from "./signal-titles";
+import { useApiQuery, useRead } from "../core/read";
+import { Templates } from "../generated/sojourn/v1/templates_pb";
+import { readTitles, useTitlesByType } from "./signal-titles";
 
 /** Returns a JSON string, so that unchanged meanings compare equal and the canvas does not render again. */
 async function readMeanings(workspace: string, signal?: AbortSignal) {
@@ -26,10 +27,35 @@ export const loadMeanings = (workspace: string): Promise<Meanings> =>
     () => noMeanings,
   );
 
+/** Returns a JSON string, like `readMeanings`. */
+const subjectsJson = (templates: readonly { name: string; subject: string }[] = []) =>
+  JSON.stringify(templates.map(({ name, subject }) => [name, subject]));
+
+const parseMap = (json: string) => new Map(JSON.parse(json) as [string, string][]);
+
+/** Like `useVocabulary`, for a page that rarely needs it. */
+export async function loadVocabulary(workspace: string, signal: AbortSignal): Promise<Vocabulary> {
+  const { Audiences } = await import("../audiences/audiences");
+  const [meanings, titles, audiences, templates] = await Promise.all([
+    loadMeanings(workspace),
+    readTitles(workspace, signal).catch(() => "[]"),
+    call(Audiences.method.list, { workspace }, signal).catch(() => undefined),
+    call(Templates.method.list, { workspace }, signal).catch(() => undefined),
+  ]);
+  return {
+    ...meanings,
+    titles: parseMap(titles),
+    audiences: new Map(audiences?.audiences.map((one) => [one.name, audienceTitle(one)])),
+    subjects: parseMap(subjectsJson(templates?.templates)),
+    describeSignal: describeNoticeSignal,
+  };
+}
+
 /** Parts that are still loading, or that the user may not read, are empty. */
 export function useVocabulary(workspace: string): Vocabulary {
   const titles = useTitlesByType(workspace);
   const audiences = JSON.stringify(useAudienceOptions(workspace));
+  const subjects = subjectsJson(useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates);
   const { data } = useApiQuery(["vocabulary", workspace], (signal) => readMeanings(workspace, signal), {
     every: 30_000,
   });
@@ -37,10 +63,11 @@ export function useVocabulary(workspace: string): Vocabulary {
     () => ({
       ...(data === undefined ? noMeanings : (JSON.parse(data) as Meanings)),
       titles,
-      audiences: new Map(JSON.parse(audiences) as [string, string][]),
+      audiences: parseMap(audiences),
+      subjects: parseMap(subjects),
       describeSignal: describeNoticeSignal,
     }),
-    [data, titles, audiences],
+    [data, titles, audiences, subjects],
   );
 }
 

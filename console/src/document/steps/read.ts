@@ -29,7 +29,7 @@ const endStep = (stage: Stage, via?: Move): EndStep => ({
   via,
 });
 
-const actionStep = (stage: Stage, action: Action, way?: Transition): ActionStep => ({
+export const actionStep = (stage: Stage, action: Action, way?: Transition): ActionStep => ({
   kind: "action",
   id: `action ${stage.name}/${action.path.slice(2).join("/")}`,
   stage,
@@ -37,7 +37,7 @@ const actionStep = (stage: Stage, action: Action, way?: Transition): ActionStep 
   way,
 });
 
-function choiceKind(stage: Stage): ChoiceStep["kind"] {
+export function choiceKind(stage: Stage): ChoiceStep["kind"] {
   if (stage.split !== undefined) return "split";
   const onlyTests =
     stage.ways.length > 1 && stage.ways.every(({ trigger, stays }) => trigger === "condition" && !stays);

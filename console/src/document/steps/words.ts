@@ -28,6 +28,8 @@ export interface CardText {
   notes: string[];
 }
 
+export const UNWRITTEN_EMAIL = "Not written yet";
+
 /** The subject of a template, if it is known. */
 export type SubjectLookup = (template: string) => string | undefined;
 
@@ -107,7 +109,7 @@ function describeEmail(email: Value | undefined, subjectOf: SubjectLookup): Omit
   const template = text("template");
   if (text("subject") === "" && template.includes("{")) return { kind, title: "Chosen for each customer" };
   const subject = text("subject") || subjectOf(template) || humaniseId(template);
-  return { kind, title: fillWithSamples(subject) || "Not written yet" };
+  return { kind, title: fillWithSamples(subject) || UNWRITTEN_EMAIL };
 }
 
 function describeAction({ stage, action }: ActionStep, { root = null }: Wording, subjectOf: SubjectLookup): CardText {

@@ -1,6 +1,7 @@
-/** Replaces the labels of a journey's rules with sentences. */
+/** Replaces the labels of a journey's rules with sentences, and its placeholder titles with names. */
 import { type Action, type Journey, type JourneyRule, type Stage, type Transition, describeTiming } from "../model";
 import { withSignalTitles } from "../signal-titles";
+import { withStageNames } from "../steps/names";
 import { valueAt } from "../values";
 import { type Vocabulary, triggerSentence } from "./sentences";
 
@@ -24,7 +25,7 @@ export function titledJourney(journey: Journey, vocabulary: Vocabulary): Journey
     return { ...action, label: withSignalTitles(action.label, vocabulary.titles), ...(timing && { timing }) };
   };
 
-  return {
+  const titled = {
     ...journey,
     entry: journey.entry.map(titleRule),
     exit: journey.exit.map(titleRule),
@@ -34,4 +35,5 @@ export function titledJourney(journey: Journey, vocabulary: Vocabulary): Journey
       ways: stage.ways.map((way) => titleWay(way, stage)),
     })),
   };
+  return withStageNames(titled, vocabulary);
 }

@@ -43,6 +43,8 @@ export interface Vocabulary extends Meanings {
   titles: ReadonlyMap<string, string>;
   /** The titles of audiences, by name. */
   audiences?: ReadonlyMap<string, string>;
+  /** The subjects of emails, by template. */
+  subjects?: ReadonlyMap<string, string>;
   /** The title of a type that Sojourn raises itself, such as a nudge's. */
   describeSignal?: (type: string) => string | undefined;
 }

@@ -22,7 +22,7 @@ import { isMap, parsePlainValue, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { isUnfinished } from "../../document/measure";
 import { OperationError, clientSideError } from "../../format/api-error";
-import { broadcastTitle } from "../../format/states";
+import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import style from "./audiences.module.css";
 import { AudienceForm } from "./form";
 import { describeMembershipChange, previewErrors, AudiencePreview, usePreview } from "./preview";
@@ -102,6 +102,7 @@ function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
   const isValid = !isBlank && !isRenamed && !isUnnamed && (!current || previewErrors(current).length === 0);
   const offersYaml = useDeveloperMode() || !values || view === "yaml";
   const heading = saved ? `Edit ${audienceTitle(saved)}` : "New audience";
+  const broadcastTitle = useBroadcastTitles(workspace);
   return (
     <Page
       title={heading}

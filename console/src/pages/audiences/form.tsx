@@ -12,6 +12,7 @@ import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField, useDeveloperMode } from "../../components";
 import { DurationInput, CommittingInput } from "../../components/conditions/controls";
 import { ConditionRows, type ConditionVocabulary } from "../../components/conditions/rows";
+import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { type ValueMap, applyChanges, setAtPath, textOf, removeKey } from "../../document";
 import { emailFilter } from "../../document/condition";
@@ -23,11 +24,14 @@ import style from "./audiences.module.css";
 /** The broadcasts, templates and journeys whose emails a condition can ask about. */
 function useEmails(workspace: string): ConditionVocabulary["emails"] {
   const once = { every: false } as const;
+  const broadcastTitle = useBroadcastTitles(workspace);
   const broadcasts = useRead(Audiences.method.listBroadcasts, { workspace }, once).data?.broadcasts ?? [];
   const templates = useRead(Templates.method.list, { workspace }, once).data?.templates ?? [];
   const journeys = useRead(Journeys.method.list, { workspace }, once).data?.journeys ?? [];
   return [
-    ...broadcasts.map(({ journey }) => [emailFilter("journey", journey), journeyTitle({ name: journey })] as const),
+    ...broadcasts.map(
+      ({ journey }) => [emailFilter("journey", journey), journeyTitle({ name: journey }, broadcastTitle)] as const,
+    ),
     // Layouts have no subject, and an email names its template without the language.
     ...templates
       .filter(({ name, subject }) => subject !== "" && !name.includes("."))

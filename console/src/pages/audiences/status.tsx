@@ -4,7 +4,6 @@ import { type Audience, AudienceState } from "../../api/audiences/audiences";
 import type { TitleLookup } from "../../api/journeys/titles";
 import { Notice, MutedText, Tag } from "../../components";
 import { pluralise } from "../../format/numbers";
-import { broadcastTitle } from "../../format/states";
 import style from "./audiences.module.css";
 
 export const isReady = ({ state }: Audience) => state === AudienceState.READY;
@@ -36,7 +35,7 @@ export function AudienceUsage({
         </Link>
       ))}
       {broadcast !== "" && (
-        <Link to={{ page: "broadcasts", name: broadcast }}>Broadcast “{broadcastTitle(broadcast)}”</Link>
+        <Link to={{ page: "broadcasts", name: broadcast }}>Broadcast “{titles.broadcast(broadcast)}”</Link>
       )}
     </span>
   );

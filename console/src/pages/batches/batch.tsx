@@ -65,7 +65,7 @@ const formatPeriod = ({ from, to }: TimeRange) =>
 function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: TitleLookup): string {
   if (operation?.operation.case === "enrol") {
     const { audience, broadcast } = operation.operation.value;
-    return audience === "" ? `Recipients of ${humaniseId(broadcast)}` : `Members of ${humaniseId(audience)}`;
+    return audience === "" ? `Recipients of ${titles.broadcast(broadcast)}` : `Members of ${humaniseId(audience)}`;
   }
   // A stage name has one title only within one journey.
   const journey = filter?.journeys.length === 1 ? filter.journeys[0] : undefined;
@@ -236,7 +236,8 @@ export function BatchPage({ workspace, id }: { workspace: string; id: number }) 
   const read = useRead(Batches.method.get, { workspace, number: BigInt(id) }, { every: !ended && 1_000 });
   const batch = read.data;
   if (batch?.endedAt !== undefined && !ended) setEnded(true);
-  const title = batch ? `Batch ${id}: ${describeOperation(batch)}` : `Batch ${id}`;
+  const titles = useTitleLookup(workspace, batch?.filter?.journeys);
+  const title = batch ? `Batch ${id}: ${describeOperation(batch, titles)}` : `Batch ${id}`;
   return (
     <Page
       title={title}

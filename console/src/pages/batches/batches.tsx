@@ -2,6 +2,7 @@
 import { Link, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { type Batch, Batches, describeOperation } from "../../api/executions/batches";
+import { useTitleLookup } from "../../api/journeys/titles";
 import {
   CliEquivalent,
   buttonClass,
@@ -20,6 +21,8 @@ import { BatchControls, BatchProgress, StateTag } from "./status";
 
 function BatchList({ workspace }: { workspace: string }) {
   const read = useRead(Batches.method.list, { workspace }, { every: 2_000 });
+  const journeys = read.data?.batches.flatMap(({ filter }) => filter?.journeys ?? []);
+  const titles = useTitleLookup(workspace, journeys);
   const columns: Column<Batch>[] = [
     {
       key: "batch",
@@ -27,7 +30,7 @@ function BatchList({ workspace }: { workspace: string }) {
       main: true,
       render: (row) => (
         <Link to={{ page: "batches", number: Number(row.number) }}>
-          {String(row.number)}: {describeOperation(row)}
+          {String(row.number)}: {describeOperation(row, titles)}
         </Link>
       ),
     },

@@ -10,6 +10,7 @@ import {
   operationPermissions,
   processedCount,
 } from "../../api/executions/batches";
+import { useTitleLookup } from "../../api/journeys/titles";
 import {
   Button,
   ConfirmDialog,
@@ -83,6 +84,7 @@ interface Props {
 function ControlDialog({ workspace, batch, control, close }: Props & { control: ControlAction; close: () => void }) {
   const who = useActorFields({ why: false });
   const [rate, setRate] = useState(String(batch.rate));
+  const titles = useTitleLookup(workspace, batch.filter?.journeys);
   const { verb, done, text } = controlTexts[control];
   const submit = async () => {
     const request = { workspace, number: batch.number, actor: who.actor() };
@@ -93,7 +95,7 @@ function ControlDialog({ workspace, batch, control, close }: Props & { control: 
   };
   return (
     <ConfirmDialog
-      title={`${verb} batch ${batch.number}: ${describeOperation(batch)}`}
+      title={`${verb} batch ${batch.number}: ${describeOperation(batch, titles)}`}
       verb={`${verb} batch`}
       danger={control === "cancel"}
       needs={[...who.needs, ...(/^[1-9]\d{0,5}$/.test(rate) ? [] : ["a rate"])]}

@@ -17,16 +17,18 @@ import {
 } from "../../components";
 import { useRecipientLimit } from "../../components/reach";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { broadcastTitle, toSentence } from "../../format/states";
+import { broadcastTitleOf } from "../../api/audiences/broadcast-titles";
+import { toSentence } from "../../format/states";
 import { formatTimePhrase, zoneName } from "../../format/times";
 import { hasVersionedEdits } from "../../api/access/session";
 import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, broadcastHeading, completeChoices, withSubject } from "./choices";
+import { type BroadcastChoices, completeChoices, withSubject } from "./choices";
 import { DuplicateButton } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { EditSubjectsDialog } from "./edit-subjects";
 import { RecipientsPanel } from "./recipients";
+import { RenameButton } from "./rename";
 import { RevenuePanel } from "./revenue";
 import { EmailPanel, LinksPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
@@ -103,7 +105,7 @@ function ControlDialog({
   };
   return (
     <ConfirmDialog
-      title={`${verb} ${broadcastTitle(name)}`}
+      title={`${verb} “${broadcastTitleOf(broadcast)}”`}
       verb={`${verb} broadcast`}
       danger={control === "cancel"}
       ready={!isCounting && (!hasOutgrown || ceiling.value !== undefined)}
@@ -140,7 +142,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
   };
   return (
     <ConfirmDialog
-      title={`Reschedule “${broadcastTitle(name)}”`}
+      title={`Reschedule “${broadcastTitleOf(broadcast)}”`}
       verb={now && !isPaused ? "Send now" : "Reschedule broadcast"}
       ready={hasCompleteTimes(content)}
       needs={who.needs}
@@ -311,6 +313,8 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const mayCompose = useCan("executions.act");
   const hasNonOpeners = !broadcast?.untracked && counts && trackedCount(counts) > counts.opened;
 
+  const title = broadcastTitleOf({ name, content });
+
   const [isEditing, setEditing] = useState(false);
   const isWaitingToStart = listed === undefined && endedAt === undefined && !isSending;
   const canEditSubjects = isWaitingToStart && hasVersionedEdits();
@@ -327,8 +331,8 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   }
   return (
     <Page
-      title={broadcastHeading(name, content)}
-      named={broadcastHeading(name, content)}
+      title={title}
+      named={title}
       beside={broadcast && <StateTag broadcast={broadcast} />}
       actions={
         broadcast && (
@@ -348,6 +352,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
                 {content.subjectTest ? "Edit subjects…" : "Edit subject…"}
               </Button>
             )}
+            <RenameButton workspace={workspace} name={name} title={title} />
             {mayCompose && content && <DuplicateButton workspace={workspace} name={name} content={content} />}
             {mayPublish && content && endedAt !== undefined && hasNonOpeners && (
               <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content)}>

@@ -17,7 +17,7 @@ import {
   Time,
 } from "../../components";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { broadcastTitle } from "../../format/states";
+import { broadcastTitleOf, useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
 import { trackedCount } from "../../api/messaging/tracking";
 import { BroadcastPage } from "./broadcast";
@@ -48,6 +48,7 @@ const shareColumn = (key: "opened" | "clicked" | "unsubscribed", title: string):
 function BroadcastList({ workspace }: { workspace: string }) {
   const read = useRead(Audiences.method.listBroadcasts, { workspace });
   const audienceTitle = useAudienceTitles(workspace);
+  const broadcastTitle = useBroadcastTitles(workspace);
   const all = read.data?.broadcasts ?? [];
   const drafts = useDrafts(workspace).data?.drafts ?? [];
   const missing = all[0]?.missingShards.length ?? 0;
@@ -56,13 +57,13 @@ function BroadcastList({ workspace }: { workspace: string }) {
       key: "name",
       title: "Broadcast",
       main: true,
-      render: ({ name }) => <Link to={{ page: "broadcasts", name }}>{broadcastTitle(name)}</Link>,
+      render: (row) => <Link to={{ page: "broadcasts", name: row.name }}>{broadcastTitleOf(row)}</Link>,
     },
     { key: "state", title: "State", render: (row) => <StateTag broadcast={row} /> },
     {
       key: "audience",
       title: "Audience",
-      render: ({ content }) => content && summariseRecipients(content, audienceTitle),
+      render: ({ content }) => content && summariseRecipients(content, audienceTitle, broadcastTitle),
     },
     {
       key: "time",

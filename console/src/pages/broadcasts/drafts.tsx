@@ -12,19 +12,29 @@ import {
   MutedText,
   Panel,
   Table,
-  TextField,
   Time,
   useActorFields,
   useWrite,
 } from "../../components";
 import { OperationError, clientSideError } from "../../format/api-error";
-import { broadcastTitle } from "../../format/states";
+import { broadcastTitleOf, useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { type BroadcastStep, Link, navigate } from "../../routing";
-import { type BroadcastChoices, completeChoices, nameFromTitle, inlineEmailSubject } from "./choices";
+import { type BroadcastChoices, completeChoices } from "./choices";
+import { freeName, nameFromTitle, suggestTitle, titleToStore } from "./names";
+import { TitleField } from "./rename";
 import { summariseRecipients } from "./status";
 import { type BroadcastComposerState, storeEdits } from "./use-composition";
 
 export const useDrafts = (workspace: string) => useRead(Audiences.method.listBroadcastDrafts, { workspace });
+
+/** The workspace's broadcasts, and everything that has a name, once both are known. */
+export function useExistingBroadcasts(workspace: string) {
+  const sent = useRead(Audiences.method.listBroadcasts, { workspace }, { every: 30_000 });
+  const saved = useDrafts(workspace);
+  const broadcasts = sent.data?.broadcasts ?? (sent.error && []);
+  const drafts = saved.data?.drafts ?? (saved.error && []);
+  return broadcasts && drafts && { broadcasts, named: [...broadcasts, ...drafts] };
+}
 
 function draftConflict(current: BroadcastDraft | undefined, revision: bigint) {
   if (!current) return clientSideError("This draft has been sent or deleted", "Nothing more was sent.");
@@ -62,11 +72,16 @@ interface NewDraftDialogProps {
 function NewDraftDialog({ workspace, title, suggestion, content, onSaved, close }: NewDraftDialogProps) {
   const [words, setWords] = useState(suggestion);
   const who = useActorFields({ why: false });
-  const name = nameFromTitle(words);
+  const existing = useExistingBroadcasts(workspace);
   const submit = async () => {
-    const request = { workspace, name, content, expectedRevision: 0n, actor: who.actor() };
+    const titled = { ...content, title: titleToStore(words) };
+    const name = freeName(nameFromTitle(words), existing?.named ?? []);
+    const request = { workspace, name, content: titled, expectedRevision: 0n, actor: who.actor() };
     const { saved } = await callWrite(Audiences.method.putBroadcastDraft, request);
-    if (!saved) throw new OperationError(clientSideError("A draft already has this name", "Choose another name."));
+    if (!saved) {
+      await refreshAll();
+      throw new OperationError(clientSideError("A similar draft was saved just now", "Save again to keep both."));
+    }
     storeEdits({ workspace, draft: name }, undefined);
     onSaved(name);
     void refreshAll();
@@ -75,19 +90,13 @@ function NewDraftDialog({ workspace, title, suggestion, content, onSaved, close 
     <ConfirmDialog
       title={title}
       verb="Save draft"
-      ready={words.trim() !== ""}
+      ready={existing !== undefined && words.trim() !== ""}
       needs={who.needs}
       close={close}
       act={submit}
       done="Draft saved"
     >
-      <TextField
-        data-first
-        label="Name"
-        hint={`Use Latin letters and digits. Lists and reports will call it “${broadcastTitle(name)}”.`}
-        value={words}
-        onChange={({ target }) => setWords(target.value)}
-      />
+      <TitleField value={words} set={setWords} />
       {who.fields}
     </ConfirmDialog>
   );
@@ -108,8 +117,8 @@ export function DuplicateButton({ workspace, name, content }: DraftProps & { con
       {isOpen && (
         <NewDraftDialog
           workspace={workspace}
-          title={`Duplicate “${broadcastTitle(name)}”`}
-          suggestion={`Copy of ${broadcastTitle(name).split(",")[0]}`}
+          title={`Duplicate “${broadcastTitleOf({ name, content })}”`}
+          suggestion={`Copy of ${broadcastTitleOf({ name, content })}`}
           content={completeChoices({ ...content, at: "", sendUntil: "" })}
           onSaved={(draft) => navigate({ page: "new-broadcast", draft, step: "message" })}
           close={() => setOpen(false)}
@@ -121,6 +130,7 @@ export function DuplicateButton({ workspace, name, content }: DraftProps & { con
 
 function DeleteDraftDialog({ workspace, name, close }: DraftProps & { close: () => void }) {
   const who = useActorFields({ why: false });
+  const broadcastTitle = useBroadcastTitles(workspace);
   const submit = async () => {
     await callWrite(Audiences.method.deleteBroadcastDraft, { workspace, name, actor: who.actor() });
     storeEdits({ workspace, draft: name }, undefined);
@@ -152,7 +162,6 @@ export function SaveAsDraftButton(props: {
   const { workspace, step, composition } = props;
   const { content } = composition;
   const [isOpen, setOpen] = useState(false);
-  const subject = content.subject || inlineEmailSubject(content) || content.template;
   const openDraft = (draft: string) => {
     composition.discardEdits();
     navigate({ page: "new-broadcast", draft, step }, true);
@@ -166,7 +175,7 @@ export function SaveAsDraftButton(props: {
         <NewDraftDialog
           workspace={workspace}
           title="Save as draft"
-          suggestion={subject && broadcastTitle(nameFromTitle(subject))}
+          suggestion={suggestTitle(content)}
           content={content}
           onSaved={openDraft}
           close={() => setOpen(false)}
@@ -232,19 +241,20 @@ export function DraftActions({ workspace, name, composition }: DraftProps & { co
 
 export function DraftsPanel({ workspace, drafts }: { workspace: string; drafts: BroadcastDraft[] }) {
   const audienceTitle = useAudienceTitles(workspace);
+  const broadcastTitle = useBroadcastTitles(workspace);
   const columns: Column<BroadcastDraft>[] = [
     {
       key: "name",
       title: "Draft",
       main: true,
-      render: ({ name }) => (
-        <Link to={{ page: "new-broadcast", draft: name, step: "message" }}>{broadcastTitle(name)}</Link>
+      render: (draft) => (
+        <Link to={{ page: "new-broadcast", draft: draft.name, step: "message" }}>{broadcastTitleOf(draft)}</Link>
       ),
     },
     {
       key: "audience",
       title: "Audience",
-      render: ({ content }) => (content && summariseRecipients(content, audienceTitle)) || "–",
+      render: ({ content }) => (content && summariseRecipients(content, audienceTitle, broadcastTitle)) || "–",
     },
     { key: "saved", title: "Saved", render: ({ savedAt }) => <Time at={savedAt} /> },
     { key: "actor", title: "By", render: ({ actor }) => actor },

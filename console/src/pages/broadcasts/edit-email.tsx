@@ -7,7 +7,7 @@ import { formatList } from "../../format/numbers";
 import { EmailEditor } from "../../email";
 import { EditorWindow } from "../../email/editor-window";
 import { LeaveGuard, UnsavedChangesDialog } from "../../email/unsaved-changes";
-import { broadcastTitle } from "../../format/states";
+import { broadcastTitleOf } from "../../api/audiences/broadcast-titles";
 import type { BroadcastChoices } from "./choices";
 import { SubjectFields } from "./subject-test-fields";
 import { hasCompleteSubjects, subjectsOf } from "./subjects";
@@ -50,8 +50,8 @@ export function EditEmailPage({ workspace, name, content, canEditSubjects, close
   const isComplete = !hasSubjects || hasCompleteSubjects(edited);
   return (
     <EditorWindow
-      title={broadcastTitle(name)}
-      named={broadcastTitle(name)}
+      title={broadcastTitleOf({ name, content })}
+      named={broadcastTitleOf({ name, content })}
       back={
         <Button look="quiet" onClick={() => (isChanged ? setClosing(true) : close())}>
           <Icon name="back" /> Broadcast

@@ -8,7 +8,8 @@ import { Button, buttonClass, EmptyState, Icon, MutedText, Page, ReadResult, Tag
 import { EmailEditor } from "../../email";
 import { EditorWindow } from "../../email/editor-window";
 import { LeaveGuard } from "../../email/unsaved-changes";
-import { broadcastTitle, humaniseId } from "../../format/states";
+import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
+import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, inlineEmailSubject, isCompleteSubjectTest } from "./choices";
 import { DraftActions, SaveAsDraftButton } from "./drafts";
@@ -31,7 +32,8 @@ function furthestStep(content: BroadcastChoices, needsTopic: boolean): number {
   return [hasRecipients, hasEmail, hasTime, false].indexOf(false);
 }
 
-function pageTitle({ draft, resendOf }: NewBroadcastRoute): string {
+function usePageTitle({ workspace, draft, resendOf }: NewBroadcastRoute): string {
+  const broadcastTitle = useBroadcastTitles(workspace);
   if (draft !== undefined) return broadcastTitle(draft);
   return resendOf ? `Resend “${broadcastTitle(resendOf)}”` : "New broadcast";
 }
@@ -62,6 +64,7 @@ const StepList = ({ current, furthest, show }: StepListProps) => (
 
 function Composer({ place, saved }: { place: NewBroadcastRoute; saved: BroadcastDraft | undefined }) {
   const { workspace, draft } = place;
+  const title = usePageTitle(place);
   const composition = useBroadcastComposer(place, saved);
   const { content } = composition;
   const [leftoverEmail] = useState(draft === undefined && !place.resendOf ? content.email : "");
@@ -103,8 +106,8 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
     const isLeftOver = content.email === leftoverEmail;
     return (
       <EditorWindow
-        title={pageTitle(place)}
-        named={pageTitle(place)}
+        title={title}
+        named={title}
         back={
           <Link to={{ page: "broadcasts" }} className={buttonClass({ look: "quiet" })}>
             <Icon name="back" /> Broadcasts
@@ -139,8 +142,8 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
   const Form = step === "review" ? undefined : formsByStep[step];
   return (
     <Page
-      title={pageTitle(place)}
-      named={pageTitle(place)}
+      title={title}
+      named={title}
       beside={draft !== undefined && <Tag tone="quiet">Draft</Tag>}
       actions={draftActions}
     >
@@ -177,6 +180,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
 
 export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
   const { workspace, draft, resendOf } = place;
+  const title = usePageTitle(place);
   const options = { every: false, when: draft !== undefined } as const;
   const read = useRead(Audiences.method.listBroadcastDrafts, { workspace, name: draft }, options);
   const saved = read.data?.drafts.find(({ name }) => name === draft);
@@ -189,7 +193,7 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
     return <Composer key={[workspace, draft, resendOf].join()} place={place} saved={saved} />;
   }
   return (
-    <Page title={pageTitle(place)} named={pageTitle(place)}>
+    <Page title={title} named={title}>
       <ReadResult read={read}>
         {() => (
           <EmptyState

@@ -12,6 +12,7 @@ import {
   type SubjectTest,
   SubjectTest_PickBy as PickBy,
 } from "../../api/audiences/audiences";
+import { broadcastTitleOf } from "../../api/audiences/broadcast-titles";
 import { useReachReview } from "../../api/audiences/review";
 import {
   announce,
@@ -35,18 +36,28 @@ import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
 import { formatDuration, formatTimePhrase } from "../../format/times";
 import style from "./broadcasts.module.css";
-import { type BroadcastChoices, isBroadcastName, suggestBroadcastName } from "./choices";
-import { requireDraftRevision } from "./drafts";
+import type { BroadcastChoices } from "./choices";
+import { requireDraftRevision, useExistingBroadcasts } from "./drafts";
 import { MessagePreview } from "./message";
 import { RefusalNotice } from "./refusal";
+import {
+  findEarlierSend,
+  freeName,
+  isBroadcastName,
+  storesTitles,
+  suggestName,
+  suggestTitle,
+  titleToStore,
+} from "./names";
+import { TitleField } from "./rename";
 import { ContentRows } from "./status";
 import type { StepProps } from "./steps";
 
 const nameTakenError = (name: string) =>
   new OperationError(
     clientSideError(
-      `The broadcast ${name} already exists`,
-      "Nothing more was sent. To send another one, choose a new name.",
+      `A broadcast with the ID ${name} already exists`,
+      "Nothing more was sent. Check the list of broadcasts before you send another.",
     ),
   );
 
@@ -58,6 +69,7 @@ const subjectTestFlags = ({ subjects, percent, waitMinutes, pickBy }: SubjectTes
 function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | undefined) {
   const { audience, everyone, tag, exclude, resendOf, template, topic, at, local } = content;
   const flags = Object.entries({
+    title: content.title,
     audience,
     tag,
     "resend-of": resendOf,
@@ -112,7 +124,15 @@ interface ReviewStepProps extends StepProps {
 export function ReviewStep({ workspace, draft, revision, content, choose, back, onSent }: ReviewStepProps) {
   const { perCustomer } = content;
   const who = useActorFields({ why: false });
-  const [name, setName] = useState(() => draft ?? suggestBroadcastName(content));
+  const [title, setTitle] = useState(() => content.title || suggestTitle(content));
+  const titled = { ...content, title: titleToStore(title) };
+  const existing = useExistingBroadcasts(workspace);
+  // Sending fixes the name, so that a retry cannot create a second broadcast.
+  const [fixedName, setName] = useState(draft);
+  const name = fixedName ?? freeName(suggestName(content), existing?.named ?? []);
+  const others = existing?.broadcasts.filter((one) => one.name !== fixedName) ?? [];
+  const earlier = findEarlierSend(content, others);
+  const [wantsRepeat, setWantsRepeat] = useState(false);
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
@@ -132,17 +152,24 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
   );
   /** The names whose requests may have succeeded without a response. */
   const unanswered = useRef(new Set<string>());
+  /** Someone else has taken the name since this step opened. */
+  const giveUpName = () => {
+    setName(draft);
+    void refreshAll();
+    return nameTakenError(name);
+  };
   const send = useWrite(async () => {
     if (!unanswered.current.has(name)) await requireDraftRevision(workspace, name, revision);
     ceiling.freeze();
-    const request = { workspace, name, content, atMost: ceiling.value, actor: who.actor() };
+    setName(name);
+    const request = { workspace, name, content: titled, atMost: ceiling.value, actor: who.actor() };
     const { duplicate } = await callWrite(Audiences.method.sendBroadcast, request, COUNT_TIMEOUT_MS).catch(
       (error: OperationError) => {
         if (error.apiError.unknown) unanswered.current.add(name);
-        throw error.apiError.cause === "exists" ? nameTakenError(name) : error;
+        throw error.apiError.cause === "exists" ? giveUpName() : error;
       },
     );
-    if (duplicate && !unanswered.current.has(name)) throw nameTakenError(name);
+    if (duplicate && !unanswered.current.has(name)) throw giveUpName();
     onSent();
     announce(isNow ? "Broadcast started" : "Broadcast scheduled");
     navigate({ page: "broadcasts", name }, true);
@@ -158,6 +185,8 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
     !read.data?.refusal &&
     ceiling.value !== undefined &&
     isBroadcastName(name) &&
+    existing !== undefined &&
+    (!earlier || wantsRepeat) &&
     who.needs.length === 0;
   const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? pluralise(reach.reached, "customer") : "members"}`;
   return (
@@ -232,12 +261,25 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
                 )
               }
             </ReadResult>
+            {earlier && (
+              <Notice tone="warn">
+                <p>
+                  “{broadcastTitleOf(earlier)}” seems to be the same email, for the same recipients on the same day.
+                </p>
+                <Checkbox
+                  label="Send it to them again"
+                  checked={wantsRepeat}
+                  onChange={({ target }) => setWantsRepeat(target.checked)}
+                />
+              </Notice>
+            )}
+            {storesTitles() && <TitleField value={title} set={setTitle} />}
             <MoreOptions needed={!isBroadcastName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
               <div className={style.pair}>
                 <TextField
                   code
-                  label="Broadcast name"
-                  hint="A name can be used only once, which prevents duplicate sends."
+                  label="ID"
+                  hint="For commands and UTM tags. It can be used only once."
                   error={
                     isBroadcastName(name)
                       ? undefined
@@ -262,7 +304,7 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
         </Panel>
         <MessagePreview workspace={workspace} content={content} />
       </div>
-      <CliEquivalent>{cliCommand(name, content, ceiling.value)}</CliEquivalent>
+      <CliEquivalent>{cliCommand(name, titled, ceiling.value)}</CliEquivalent>
     </>
   );
 }

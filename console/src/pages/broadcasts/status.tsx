@@ -10,7 +10,8 @@ import {
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
 import { formatList, formatNumber } from "../../format/numbers";
-import { broadcastTitle, humaniseId } from "../../format/states";
+import { type BroadcastTitleLookup, useBroadcastTitles } from "../../api/audiences/broadcast-titles";
+import { humaniseId } from "../../format/states";
 import { formatDay, formatDuration, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 import type { BroadcastChoices } from "./choices";
@@ -63,7 +64,11 @@ function describeRecipients({ everyone, tag }: BroadcastChoices): string | undef
 }
 
 /** Who gets a broadcast, for a list. */
-export function summariseRecipients(content: BroadcastChoices, audienceTitle: (name: string) => string): string {
+export function summariseRecipients(
+  content: BroadcastChoices,
+  audienceTitle: (name: string) => string,
+  broadcastTitle: BroadcastTitleLookup,
+): string {
   if (content.resendOf) return `Did not open ${broadcastTitle(content.resendOf)}`;
   return describeRecipients(content) ?? audienceTitle(content.audience);
 }
@@ -100,6 +105,7 @@ export function ContentRows({
 }) {
   const { audience, exclude, resendOf, template, topic } = content;
   const audienceTitle = useAudienceTitles(workspace);
+  const broadcastTitle = useBroadcastTitles(workspace);
   const topics = new Map(useTopics(workspace));
   return (
     <>

@@ -7,13 +7,14 @@ import { ChangeKind, type JourneyChange } from "../../api";
 import { parsePlace } from "../../document/place";
 import { withSignalTitles } from "../../document/signal-titles";
 import { capitalise, emptyVocabulary } from "../../document/wording/vocabulary";
+import { withStageNames } from "../../document/steps/names";
 import { describeChange } from "./rule-changes";
 
 export function changeWording(before: string, after: string, vocabulary = emptyVocabulary) {
   const [old, now] = [parseJourney(before), parseJourney(after)].map((reading) =>
     "journey" in reading ? reading : undefined,
   );
-  const stages = [now, old].flatMap((version) => version?.journey.stages ?? []);
+  const stages = [now, old].flatMap((version) => (version ? withStageNames(version.journey, vocabulary).stages : []));
   const conditions = [now, old].flatMap((version) => collectConditionSources(version?.value));
   /** As in the new version, or else as in the old one. */
   const title = (stage: string) => stages.find(({ name }) => name === stage)?.title ?? humaniseId(stage);

@@ -1,5 +1,5 @@
 // Dialogs for manual operations on one or more executions.
-import { type ReactNode, useState } from "react";
+import { useState } from "react";
 import type { Journey } from "../../document";
 import { callWrite, type Execution, Executions, type FailedInfo, refreshAll, Status } from "../../api";
 import { Checkbox, ConfirmDialog, useBatch, useActorFields } from "../../components";
@@ -7,7 +7,11 @@ import { formatList, pluralise } from "../../format/numbers";
 import { describePlace } from "../../document/place-words";
 import style from "./executions.module.css";
 import { actionName } from "../../api/executions/actions";
-import { stageTitleLookup } from "../../api/executions/why";
+import { stageTitleLookup } from "../../api/journeys/journey";
+import { type TitleLookup, useTitleLookup } from "../../api/journeys/titles";
+import { useRoute } from "../../routing";
+import { useTitledJourney, useWording } from "../../api/signals/wording";
+import { describeActions, describeMove, optionalActions } from "./move-effects";
 
 export type ManualOperation = "move" | "hold" | "resume" | "stop" | "clear";
 
@@ -20,13 +24,15 @@ interface Props {
 }
 
 export const customerText = ({ customer }: Execution) => customer?.value ?? "Unknown customer";
-const executionLabel = (execution: Execution) => `${customerText(execution)} · ${execution.journey}`;
+const executionLabel = (execution: Execution, titles: TitleLookup) =>
+  `${customerText(execution)} · ${titles.journey(execution.journey)}`;
 
 function useExecutionCommandBatch(
   executions: readonly Execution[],
   run: (execution: Execution, id: string) => Promise<unknown>,
 ) {
-  const items = executions.map((item) => ({ item, key: item.id, label: executionLabel(item) }));
+  const titles = useTitleLookup(useRoute().workspace);
+  const items = executions.map((item) => ({ item, key: item.id, label: executionLabel(item, titles) }));
   const { act, results } = useBatch(items, run);
   return { results, act: () => act().finally(refreshAll) };
 }
@@ -45,28 +51,24 @@ const describeTargets = (executions: readonly Execution[]) => {
   return executions.length === 1 && first ? customerText(first) : pluralise(executions.length, "record");
 };
 
-function describeMoveEffects(journey: Journey | undefined, to: string): ReactNode {
-  const stage = journey?.stages.find((one) => one.name === to);
-  if (!stage) return null;
-  if (stage.end !== undefined) return `This ends the journey as ${stage.end.replaceAll("_", " ")}.`;
-  const ways = stage.ways.filter((way) => !way.stays).map((way) => way.text);
-  return ways.length === 0
-    ? "This stage has no transitions."
-    : `Then waits for: ${formatList(ways.slice(0, 3), "or")}${ways.length > 3 ? " …" : ""}.`;
-}
-
-function MoveDialog({ workspace, executions, journey, close }: Props) {
+function MoveDialog({ workspace, executions, journey: written, close }: Props) {
+  const journey = useTitledJourney(workspace, written);
+  const wording = useWording(workspace, written?.definition);
   const who = useActorFields();
   const [to, setTo] = useState("");
   const [runActions, setRunActions] = useState(true);
   const title = stageTitleLookup(journey);
   const here = new Set(executions.map((execution) => execution.stage));
   const stages = (journey?.stages ?? []).filter((stage) => here.size > 1 || !here.has(stage.name));
+  const optionalFrom = (stage: string) => (journey ? optionalActions(journey, stage, to) : []);
+  const optional = (journey?.stages ?? [])
+    .filter(({ name }) => here.has(name))
+    .flatMap((stage) => describeActions(stage, optionalFrom(stage.name), wording));
   const { act, results } = useExecutionCommandBatch(executions, (execution, id) =>
     callWrite(Executions.method.override, {
       command: commonCommandFields(workspace, execution, id, who.actor(), who.reason),
       to,
-      runActions,
+      runActions: runActions && optionalFrom(execution.stage).length > 0,
     }),
   );
   return (
@@ -95,13 +97,15 @@ function MoveDialog({ workspace, executions, journey, close }: Props) {
           </label>
         ))}
       </fieldset>
-      <Checkbox
-        label="Run exit and entry actions"
-        hint="Sends emails and webhooks as a normal transition would."
-        checked={runActions}
-        onChange={(event) => setRunActions(event.target.checked)}
-      />
-      <p className={style.follows}>{describeMoveEffects(journey, to)}</p>
+      <p className={style.follows}>{journey && describeMove(journey, [...here], to, wording)}</p>
+      {optional.length > 0 && (
+        <Checkbox
+          label="Also run the steps on the way"
+          hint={formatList(optional)}
+          checked={runActions}
+          onChange={(event) => setRunActions(event.target.checked)}
+        />
+      )}
       {results}
     </ConfirmDialog>
   );

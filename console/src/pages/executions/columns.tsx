@@ -1,9 +1,9 @@
 import { Link } from "../../routing";
 import { type Column, MutedText, Time } from "../../components";
-import { humaniseId } from "../../format/states";
 import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
 import { nextDeadline, type Execution, isInProgress } from "../../api";
-import type { useJourneys } from "../../api/journeys/journey";
+import { stageTitle, type useJourneys } from "../../api/journeys/journey";
+import type { TitleLookup } from "../../api/journeys/titles";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
 import { ExecutionFlags, StatusTag } from "./whyview";
@@ -12,6 +12,7 @@ export function recordColumns(
   textOf: ReturnType<typeof useJourneys>,
   ticked: ReadonlySet<string>,
   setTicked: (ids: ReadonlySet<string>) => void,
+  titles: TitleLookup,
 ): Column<Execution>[] {
   return [
     {
@@ -42,17 +43,14 @@ export function recordColumns(
       title: "Journey",
       render: (row) => (
         <span>
-          {textOf({ name: row.journey, version: row.version })?.title ?? humaniseId(row.journey)}{" "}
-          <MutedText>v{row.version}</MutedText>
+          {titles.journey(row.journey)} <MutedText>v{row.version}</MutedText>
         </span>
       ),
     },
     {
       key: "stage",
       title: "Stage",
-      render: (row) =>
-        textOf({ name: row.journey, version: row.version })?.stages.find((stage) => stage.name === row.stage)?.title ??
-        humaniseId(row.stage),
+      render: (row) => stageTitle(textOf({ name: row.journey, version: row.version }), row.stage),
     },
     { key: "started", title: "Started", render: (row) => <Time at={row.startedOccurred} /> },
     {

@@ -2,6 +2,7 @@
 import { Suspense, lazy, useCallback, useMemo, useState } from "react";
 import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../routing";
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
+import { useTitleLookup } from "../../api/journeys/titles";
 import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import {
@@ -78,8 +79,9 @@ function CustomerDetails({
   const executions = useMemo(() => sortExecutions(known?.runs ?? []), [known]);
   const versions = useMemo(() => executions.map(({ journey, version }) => ({ name: journey, version })), [executions]);
   const textOfJourney = useJourneys(workspace, versions);
+  const titles = useTitleLookup(workspace);
   const titleFor = ({ journey, version }: CustomerRun) =>
-    journeyTitle({ name: journey, title: textOfJourney({ name: journey, version })?.title });
+    journeyTitle({ name: journey, title: textOfJourney({ name: journey, version })?.title }, titles.broadcast);
   useChangeSubscription(
     known && { workspace, customer: { name: key.name, value: key.value } },
     useCallback(() => void refreshAll(), []),
@@ -125,7 +127,7 @@ function CustomerDetails({
             <ExecutionCard key={execution} workspace={workspace} id={execution} brief />
           ))}
           {known.waitingEntries.map(({ journey, since }) => (
-            <Panel key={journey} title={humaniseId(journey)}>
+            <Panel key={journey} title={titles.journey(journey)}>
               Waiting to enter, because the journey was paused. Entry received: <Time at={since} />
             </Panel>
           ))}

@@ -20,6 +20,7 @@ import { pluralise, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { type Execution, isInProgress, listExecutions, useApiQuery, useCount } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
+import { useTitleLookup } from "../../api/journeys/titles";
 import { BulkDialog } from "./bulk";
 import { ManualOperationDialog, type ManualOperation, operationPermission, operationLabels } from "./byhand";
 import style from "./executions.module.css";
@@ -98,6 +99,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
     return [...all.values()];
   }, [rows]);
   const textOf = useJourneys(workspace, versions);
+  const titles = useTitleLookup(workspace);
   const show = (next: Filter) => navigate({ ...place, filter: next });
   const chosen = rows.filter((row) => ticked.has(row.id));
   const inside = chosen.filter(isInProgress);
@@ -159,7 +161,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
               <>
                 <Table
                   caption="Records"
-                  columns={recordColumns(textOf, ticked, setTicked)}
+                  columns={recordColumns(textOf, ticked, setTicked, titles)}
                   rows={rows}
                   keyOf={(row) => row.id}
                   chosen={(row) => ticked.has(row.id)}

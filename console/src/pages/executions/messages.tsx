@@ -1,13 +1,16 @@
 // A customer's messages, one line each.
-import { type Identifier, Link } from "../../routing";
+import { type Identifier, Link, useRoute } from "../../routing";
 import { type MessageRecord, useMessages } from "../../api/messaging/messages";
 import { type Column, Panel, MutedText, ReadResult, usePager } from "../../components";
 import { MessageTable } from "../../components/message-table";
-import { broadcastOfJourney, journeyTitle, humaniseId } from "../../format/states";
+import { useTitleLookup } from "../../api/journeys/titles";
+import { broadcastOfJourney, humaniseId } from "../../format/states";
 
 function MessageCell({ message }: { message: MessageRecord }) {
   const { subject, template, templateRevision, channel, address, language, journey, execution } = message;
   const broadcast = broadcastOfJourney(journey);
+  const titles = useTitleLookup(useRoute().workspace);
+  const fallback = broadcast === undefined ? humaniseId(template || channel) : titles.broadcast(broadcast);
   const details = [
     address && `to ${address}`,
     ["staff", "required"].includes(message.class) && message.class,
@@ -15,10 +18,10 @@ function MessageCell({ message }: { message: MessageRecord }) {
   ];
   return (
     <div title={templateRevision > 0n ? `Template ${template}, revision ${templateRevision}` : undefined}>
-      <div>{subject || humaniseId(template || channel)}</div>
+      <div>{subject || fallback}</div>
       <small>
         <Link to={broadcast ? { page: "broadcasts", name: broadcast } : { page: "execution", id: execution }}>
-          {journeyTitle({ name: journey })}
+          {titles.journey(journey)}
         </Link>{" "}
         <MutedText>{details.filter(Boolean).join(" · ")}</MutedText>
       </small>

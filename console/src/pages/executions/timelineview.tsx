@@ -14,6 +14,7 @@ import {
   Tag,
   Time,
 } from "../../components";
+import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { describeNoticeSignal } from "../../format/notices";
 import { journeyTitle as titleOfJourney, humaniseId } from "../../format/states";
@@ -302,7 +303,9 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
     title: describeNoticeSignal(item.title, audienceTitle) ?? signalTitles.of(item.title),
     effects: item.effects.map((effect) => ({ ...effect, text: describeEffect(effect, signalTitles.of) })),
   }));
-  const journeyTitle = several ? (name: string) => titleOfJourney({ name, title: find(name)?.title }) : undefined;
+  const broadcastTitle = useBroadcastTitles(workspace);
+  const titleOf = (name: string) => titleOfJourney({ name, title: find(name)?.title }, broadcastTitle);
+  const journeyTitle = several ? titleOf : undefined;
   return (
     <Panel
       title="Timeline"

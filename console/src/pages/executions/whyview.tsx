@@ -48,13 +48,14 @@ import {
   operationLabels,
   RetryOrSkipDialog,
 } from "./byhand";
+import { stageTitleLookup } from "../../api/journeys/journey";
+import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import style from "./executions.module.css";
 import {
   type ConditionRow,
   deadlineRow,
   type TriggerCategory,
   summariseExecution,
-  stageTitleLookup,
   transitionRow,
   type TransitionRow,
 } from "../../api/executions/why";
@@ -389,6 +390,7 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
     [execution],
   );
   const find = useJourneys(workspace, versions);
+  const broadcastTitle = useBroadcastTitles(workspace);
   const journey = versions[0] && find(versions[0]);
   return (
     <section
@@ -398,7 +400,7 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
       <ReadResult read={read}>
         {(why) => {
           if (!execution) return null;
-          const name = journeyTitle({ name: execution.journey, title: journey?.title });
+          const name = journeyTitle({ name: execution.journey, title: journey?.title }, broadcastTitle);
           const stage = stageTitleLookup(journey)(execution.stage);
           const { instance } = execution;
           return (

@@ -101,7 +101,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       tone: "bad",
       to: { page: "journeys" },
       title: "Emails are being skipped",
-      detail: `No email provider is configured. This affects ${formatList(delivery.senders.map(journeyTitle))}.`,
+      detail: `No email provider is configured. This affects ${formatList(delivery.senders.map((sender) => journeyTitle(sender)))}.`,
     });
   }
   if (cluster && pendingUpgrade(cluster)) {

@@ -14,7 +14,8 @@ import {
   Table,
   Tag,
 } from "../../components";
-import { ConversionRate, StageBar } from "../../components/journey-cells";
+import { ConversionRate } from "../../components/journey-cells";
+import { CurrentStages } from "../../steps/stage-bar";
 import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, JourneyState, type JourneyReports, useRead, useReports } from "../../api";
@@ -88,7 +89,7 @@ const journeyColumns = (
     title: "Current stages",
     render: ({ name }) => {
       const report = reports.get(name);
-      return report && <StageBar journey={name} stages={report.stages} />;
+      return report && <CurrentStages journey={name} stages={report.stages} />;
     },
   },
   ...ofPeriod,

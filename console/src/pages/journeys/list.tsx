@@ -14,7 +14,8 @@ import {
   Table,
   Time,
 } from "../../components";
-import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
+import { ConversionRate, EntryTrend } from "../../components/journey-cells";
+import { CurrentStages } from "../../steps/stage-bar";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
 import { call, type Draft, type JourneyInfo, Journeys, useApiQuery, useRead, useReports } from "../../api";
@@ -126,7 +127,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       title: "Current stages",
       render: ({ name }) => {
         const report = reports.get(name);
-        return report && <StageBar journey={name} stages={report.stages} />;
+        return report && <CurrentStages journey={name} stages={report.stages} />;
       },
     },
     {

@@ -1,6 +1,6 @@
 // Says where completing a task takes the customer. The server works it out with the journey's own rules.
-import { humaniseId } from "../../format/states";
 import { Status, useRead } from "../../api";
+import { useReportedStageTitles } from "../../api/journeys/titles";
 import { type TaskCompletion, type Task, Tasks } from "../../api/executions/tasks";
 
 interface Props {
@@ -13,10 +13,11 @@ interface Props {
 export function NextStagePreview({ workspace, task, completion }: Props) {
   const request = { workspace, id: task.id, ...completion };
   const { data } = useRead(Tasks.method.preview, request, { when: completion !== undefined });
+  const titleOf = useReportedStageTitles(workspace, task.journey, data ? [{ ...data, title: data.stageTitle }] : []);
   if (data?.outdated ?? task.outdated)
     return <p role="status">A newer action has replaced this task. Completing it does not move the customer.</p>;
   if (completion === undefined || !data) return <p role="status" />;
-  const stage = <b>{data.stageTitle === data.stage ? humaniseId(data.stage) : data.stageTitle}</b>;
+  const stage = <b>{titleOf(data.stage)}</b>;
   const ended = data.status !== Status.ACTIVE && data.status !== Status.HELD;
   const outcome = data.outcome === "" ? "" : ` as ${data.outcome.replaceAll("_", " ")}`;
   return (

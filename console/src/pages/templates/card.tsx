@@ -5,7 +5,7 @@ import { fillWithSamples } from "../../document/samples";
 import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
 import { journeyRoute } from "../../routing/journey-route";
-import { journeyTitle, humaniseId } from "../../format/states";
+import { humaniseId } from "../../format/states";
 import { call, useApiQuery } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import style from "./card.module.css";
@@ -51,7 +51,7 @@ export const TemplateUsage = ({ senders }: { senders: ReturnType<typeof useSende
   senders.map(({ journey: name, title }, at) => (
     <Fragment key={name}>
       {at > 0 && ", "}
-      <Link to={journeyRoute(name)}>{journeyTitle({ name, title })}</Link>
+      <Link to={journeyRoute(name)}>{title}</Link>
     </Fragment>
   ));
 

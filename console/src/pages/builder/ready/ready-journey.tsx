@@ -10,24 +10,21 @@ import { ExistingMembersLinks } from "./members-link";
 import { Emails, Outline } from "./preview";
 import { type Answers, answersToSend } from "./questions";
 import style from "./ready.module.css";
+import { SavedDraft } from "./saved-draft";
 import { SetUp } from "./set-up";
 import { SwitchedOn } from "./switched-on";
 import { useSwitchOn } from "./use-switch-on";
 
 const TYPING_PAUSE_MS = 400;
 
-const existingTitles: Record<ExistingJourney["state"], string> = {
-  on: "This journey is already on",
-  off: "You already have this journey, but it is not active",
-  draft: "You already have a draft of this journey",
-};
-
 function AlreadyCreated({ existing, createAnother }: { existing: ExistingJourney; createAnother: () => void }) {
+  const title =
+    existing.state === "on" ? "This journey is already on" : "You already have this journey, but it is not active";
   return (
-    <Panel title={existingTitles[existing.state]}>
+    <Panel title={title}>
       <div className={style.buttons}>
         <Link to={existing.route} className={buttonClass({ look: "primary" })}>
-          {existing.state === "draft" ? "Open the draft" : "View journey"}
+          View journey
         </Link>
         <Button onClick={createAnother}>Set up another copy</Button>
         {existing.state === "on" && <ExistingMembersLinks journey={existing.name} />}
@@ -64,12 +61,24 @@ export function ReadyJourneyPage({ workspace, name }: { workspace: string; name:
   const nextStep = (journey: ReadyJourney) => {
     if (state.published) {
       const audience = state.created?.audience ?? "";
-      return <SwitchedOn workspace={workspace} title={title} published={state.published} audience={audience} />;
+      return (
+        <SwitchedOn
+          workspace={workspace}
+          title={title}
+          published={state.published}
+          audience={audience}
+          isResumed={state.isResumed}
+        />
+      );
     }
     if (!existingOf) return <LoadingSkeleton />;
 
-    const existing = state.created || state.busy ? undefined : existingOf(journey);
-    if (existing && !wantsCopy) return <AlreadyCreated existing={existing} createAnother={() => setWantsCopy(true)} />;
+    const isSettingUp = wantsCopy || state.created || (state.busy && !state.isResumed);
+    const existing = isSettingUp ? undefined : existingOf(journey);
+    const createAnother = () => setWantsCopy(true);
+    if (existing?.state === "draft")
+      return <SavedDraft journey={journey} draft={existing} state={state} createAnother={createAnother} />;
+    if (existing) return <AlreadyCreated existing={existing} createAnother={createAnother} />;
     if (journey.unavailable !== "") {
       return (
         <Panel title="Not available yet">

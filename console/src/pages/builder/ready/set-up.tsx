@@ -13,7 +13,12 @@ import style from "./ready.module.css";
 import type { Finding } from "./switch-on";
 import type { SwitchOnState } from "./use-switch-on";
 
-function Findings({ findings }: { findings: readonly Finding[] }) {
+export function switchOnLabel({ findings, isSwitchingOn }: SwitchOnState): string {
+  if (isSwitchingOn) return "Testing and publishing…";
+  return findings.length > 0 ? "Switch on anyway" : "Switch on";
+}
+
+export function Findings({ findings }: { findings: readonly Finding[] }) {
   const isBlocked = findings.some(({ isError }) => isError);
   return (
     <Notice tone={isBlocked ? "bad" : "warn"}>
@@ -62,7 +67,6 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
   const request = () => ({ answers: answersToSend(questions, typed), actor: who.actor(), hosts, seen: warnings });
   // Pressing Enter in a field must not start sending email.
   const ignore = (event: FormEvent) => event.preventDefault();
-  const verb = findings.length > 0 ? "Switch on anyway" : "Switch on";
 
   return (
     <Panel title="Set up">
@@ -95,7 +99,7 @@ export function SetUp({ journey, isCurrent, refusal, typed, setTyped, state }: S
           {!findings.some(({ isError }) => isError) && (
             <Button look="primary" disabled={!isReady || lacksHosts} onClick={() => state.switchOn(request())}>
               <Icon name="play" size={14} />
-              {state.isSwitchingOn ? "Testing and publishing…" : verb}
+              {switchOnLabel(state)}
             </Button>
           )}
           <Button disabled={!isReady} onClick={() => state.edit(request())}>

@@ -7,6 +7,7 @@ import { Button, buttonClass, ErrorBox, Icon, MutedText, Panel } from "../../../
 import { StartJourneyDialog } from "../../../enrolment/start-journey";
 import { pluralise } from "../../../format/numbers";
 import { Link } from "../../../routing";
+import { ExistingMembersLinks } from "./members-link";
 import style from "./ready.module.css";
 
 interface EnrolmentOfferProps {
@@ -46,9 +47,17 @@ interface SwitchedOnProps {
   published: PublishResponse;
   /** The audience whose members can be enrolled; empty if there is none. */
   audience: string;
+  /** The draft is from an earlier visit, so only its text says which audience it starts on. */
+  isResumed: boolean;
 }
 
-export function SwitchedOn({ workspace, title, published: { journey, live, lagging }, audience }: SwitchedOnProps) {
+export function SwitchedOn({
+  workspace,
+  title,
+  published: { journey, live, lagging },
+  audience,
+  isResumed,
+}: SwitchedOnProps) {
   // The button that had the focus is gone.
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => heading.current?.focus(), []);
@@ -66,6 +75,7 @@ export function SwitchedOn({ workspace, title, published: { journey, live, laggi
             : `It is published, and waiting for ${pluralise(lagging.length, "shard")}.`}
         </MutedText>
         {audience !== "" && <EnrolmentOffer workspace={workspace} journey={journey} audience={audience} />}
+        {isResumed && <ExistingMembersLinks journey={journey} />}
         <div className={style.buttons}>
           <Link to={{ page: "new-journey" }} className={buttonClass({ look: "primary" })}>
             Choose another journey

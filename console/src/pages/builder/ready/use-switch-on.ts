@@ -18,6 +18,8 @@ interface Request {
   hosts: readonly string[];
   /** The warnings that were on the page. */
   seen: readonly string[];
+  /** A draft that was saved on an earlier visit, to switch on instead of creating one. */
+  draft?: string;
 }
 
 export function useSwitchOn(workspace: string, name: string) {
@@ -25,6 +27,7 @@ export function useSwitchOn(workspace: string, name: string) {
   const [created, setCreated] = useState<CreateReadyJourneyResponse>();
   const [checked, setChecked] = useState<CheckedDraft>();
   const [published, setPublished] = useState<PublishResponse>();
+  const [isResumed, setResumed] = useState(false);
 
   const create = async ({ answers, actor, hosts }: Request) => {
     await allowAttachmentHosts(workspace, hosts, actor);
@@ -35,7 +38,8 @@ export function useSwitchOn(workspace: string, name: string) {
   };
 
   const check = async (request: Request) => {
-    const { journey, warnings } = await create(request);
+    const { journey, warnings } = request.draft ? { journey: request.draft, warnings: [] } : await create(request);
+    if (request.draft) await allowAttachmentHosts(workspace, request.hosts, request.actor);
     const { draft, findings } = await checkDraft(workspace, journey);
     const result = { draft, findings: newFindings([...warnings.map(asWarning), ...findings], request.seen) };
     setChecked(result);
@@ -43,6 +47,7 @@ export function useSwitchOn(workspace: string, name: string) {
   };
 
   const switchOn = useWrite(async (request: Request) => {
+    setResumed(request.draft !== undefined);
     try {
       const { draft, findings } = checked ?? (await check(request));
       // New findings stop here. Once they are shown, the next request accepts them.
@@ -63,6 +68,8 @@ export function useSwitchOn(workspace: string, name: string) {
 
   return {
     created,
+    /** It was asked to switch on a draft from an earlier visit. */
+    isResumed,
     findings: checked?.findings ?? [],
     published,
     switchOn: switchOn.run,

@@ -23,7 +23,7 @@ import {
   LinkedValue,
 } from "./cells";
 import { formatWithUnit, formatCardValue, formatTick, moneyTickFormatter } from "./formats";
-import { cardCaption, useJourneyTitle, withTitledHeadings } from "./titles";
+import { cardCaption, useValueTitles, withTitledHeadings } from "./titles";
 
 /** The number of series that colours can tell apart. */
 const MAX_SERIES = 5;
@@ -352,7 +352,7 @@ function CardBody({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
 /** The numbers come first, and the method is behind an icon. `bare` omits the caption, for pages whose controls replace it. */
 export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean; bare?: boolean }) {
   const { error, warnings, notes, comparison } = props.result;
-  const journeyTitle = useJourneyTitle();
+  const titles = useValueTitles();
   if (error !== "") {
     return (
       <div className={style.padded}>
@@ -370,7 +370,7 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
     hasSteps(card) || card.stages_of !== undefined || card.metric === "conversion" || card.metric === "drop_offs";
   return (
     <>
-      <CardBody {...props} result={withTitledHeadings(card, result, journeyTitle)} untitled={result} />
+      <CardBody {...props} result={withTitledHeadings(card, result, titles)} untitled={result} />
       <p className={style.note}>
         {!bare && (
           <span>

@@ -10,7 +10,7 @@ import { Button, IconButton, Menu, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { PropertySelect, CustomValueField } from "./choosers";
 import type { PropertyOption } from "./properties";
-import { useJourneyTitle, valueTitles } from "./titles";
+import { useValueTitles, valueTitles } from "./titles";
 
 /** The values that an address chooses, written as `Country=NL`. Filters that the dashboard no longer has are left out. */
 export const parseSelections = (filters: readonly Filter[], pairs: readonly string[] = []): FilterSelection[] =>
@@ -32,7 +32,7 @@ interface FilterMenuProps extends FilterSelection {
 
 function FilterMenu({ title, values, offered, set }: FilterMenuProps) {
   const [isTyping, setTyping] = useState(false);
-  const titleOf = valueTitles(offered?.by, offered?.values ?? [], useJourneyTitle());
+  const titleOf = valueTitles(offered?.by, offered?.values ?? [], useValueTitles());
   const valueLabel = (value: string) => titleOf(value) || "Not set";
   const add = (value: string) => set([...new Set([...values, value])]);
   const finishTyping = (text: string) => {

@@ -1,10 +1,18 @@
 import { expect, test } from "vitest";
-import { journeyTitle } from "../../../format/states";
+import { broadcastNameInWords, journeyTitle } from "../../../format/states";
 import { emailDashboard } from "./email-dashboard";
 import { cardCaption, valueTitles } from "./titles";
 
+const broadcast = (name: string) => (name === "broadcast-2027-01-06" ? "Новости" : broadcastNameInWords(name));
+const journey = (name: string) => journeyTitle({ name, title: "Abandoned cart" }, broadcast);
 const titles = (property: string, values: string[]) =>
-  values.map(valueTitles(property, values, (name) => journeyTitle({ name, title: "Abandoned cart" })));
+  values.map(valueTitles(property, values, { journey, broadcast }));
+
+test.each([
+  ["event.broadcast", "broadcast-2027-01-06", "Новости"],
+  ["event.template", "broadcast:broadcast-2027-01-06", "Новости"],
+  ["event.journey", "broadcast.broadcast-2027-01-06", "Broadcast “Новости”"],
+])("%s shows a broadcast's title", (property, value, title) => expect(titles(property, [value])).toEqual([title]));
 
 test("a message's label combines its journey and template titles, without repeating a broadcast's title", () => {
   const values = ["broadcast.january_sale-2027-01-01: january_sale", "carts: first_reminder", "carts: use CODE_10"];

@@ -1,19 +1,19 @@
 // Puts titles in place of the IDs in a report. The server keeps the IDs, which programs and filters rely on.
 import { useRoute } from "../../../routing";
 import { type Card, type CardHeading, CardHeadingKind, type CardResult } from "../../../api/analytics/dashboards";
-import { useTitleLookup } from "../../../api/journeys/titles";
-import { broadcastTitle, humaniseId, isGeneratedJourney } from "../../../format/states";
+import { type TitleLookup, useTitleLookup } from "../../../api/journeys/titles";
+import { broadcastOfTemplate, humaniseId, isGeneratedJourney } from "../../../format/states";
 import { FIRST_TIME_PROPERTY, hasEmails } from "./cards";
 
-type JourneyTitle = (journey: string) => string;
+type Titles = Pick<TitleLookup, "journey" | "broadcast">;
 
 const isId = (text: string) => /^[a-z][\w.-]*$/.test(text);
 
 /** A message goes by its template's ID, or else by its subject. */
-function messageTitle(message: string): string {
+function messageTitle(message: string, names: Titles): string {
   if (message.startsWith("@confirmation")) return "Confirmation email";
-  const broadcast = /^broadcast:(\S+)$/.exec(message)?.[1];
-  if (broadcast !== undefined) return broadcastTitle(broadcast);
+  const broadcast = broadcastOfTemplate(message);
+  if (broadcast !== undefined) return names.broadcast(broadcast);
   return isId(message) ? humaniseId(message) : message;
 }
 
@@ -27,22 +27,24 @@ const earlierTitles = new Map([
   ["false", "No"],
 ]);
 
-function propertyValueTitle(property: string | undefined, value: string, journeyTitle: JourneyTitle): string {
+function propertyValueTitle(property: string | undefined, value: string, names: Titles): string {
   if (property?.startsWith("earlier.")) return earlierTitles.get(value) ?? value;
   switch (property) {
     case FIRST_TIME_PROPERTY:
       return firstTimeTitles.get(value) ?? value;
     case "event.journey":
-      return isId(value) ? journeyTitle(value) : value;
+      return isId(value) ? names.journey(value) : value;
     case "event.broadcast":
-      return broadcastTitle(value);
+      return names.broadcast(value);
     case "event.message":
     case "event.template":
-      return messageTitle(value);
+      return messageTitle(value, names);
     case "event.full_name": {
       const [, journey, message = ""] = /^([\w.-]+): (.*)/s.exec(value) ?? [];
       if (journey === undefined) return value;
-      return isGeneratedJourney(journey) ? journeyTitle(journey) : `${journeyTitle(journey)}: ${messageTitle(message)}`;
+      return isGeneratedJourney(journey)
+        ? names.journey(journey)
+        : `${names.journey(journey)}: ${messageTitle(message, names)}`;
     }
     default:
       return value;
@@ -50,8 +52,8 @@ function propertyValueTitle(property: string | undefined, value: string, journey
 }
 
 /** Gives the title of each of a property's values. Values that share a title also show their IDs. */
-export function valueTitles(property: string | undefined, values: readonly string[], journeyTitle: JourneyTitle) {
-  const titleOf = (value: string) => propertyValueTitle(property, value, journeyTitle);
+export function valueTitles(property: string | undefined, values: readonly string[], names: Titles) {
+  const titleOf = (value: string) => propertyValueTitle(property, value, names);
   const titles = [...new Set(values)].map(titleOf);
   return (value: string) => {
     const title = titleOf(value);
@@ -60,7 +62,7 @@ export function valueTitles(property: string | undefined, values: readonly strin
   };
 }
 
-export const useJourneyTitle = (): JourneyTitle => useTitleLookup(useRoute().workspace).journey;
+export const useValueTitles = (): Titles => useTitleLookup(useRoute().workspace);
 
 function rowProperty({ type, by, channel }: Card): string | undefined {
   if (type === "attribution") return channel;
@@ -69,14 +71,14 @@ function rowProperty({ type, by, channel }: Card): string | undefined {
   return by === undefined || by === "message" ? "event.full_name" : by;
 }
 
-export function withTitledHeadings(card: Card, result: CardResult, journeyTitle: JourneyTitle): CardResult {
+export function withTitledHeadings(card: Card, result: CardResult, names: Titles): CardResult {
   if (!hasEmails(card)) return result;
 
   const titler = (property: string | undefined, headings: (CardHeading | undefined)[]) => {
     const titleOf = valueTitles(
       property,
       headings.map((heading) => heading?.label ?? ""),
-      journeyTitle,
+      names,
     );
     return (heading: CardHeading) =>
       heading.kind === CardHeadingKind.VALUE ? { ...heading, label: titleOf(heading.label) } : heading;

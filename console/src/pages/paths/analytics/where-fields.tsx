@@ -13,7 +13,7 @@ import { FIRST_TIME_PROPERTY, hasEmails, isHistoryProperty, sourceKeysOf } from 
 import { SelectWithCustomValue, PropertySelect } from "./choosers";
 import { type SourceVocabulary, toOptions } from "./fields";
 import { propertyLabel } from "./properties";
-import { useJourneyTitle, valueTitles } from "./titles";
+import { useValueTitles, valueTitles } from "./titles";
 
 interface WhereProps {
   card: Card;
@@ -49,7 +49,7 @@ function PropertyValuesField({ card, known, property, values, set }: PropertyVal
   // The server offers text, but a file may have the same value as a number or a boolean.
   const chosen = new Set(values.map((one) => (typeof one === "object" ? one : String(one))));
   const common = useCommonPropertyValues(known.workspace, card, property);
-  const titleOf = valueTitles(property, common, useJourneyTitle());
+  const titleOf = valueTitles(property, common, useValueTitles());
   const describe = (one: MatchValue) =>
     typeof one === "string" && hasEmails(card) ? titleOf(one) : describeMatchValue(one);
   const offered = [...common, null].filter((one) => !chosen.has(one));
