@@ -15,7 +15,7 @@ from pathlib import Path
 from statistics import median
 
 from benchmark import ROUNDS, SHARDS, Meter, say
-from sending import DistantRelay
+from sending import DistantRelay, waive_consent
 from server import OPENER, Server, wait_for
 
 MEMBERS = 20
@@ -82,6 +82,7 @@ def import_contacts(server: Server, contacts: int) -> None:
             plan = "enterprise" if number in members else "free"
             out.write(f"{address(number)},{name},{plan}\n")
     server.run("customer", "import", str(file), "--yes")
+    waive_consent(server)
 
 
 def put_newsletter(server: Server) -> None:

@@ -77,6 +77,14 @@ def prepare_newsletter(server: Server, contacts: int) -> None:
         + "".join(f"reader{n}@shop.invalid,Reader {n}\n" for n in range(contacts))
     )
     server.run("customer", "import", str(readers), "--yes")
+    waive_consent(server)
+
+
+def waive_consent(server: Server) -> None:
+    """Lets broadcasts reach contacts who were imported without a consent column."""
+    policy = server.folder / "contact.yaml"
+    policy.write_text("require_consent: none\n")
+    server.run("contact", "put", str(policy))
 
 
 def emails_per_second(

@@ -9,7 +9,7 @@ import { sharedBrowser } from "../support/browser";
 import { checkAppearance, expectTexts, saveScreenshot } from "../support/screens";
 import { startSojourn } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { publish, send } from "../support/world";
+import { publish, send, waiveConsent } from "../support/world";
 
 const browser = await sharedBrowser();
 const server = await startSojourn("--shards", "2");
@@ -121,6 +121,7 @@ test("with two applications, a broadcast asks once whose purchases count", { tag
   await createClient(Integrations, transport).put({ workspace, name: "bank", files });
 
   const audiences = createClient(Audiences, transport);
+  await waiveConsent(server.api, workspace);
   const content = { everyone: true, email: "Subject: News\n\nHello" };
   await audiences.sendBroadcast({ workspace, name: "sale", content, atMost: 3n, actor: "Ada" });
   await expect

@@ -10,7 +10,7 @@ import { sharedBrowser } from "../support/browser";
 import { checkAppearance, expectTexts } from "../support/screens";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { publish, runId, send } from "../support/world";
+import { publish, runId, send, waiveConsent } from "../support/world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
@@ -143,6 +143,7 @@ test(
     };
     const pay = (name: string, amount: number, currency: string) =>
       send(api, [event(name, "paid", 0, { amount, currency })], workspace);
+    await waiveConsent(api, workspace);
     await broadcast("sale");
     await pay("ann", 40, "EUR");
     await pay("ann", 2.5, "EUR");

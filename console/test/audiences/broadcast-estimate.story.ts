@@ -4,7 +4,7 @@ import { sharedBrowser } from "../support/browser";
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithTracking } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { send } from "../support/world";
+import { send, waiveConsent } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -23,6 +23,7 @@ test(
       type: "crm.synced",
       attributes: { name: `Reader ${n}` },
     }));
+    await waiveConsent(api, workspace);
     await send(api, readers, workspace);
 
     const user = await User.create(await sharedBrowser(), server.page, { width: 1440, height: 900 });

@@ -6,7 +6,7 @@ import { Audiences } from "../../src/api/audiences/audiences";
 import { sharedBrowser } from "../support/browser";
 import { startSojournWithTracking } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { send } from "../support/world";
+import { send, waiveConsent } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -24,6 +24,7 @@ test("a broadcast is previewed for a member who has not unsubscribed", options, 
     type: "crm.synced",
     attributes: { city: "Leeds", tags: ["local"], unsubscribed: n !== 7 },
   }));
+  await waiveConsent(api, workspace);
   await send(api, readers, workspace);
 
   for (const recipients of ["everyone=yes", "audience=leeds", "tag=local"]) {
@@ -38,7 +39,7 @@ test("a broadcast on a topic is previewed only for a member who is subscribed to
   onTestFinished(server.stop);
   const actor = "Ada";
   await api.templates.put({ workspace, actor, name: "news", text: "Subject: News\n\nHello.\n" });
-  const text = "topics: [{ topic: letters }, { topic: offers }, { topic: events }]";
+  const text = "{ require_consent: none, topics: [{ topic: letters }, { topic: offers }, { topic: events }] }";
   await api.templates.putContactPolicy({ workspace, actor, text });
   for (const [who, topic] of [
     ["ann@example.com", "offers"],
@@ -49,10 +50,12 @@ test("a broadcast on a topic is previewed only for a member who is subscribed to
   }
 
   const user = await User.create(await sharedBrowser(), server.page, { width: 1440, height: 900 });
-  await user.open(`/w/${workspace}/new-broadcast#step=message&everyone=yes&template=news`);
+  await user.open(`/w/${workspace}/new-broadcast#everyone=yes&template=news`);
   const recipients = { letters: "ann@example.com", offers: "bob@example.com", events: "a sample customer" };
   for (const [topic, recipient] of Object.entries(recipients)) {
     await user.page.getByLabel("Topic").selectOption(topic);
+    await user.button("Next").click();
     await user.sees(`For ${recipient}`);
+    await user.button("Back").click();
   }
 });

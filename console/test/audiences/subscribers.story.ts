@@ -69,9 +69,9 @@ async function sendNewsletterToTag(user: User) {
   await user.link("Broadcasts").click();
   await user.link("Create a broadcast").click();
   await chooseOption(page, "Audience", "Tagged gardener (1 customer)");
+  await chooseOption(page, "Topic", "Newsletter");
   await button(page, "Next").click();
   await chooseOption(page, "Template", "Spring");
-  await chooseOption(page, "Topic", "Newsletter");
   await user.sees("For ann@example.com");
   await button(page, "Next").click();
   await button(page, "Next").click();

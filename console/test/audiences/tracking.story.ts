@@ -8,7 +8,7 @@ import { button, chooseOption, fillField } from "../support/canvas";
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithPublicUrl } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { publish, send } from "../support/world";
+import { publish, send, waiveConsent } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -23,6 +23,7 @@ test("rates and “Did not open” count only the readers who agreed to tracking
   const user = await User.create(await sharedBrowser(), server.page, { width: 1440, height: 900 });
   const { page } = user;
 
+  await waiveConsent(api, workspace);
   await user.open(`/w/${workspace}/settings/messaging`);
   await chooseOption(page, "Track", "Only readers who agreed");
   await user.button("Save changes").click();

@@ -88,7 +88,7 @@ export async function openShop(node: ShopNode, customers: number) {
   const transport = createGrpcWebTransport({ baseUrl: url });
   const company = { name: fern.name, address: fern.address, website: `https://${fern.domain}` };
   await api.workspaces.update({ workspace, settings: { company, brand: { colour: fern.colour } }, actor });
-  await api.templates.putContactPolicy({ workspace, actor, text: "tracking: everyone" });
+  await api.templates.putContactPolicy({ workspace, actor, text: "{ tracking: everyone, require_consent: none }" });
 
   const secrets = createClient(Secrets, transport);
   await secrets.createKey({ actor });

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { button, chooseOption, fillField } from "../support/canvas";
 import { saveScreenshot } from "../support/screens";
 import type { User } from "../support/user";
-import { send } from "../support/world";
+import { send, waiveConsent } from "../support/world";
 import { type Business, openBusiness, workspace } from "./support/business";
 import { HOUR } from "./support/calendar";
 import type { Email } from "./support/inbox";
@@ -86,6 +86,7 @@ test("a shop tests two subjects, and the rest get the winner within the daily li
   const { user, server, calendar, inbox } = shop;
   await server.api.templates.put({ workspace, actor: "Kim", name: "spring", text: template });
   const people = readers.map((who) => ({ who, type: "crm.synced", attributes: { name: "Reader" } }));
+  await waiveConsent(server.api, workspace);
   await send(server.api, people, workspace);
   await setDailyLimit(user);
   await sendWithTwoSubjects(shop);

@@ -31,7 +31,8 @@ const activeDocument = `Subject: Active
 </body></html>`;
 
 async function addReaders({ server }: Business) {
-  await server.api.templates.putContactPolicy({ workspace, text: "tracking: everyone", actor: "Kim" });
+  const text = "{ tracking: everyone, require_consent: none }";
+  await server.api.templates.putContactPolicy({ workspace, text, actor: "Kim" });
   for (const name of ["Ann", "Bo"]) {
     const signal = {
       id: name,

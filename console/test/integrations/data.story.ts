@@ -341,7 +341,7 @@ test("a contact import in French says that it found no consent column, and lets 
   expect(await user.accessibilityViolations()).toEqual([]);
 
   await user.click(user.button("Review"));
-  await user.sees("No consent column was found, so all 2 people can be emailed.");
+  await user.sees("No consent column was found, and broadcasts need consent, so nobody in the file can get them.");
   await user.click(user.button("Choose a consent column"));
   await user.page.getByLabel("Consent column").selectOption("Gazette=opt-in");
   await row(user, /bfaure@example.com .*Unsubscribed/).waitFor();

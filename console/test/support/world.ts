@@ -184,3 +184,7 @@ export async function seed(api: Api, receiver: Receiver, size: SeedSize) {
   });
   await seedFailedActions(api, receiver, ["finn", "gro", "hal"]);
 }
+
+/** Lets broadcasts reach customers who were never asked, for stories that are not about consent. */
+export const waiveConsent = (api: Api, workspace: string) =>
+  api.templates.putContactPolicy({ workspace, actor: "Ada", text: "require_consent: none\n" });

@@ -122,16 +122,16 @@ async fn an_import_without_a_consent_column_says_who_can_be_emailed() -> Result<
     let preview = ["customer", "import", &file, "--dry-run"];
 
     let text = cli.expect_exit(0, &preview).await?;
-    ensure_contains(&text, "No consent column was found, so all 2 people can be emailed.")?;
+    ensure_contains(&text, "broadcasts need consent, so nobody in the file can get them.")?;
     ensure_contains(&text, "yes or no include \"Gazette\"")?;
 
     let policy = files.write(
         "contact.yaml",
-        "{ require_consent: broadcasts, topics: [{ topic: news, default: unsubscribed }] }",
+        "{ require_consent: none, topics: [{ topic: news, default: unsubscribed }] }",
     )?;
     cli.expect_exit(0, &["contact", "put", &policy]).await?;
     let text = cli.expect_exit(0, &preview).await?;
-    ensure_contains(&text, "requires consent, so nobody in the file can get broadcasts.")?;
+    ensure_contains(&text, "No consent column was found, so all 2 people can be emailed.")?;
 
     let chosen = ["customer", "import", &file, "--yes", "--consent=Gazette=opt-in"];
     ensure!(!cli.expect_exit(0, &chosen).await?.contains("No consent column"));

@@ -73,15 +73,18 @@ impl Workspace {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_workspace_that_requires_consent_sends_broadcasts_only_to_subscribers() -> Result<()> {
+async fn broadcasts_go_only_to_subscribers_unless_the_policy_says_otherwise() -> Result<()> {
     let shop = Workspace::open().await?;
     let send = "broadcast send news --everyone --template news";
     let counts = json!({ "subscribed": 1, "never_asked": 2, "unconfirmed": 1, "unsubscribed": 1 });
     shop.expect("customer consent", "", counts).await?;
+    shop.expect(send, "", json!({ "reached": 1, "subscribed": 1, "never_asked": 0 })).await?;
+
+    shop.run("contact put FILE", "require_consent: none").await?;
+    shop.run("contact put FILE", "country: FR").await?;
     shop.expect(send, "", json!({ "reached": 3, "subscribed": 1, "never_asked": 2 })).await?;
 
     shop.run("contact put FILE", "require_consent: broadcasts").await?;
-    shop.run("contact put FILE", "country: FR").await?;
     shop.expect("customer record-consent --tag fair --yes", "", json!({ "recorded": 1 })).await?;
     shop.expect(send, "", json!({ "reached": 2, "subscribed": 2, "never_asked": 0 })).await?;
     shop.run(&format!("{send} --at-most 5 --wait"), "").await?;

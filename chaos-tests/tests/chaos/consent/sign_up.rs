@@ -137,6 +137,7 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
 async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_restore() -> Result<()>
 {
     let (shop, url) = &open().await?;
+    crate::support::mailing::waive_consent(&shop.client).await?;
     let addresses = ["confirmed", "earlier", "later", "stranger", "erased"]
         .map(|name| format!("{name}@example.org"));
     let [confirmed, earlier, later, stranger, erased] = &addresses;

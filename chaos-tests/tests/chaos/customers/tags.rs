@@ -75,6 +75,7 @@ async fn a_tag_starts_a_journey_and_a_tag_set_by_that_journey_selects_broadcast_
     ensure!(ann["tags"] == serde_json::json!(["non-vip", "trade", "Vip", "welcomed"]), "{ann}");
 
     run_with_file(&shop, "template put news", "news.md", "Subject: News\n\nHello").await?;
+    run(&cli, "customer record-consent --everyone --yes").await?;
     run(&cli, "broadcast send first --tag WELCOMED --template news --at-most 1 --wait").await?;
     ensure!(shop.subjects("ann@x.org") == ["News"] && shop.relay.received().len() == 1);
 

@@ -6,6 +6,7 @@ mod cards;
 mod choices;
 mod connections;
 mod daily_limit;
+mod defaults;
 mod enrolment;
 mod estimates;
 mod index;
@@ -20,7 +21,7 @@ mod tracking;
 
 use crate::customers::merges::{link_identifiers, parse_identifier, signal};
 use crate::journeys::batches::words;
-use crate::support::mailing::{Shop, email_events, with_relay};
+use crate::support::mailing::{Shop, email_events, waive_consent, with_relay};
 use crate::support::{ensure_contains, send};
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt};
@@ -83,6 +84,7 @@ async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
 /// Adds members, and only then saves the audience and the template, so that the first command has
 /// to wait for the audience.
 async fn prepare(client: &Client, members: usize) -> Result<()> {
+    waive_consent(client).await?;
     add_members(client, 0..members).await?;
     client.put_template("news", NEWS_TEMPLATE, None, "ann").await?;
     let settings = wire::AlertSettings { fire_after_seconds: Some(0), ..Default::default() };

@@ -101,6 +101,7 @@ async fn a_message_neither_adds_a_stranger_to_broadcasts_nor_removes_a_customer(
     let orders =
         "journey: orders\nentry: [{ on: shop.paid }]\nstages: [{ stage: done, end: neutral }]";
     crate::support::publish(&shop.client, orders).await?;
+    crate::support::mailing::waive_consent(&shop.client).await?;
     shop.client.put_template("news", "Subject: News\n\nHello\n", None, "test").await?;
 
     let pay = async |address: &str| {

@@ -3,7 +3,7 @@
 use crate::access::people::{accept, invitation};
 use crate::privacy::growth::keep_history;
 use crate::support::guarded::{GuardedCluster, connect};
-use crate::support::mailing::with_relay;
+use crate::support::mailing::{waive_consent, with_relay};
 use crate::support::publish;
 use anyhow::{Context, Result};
 use sojourn_chaos_tests::cli::Cli;
@@ -90,6 +90,7 @@ impl Business {
         publish(&client, ORDER_JOURNEY).await?;
         publish(&client, MEMBER_JOURNEY).await?;
         client.put_audience(BUYERS_AUDIENCE, None, "soak").await?;
+        waive_consent(&client).await?;
         keep_history(&client, HISTORY_DAYS).await?;
 
         let payment_hook_path = put_payment_hook(&guarded, &token).await?;

@@ -197,6 +197,7 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
     let mut lost = Shop::open(setup()).await?;
     let place = backup_location(&lost.server);
     publish(&lost.client, CART_JOURNEY).await?;
+    crate::support::mailing::waive_consent(&lost.client).await?;
     lost.client.put_template("news", "Subject: News\n\nHello.\n", None, "ann").await?;
     lost.client
         .put_audience("audience: pro\nwhen: customer.plan == \"pro\"\n", None, "ann")

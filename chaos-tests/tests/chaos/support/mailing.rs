@@ -28,6 +28,13 @@ pub fn with_relay(setup: Setup, url: &str) -> Setup {
     setup.env("SOJOURN_EMAIL__RELAY", url).env("SOJOURN_EMAIL__FROM", "shop@example.org")
 }
 
+/// Lets broadcasts reach customers who were never asked, for tests that are not about consent. Later
+/// contact policies keep the setting.
+pub async fn waive_consent(client: &Client) -> Result<()> {
+    client.put_contact_policy("require_consent: none", "test").await?;
+    Ok(())
+}
+
 pub async fn eventually(what: &str, holds: impl Fn() -> bool) -> Result<()> {
     until(what, Duration::from_secs(60), async || Ok(holds().then_some(()))).await
 }

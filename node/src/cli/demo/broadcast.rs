@@ -14,10 +14,39 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Sends the newsletters, each to at most `customers` people. The shop's comes last, so that the inbox
 /// opens on it.
 pub(super) async fn send_all(client: &Client, customers: usize) -> Result<(), Error> {
+    record_consent_of_house_hunters(client).await?;
     for (name, audience) in NEWSLETTERS {
         send(client, name, audience, customers).await?;
     }
     Ok(())
+}
+
+/// The sample company's enquiry form asks whether it may send new listings.
+async fn record_consent_of_house_hunters(client: &Client) -> Result<(), Error> {
+    let mut request = wire::RecordConsentRequest {
+        audience: "house_hunters".to_owned(),
+        actor: ACTOR.to_owned(),
+        ..Default::default()
+    };
+    loop {
+        let page = when_computed(|| client.record_consent(request.clone())).await?;
+        if page.next_page_token.is_empty() {
+            return Ok(());
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// Repeats a request for as long as its audience is being computed.
+async fn when_computed<T, F: Future<Output = Result<T, Error>>>(
+    request: impl Fn() -> F,
+) -> Result<T, Error> {
+    loop {
+        match request().await {
+            Err(error) if error.cause() == "computing" => tokio::time::sleep(POLL_INTERVAL).await,
+            result => return result,
+        }
+    }
 }
 
 async fn send(client: &Client, name: &str, audience: &str, customers: usize) -> Result<(), Error> {
@@ -33,12 +62,11 @@ async fn send(client: &Client, name: &str, audience: &str, customers: usize) -> 
         actor: ACTOR.to_owned(),
         ..Default::default()
     };
-    while let Err(error) = client.send_broadcast(request.clone()).await {
-        if error.cause() != "computing" {
-            return Err(error);
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    match when_computed(|| client.send_broadcast(request.clone())).await {
+        // A demo with few customers may have no readers.
+        Err(error) if error.cause() == "no_recipients" => return Ok(()),
+        sent => sent?,
+    };
     match tokio::time::timeout(SEND_TIMEOUT, client.follow_broadcast(name, |_| {})).await {
         Ok(followed) => followed.map(drop),
         Err(_) => Ok(()),

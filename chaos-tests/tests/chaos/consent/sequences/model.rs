@@ -122,10 +122,11 @@ impl Consent {
     pub fn gets_ordinary_email(&self, is_consent_required: bool) -> bool {
         let is_allowed = match self.origin {
             Origin::Submission => false,
-            Origin::Confirmation => self.wants_topic != Some(false),
+            Origin::Confirmation => true,
             Origin::Other => self.is_subscribed() || !is_consent_required,
         };
-        self.is_contactable() && is_allowed
+        let has_left_every_topic = self.wants_topic == Some(false);
+        self.is_contactable() && is_allowed && !has_left_every_topic
     }
 
     pub fn gets_topic(&self) -> bool {

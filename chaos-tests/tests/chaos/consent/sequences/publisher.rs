@@ -119,7 +119,7 @@ impl Publisher {
 
     /// Sends everyone one email without a topic and one with it, and returns their reviews.
     pub async fn broadcast(&self, round: usize) -> Result<[Recipients; 2]> {
-        let ordinary = format!("r{round}_offer --template offer");
+        let ordinary = format!("r{round}_offer --template offer --no-topic");
         let on_topic = format!("r{round}_news --template news --topic news");
         Ok([
             self.review_and_send(&ordinary, ORDINARY_SUBJECT).await?,
@@ -137,7 +137,13 @@ impl Publisher {
         let review = self.shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
 
         let before = count_received();
-        self.run(&format!("{line} --at-most 999 --wait")).await?;
+        let send = format!("{line} --at-most 999 --wait");
+        let exit_code = i32::from(review["reached"] == 0);
+        self.shop
+            .server
+            .commands()
+            .expect_exit(exit_code, &Vec::from_iter(send.split(' ')))
+            .await?;
         wait_until_all_settled(&self.shop.client).await?;
         let sent = count_received() - before;
         ensure!(review["reached"] == sent, "{content} sent {sent} emails after {review}");

@@ -3,7 +3,7 @@
 use super::{EVERYONE_JOURNEY, PRO_CONDITION, event, save_audience, set_plan};
 use crate::journeys::batches::words;
 use crate::privacy::erasure::erase;
-use crate::support::mailing::{Shop, with_relay};
+use crate::support::mailing::{Shop, waive_consent, with_relay};
 use crate::support::{publish, send};
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -34,6 +34,7 @@ fn setup() -> Setup {
 /// Adds the customers `c0` and up, each with an execution. The first three have the plan `pro`, and
 /// the next three the plan `team`.
 async fn prepare(client: &Client) -> Result<()> {
+    waive_consent(client).await?;
     publish(client, EVERYONE_JOURNEY).await?;
     publish(client, REFUND_JOURNEY).await?;
     client.put_template("news", "Subject: News\n\nHello", None, "test").await?;
@@ -154,9 +155,9 @@ async fn an_excluded_customer_outside_a_small_audience_still_bars_a_members_addr
     save_audience(&shop.server, "pro", PRO_CONDITION).await?;
     save_audience(&shop.server, "team", "customer.plan == \"team\"").await?;
 
-    for (once_per_address, reached) in [(false, 3), (true, 2)] {
+    for (per_customer, reached) in [(true, 3), (false, 2)] {
         let exclude = vec!["team".to_owned()];
-        let content = wire::BroadcastContent { exclude, once_per_address, ..news_for("pro") };
+        let content = wire::BroadcastContent { exclude, per_customer, ..news_for("pro") };
         let reach = review(client, content).await?;
         ensure!((reach.members, reach.reached) == (3, reached), "{reach:?}");
     }

@@ -259,7 +259,7 @@ async fn a_bounce_covers_everyone_who_shares_the_address() -> Result<()> {
     }
     let keyed = format!("email={}", address(0));
     set_attributes(&world.shop.client, &keyed, json!({ "plan": "pro" })).await?;
-    run(&world.cli, 0, &format!("{SEND_COMMAND} --at-most 4 --wait")).await?;
+    run(&world.cli, 0, &format!("{SEND_COMMAND} --per-customer --at-most 4 --wait")).await?;
     // Being emailed is not the customer's own activity.
     for row in world.rows("customer list").await? {
         ensure!(

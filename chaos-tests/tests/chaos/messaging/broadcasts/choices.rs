@@ -45,7 +45,7 @@ async fn a_broadcast_to_everyone_skips_customers_excluded_before_sending() -> Re
     set_attributes(client, "crm=1", json!({ "plan": "free", "email": address(0) })).await?;
     set_attributes(client, "crm=2", json!({ "plan": "free" })).await?;
 
-    let send = "broadcast send news --everyone --template news --exclude pro --once-per-address";
+    let send = "broadcast send news --everyone --template news --exclude pro";
     let review = cli.json(&words(send)).await?;
     ensure!(
         review["members"] == 6
@@ -194,7 +194,7 @@ async fn a_resend_avoids_an_address_whose_reader_has_left_the_audience() -> Resu
     for twin in ["crm=1", "crm=2"] {
         set_attributes(client, twin, json!({ "plan": "pro", "email": address(0) })).await?;
     }
-    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 2 --wait")).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --per-customer --at-most 2 --wait")).await?;
     load_tracking_url(&shop, "news", 0, "/mail/o/").await?;
     // The two customers share an address, so either may have opened the email. Neither may get the
     // resend.
@@ -218,7 +218,7 @@ async fn a_waiting_email_keeps_its_address_through_many_later_batches() -> Resul
     set_attributes(client, "crm=1", json!({ "plan": "pro", "email": address(1) })).await?;
     publish(client, BRIEF_JOURNEY).await?;
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{SEND_COMMAND} --once-per-address --at-most 2")).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 2")).await?;
     until_broadcast(client, "they have entered", |_, counts| counts.entered == 2).await?;
     for _ in 0..12 {
         run(&cli, 0, "audience enrol pro brief --again --at-most 2 --wait").await?;

@@ -7,11 +7,12 @@ use super::{
 use crate::customers::merges::{link_identifiers, signal};
 use crate::journeys::batches::words;
 use crate::support::guarded::GuardedCluster;
-use crate::support::mailing::eventually;
+use crate::support::mailing::{eventually, with_relay};
 use crate::support::{ensure_contains, publish, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Paths;
 
@@ -100,7 +101,8 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one() -> Result<()> {
-    let guarded = GuardedCluster::start().await?;
+    let relay = MailRelay::listen(0).await?;
+    let guarded = GuardedCluster::start_with(1, with_relay(setup(), &relay.url())).await?;
     let admin = guarded.admin()?;
     prepare(&admin, 1).await?;
     publish(&admin, WIN_BACK_JOURNEY).await?;

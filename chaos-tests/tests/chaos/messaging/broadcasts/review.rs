@@ -112,7 +112,7 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
 
         let line = format!(
             "{SEND_COMMAND} --topic letters{}",
-            if is_once { " --once-per-address" } else { "" }
+            if is_once { "" } else { " --per-customer" }
         );
         let review = cli.json(&words(&line)).await?;
         ensure!(
@@ -185,7 +185,8 @@ async fn nobody_is_reached_without_a_relay() -> Result<()> {
         review["reached"] == 0 && by_code(&review["excluded"]) == json!({ "no_relay": 2 }),
         "{review}"
     );
-    Ok(())
+    let refusal = run(&server.commands(), 1, &format!("{SEND_COMMAND} --at-most 2")).await?;
+    ensure_contains(&refusal, "sojourn relay put")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -215,12 +216,13 @@ async fn readers_get_the_closest_language_and_unusable_values_are_noted() -> Res
     }
     let twin = json!({ "plan": "pro", "email": "c9@example.org", "time_zone": "UTC" });
     set_attributes(&shop.client, "crm=twin", twin).await?;
-    let review = cli.json(&words(&format!("{SEND_COMMAND} --at 2099-01-05T09:00 --local"))).await?;
+    let local = format!("{SEND_COMMAND} --per-customer --at 2099-01-05T09:00 --local");
+    let review = cli.json(&words(&local)).await?;
     let notes =
         json!({ "unusable_zone": 1, "no_zone": 1, "unusable_language": 1, "shared_address": 1 });
     ensure!(review["reached"] == 11 && by_code(&review["notes"]) == notes, "{review}");
 
-    run(&cli, 0, &format!("{SEND_COMMAND} --once-per-address --at-most 11 --wait")).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 11 --wait")).await?;
     let mut mails = shop.relay.received();
     mails.sort_by_key(|mail| mail.to.clone());
     let subjects = Vec::from_iter(mails.iter().map(|mail| mail.header("Subject")));
@@ -265,7 +267,7 @@ async fn a_shared_address_gets_one_email_whichever_way_its_members_are_merged() 
             add(&shop, n, "c0@example.org", "").await?;
         }
         run(&cli, 0, "sending pause --reason test").await?;
-        run(&cli, 0, &format!("{SEND_COMMAND} --once-per-address --at-most 3")).await?;
+        run(&cli, 0, &format!("{SEND_COMMAND} --at-most 3")).await?;
         until_broadcast(&shop.client, "one has entered", |_, c| c.entered == 1).await?;
         for (from, into) in [(from, into), (into, 103)] {
             run(&cli, 0, &format!("customer merge crm={from} --into crm={into} --reason test"))
@@ -285,7 +287,7 @@ async fn members_who_switch_to_a_shared_address_before_sending_cause_no_duplicat
     for n in 11..17 {
         add(&shop, n, &format!("c{n}@example.org"), "").await?;
     }
-    run(&cli, 0, &format!("{SEND_COMMAND} --once-per-address --at-most 6 --rate 1")).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 6 --rate 1")).await?;
     until_broadcast(&shop.client, "one is sent", |_, c| c.sent > 0).await?;
     let taken = recipients(&shop.relay).remove(0);
     for n in 11..14 {
@@ -310,7 +312,7 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
         add(&shop, n, &super::address(to), "").await?;
     }
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{SEND_COMMAND} --once-per-address --at-most 5")).await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at-most 5")).await?;
     until_broadcast(&shop.client, "four have entered", |_, c| c.entered == 4).await?;
     add(&shop, 12, "c0@example.org", "").await?;
     // The merged customer keeps the address of `crm=13`. The broadcast reserved it for that record,
@@ -323,7 +325,7 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
 
     add(&shop, 12, "c5@example.org", "").await?;
     add(&shop, 15, "c3@example.org", "").await?;
-    let again = "broadcast send again --audience missed --template news --once-per-address";
+    let again = "broadcast send again --audience missed --template news";
     for (when, reached) in [
         ("happened(email.sent, signal.data.journey == 'broadcast.news')", 2),
         ("!happened(email.sent)", 1),

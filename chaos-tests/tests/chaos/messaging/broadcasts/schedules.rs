@@ -150,8 +150,7 @@ async fn a_local_broadcast_reaches_each_address_once_however_many_batches_run_me
     let (shop, cli) = open_shop_with_members(setup().with_faults(), 2).await?;
     let client = &shop.client;
     let at = local_time_after("UTC", 3_600)?;
-    run(&cli, 0, &format!("{SEND_COMMAND} --at {at} --local --once-per-address --at-most 2"))
-        .await?;
+    run(&cli, 0, &format!("{SEND_COMMAND} --at {at} --local --at-most 2")).await?;
     until_broadcast(client, "both wait", |_, c| c.entered == 2).await?;
     // Overflow the 32 batch markers that a customer record keeps. Each enrolment adds three.
     for n in 0..12 {

@@ -3,7 +3,7 @@
 use super::{CONFIRMATION_JOURNEY, History, MARKETING_JOURNEY, THANK_YOU_JOURNEY, ann};
 use sojourn_journey::customers::contact::ContactPolicy;
 use sojourn_journey::customers::contact::permission::MissingConsent::{
-    self, LeftTopics, NeverAsked, Unconfirmed,
+    self, LeftEveryTopic, LeftTopics, NeverAsked, Unconfirmed,
 };
 use sojourn_journey::customers::contact::permission::{ConsentRules, MessageOrigin};
 use sojourn_journey::customers::contact::state::{ConsentSource, ConsentState};
@@ -17,6 +17,9 @@ use std::sync::Arc;
 
 const SYNC: &str = r#"crm.synced attributes={"lifecycle":"lead"}"#;
 const VOUCH: &str = r#"crm.synced attributes={"only_from_form":false}"#;
+
+/// A policy under which only the rules that always apply keep a broadcast away.
+const NO_REQUIREMENT: &str = "require_consent: none";
 
 /// Takes the steps of [`History`], and those that concern topics. The steps before `upgrade` leave
 /// a record like those written before level 12.
@@ -40,6 +43,9 @@ fn history_after(journeys: &[&str], policy: &str, steps: &str) -> History {
             ("confirm", topics) if !topics.is_empty() => confirm_topics(&mut history, topics),
             ("join", topic) => choose_topic(&mut history, topic, ConsentState::Subscribed),
             ("leave", topic) => choose_topic(&mut history, topic, ConsentState::OptedOut),
+            ("blank", topic) if !topic.is_empty() => {
+                choose_topic(&mut history, topic, ConsentState::NoConsent)
+            }
             ("yes", _) => {
                 let overall = ConsentState::Subscribed;
                 let source = ConsentSource::Import;
@@ -115,7 +121,7 @@ fn someone_known_only_from_a_transactional_email_gets_only_the_broadcasts_that_t
         ("shop.ordered message", true, true),
     ] {
         let customer = customer_after(steps);
-        let gets = |topic| missing_for_broadcast(&customer, "{}", topic).is_none();
+        let gets = |topic| missing_for_broadcast(&customer, NO_REQUIREMENT, topic).is_none();
         assert_eq!([gets(Some("news")), gets(None)], [gets_news, gets_others], "{steps}");
     }
 }
@@ -160,10 +166,14 @@ fn a_customer_whom_a_form_created_gets_broadcasts_only_after_consenting() {
         ("submit sync upgrade vouch", None),
         ("sync submit sync upgrade", None),
     ] {
-        assert_eq!(missing_for_broadcast(&customer_after(steps), "{}", None), expected, "{steps}");
+        assert_eq!(
+            missing_for_broadcast(&customer_after(steps), NO_REQUIREMENT, None),
+            expected,
+            "{steps}"
+        );
     }
     assert_eq!(
-        missing_for_broadcast(&customer_after("submit join:news"), "{}", Some("news")),
+        missing_for_broadcast(&customer_after("submit join:news"), NO_REQUIREMENT, Some("news")),
         None
     );
 }
@@ -247,6 +257,47 @@ fn required_consent_leaves_out_those_who_were_never_asked() {
 }
 
 #[test]
+fn a_broadcast_needs_consent_by_default_unless_it_is_from_before_level_13() {
+    let customer = customer_after("sync");
+    for (origin, policy, expected) in [
+        (MessageOrigin::Broadcast, "{}", Some(NeverAsked)),
+        (MessageOrigin::EarlierBroadcast, "{}", None),
+        (MessageOrigin::EarlierBroadcast, "require_consent: broadcasts", Some(NeverAsked)),
+    ] {
+        let policy = ContactPolicy::read(policy).expect("a policy");
+        let rules = ConsentRules::new(origin, &policy, &customer, &|_| Vec::new());
+        let missing = rules.missing_consent(&customer, None, &Default::default());
+        assert_eq!(missing, expected, "{origin:?}: {policy:?}");
+    }
+}
+
+#[test]
+fn a_broadcast_without_a_topic_skips_those_who_have_left_every_topic() {
+    let policy =
+        "topics: [{ topic: news }, { topic: offers }, { topic: beta, default: unsubscribed }]";
+    for (steps, expected) in [
+        ("yes", None),
+        ("yes leave:news", None),
+        ("yes leave:news leave:offers", Some(LeftEveryTopic)),
+        ("yes leave:news leave:offers email.subscribed", Some(LeftEveryTopic)),
+        ("yes leave:news leave:offers join:beta", None),
+        ("yes leave:news leave:offers join:news", None),
+        ("yes blank:news blank:offers", None),
+        ("yes blank:news leave:offers", Some(LeftEveryTopic)),
+        ("sync leave:news leave:offers", Some(LeftEveryTopic)),
+    ] {
+        assert_eq!(
+            missing_for_broadcast(&customer_after(steps), policy, None),
+            expected,
+            "{steps}"
+        );
+    }
+
+    let only_opt_in = "topics: [{ topic: beta, default: unsubscribed }]";
+    assert_eq!(missing_for_broadcast(&customer_after("yes"), only_opt_in, None), None);
+}
+
+#[test]
 fn a_journey_needs_consent_only_if_it_or_the_policy_asks_for_it() {
     let with_key = |value: &str| {
         THANK_YOU_JOURNEY.replace("entry:", &format!("require_consent: {value}, entry:"))
@@ -296,7 +347,11 @@ fn a_merge_restricts_nobody_who_could_be_emailed_and_confirms_no_sign_up() {
         simulation.merge(&ann(), &other).expect("a merge");
 
         let merged = simulation.customer(&other).expect("a record");
-        assert_eq!(missing_for_broadcast(merged, "{}", None), expected, "{steps} {attributes}");
+        assert_eq!(
+            missing_for_broadcast(merged, NO_REQUIREMENT, None),
+            expected,
+            "{steps} {attributes}"
+        );
     }
 }
 
