@@ -12,7 +12,6 @@ x-node: &node
     SOJOURN_LISTEN__PLAIN: "true"
     SOJOURN_LISTEN__PEER_PLAIN: "true"
     SOJOURN_LISTEN__CONSOLE_URL: http://localhost:7411
-    SOJOURN_BACKUP__REFUSE_NEW_CLUSTER: "true"
   # A node prints the first administrator's link only to a terminal.
   tty: true
   healthcheck:

@@ -13,8 +13,6 @@ services:
       SOJOURN_LISTEN__PLAIN: "true"
       SOJOURN_LISTEN__PEER: 127.0.0.1:7412
       SOJOURN_LISTEN__CONSOLE_URL: http://localhost:7411
-      # If the volume is lost, the node stops and prints the restore command, instead of starting empty.
-      SOJOURN_BACKUP__REFUSE_NEW_CLUSTER: "true"
     # These ports have no TLS, so they are published only on loopback.
     ports: ["127.0.0.1:7410:7410", "127.0.0.1:7411:7411"]
     volumes: ["data:/var/lib/sojourn"]

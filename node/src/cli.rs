@@ -201,6 +201,8 @@ pub enum ServerExit {
     Failed = 1,
     /// The command line or the configuration is wrong.
     Usage = 2,
+    /// A restore has created the cluster, but it lacks data.
+    Incomplete = 3,
     /// No server was reached in time.
     Unreachable = 4,
     /// Data is damaged or unsafe to use.

@@ -71,8 +71,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # Keeps an empty cluster from taking the place of one that has lost its volumes.
-            - { name: SOJOURN_BACKUP__REFUSE_NEW_CLUSTER, value: "true" }
           ports:
             - { name: grpc, containerPort: 7410 }
             - { name: http, containerPort: 7411 }

@@ -41,7 +41,7 @@ groups:
           summary: "The cluster has the problem {{ $labels.kind }}."
           description: "`sojourn cluster status` suggests a fix."
       - alert: SojournNeedsAttention
-        expr: max by (job, kind) (sojourn_notices{kind=~"node_slow|paused_after_restore|expired_backups|token_expiring|no_login|backup_on_data_disk|earlier_backups"}) > 0
+        expr: max by (job, kind) (sojourn_notices{kind=~"node_slow|paused_after_restore|expired_backups|token_expiring|backup_on_data_disk|earlier_backups"}) > 0
         for: 1h
         labels: { severity: warning }
         annotations:

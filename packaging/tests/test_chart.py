@@ -378,11 +378,7 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual(backends.split(), ["sojourn.example.org=http", "hooks.example.org=public"])
 
     def test_the_values_can_allow_a_new_cluster_beside_earlier_backups(self) -> None:
-        variable = "SOJOURN_BACKUP__REFUSE_NEW_CLUSTER"
-        self.assertIn(variable, run("helm", "template", CHART, env=self.api.env))
-
         allowed = run("helm", "template", CHART, "--set=config.backup.refuse_new_cluster=false", env=self.api.env)
-        self.assertNotIn(variable, allowed)
         self.assertIn("refuse_new_cluster = false", allowed)
 
     def test_the_schema_refuses_unsafe_and_misspelt_values(self) -> None:

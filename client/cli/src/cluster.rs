@@ -23,11 +23,11 @@ pub enum ClusterCommand {
     /// Create a cluster from new nodes that were started with --join; exits with code 1 if one
     /// exists
     Init {
-        /// Require credentials from the start; see `sojourn docs admin/access`
+        /// Require credentials even if the node has access.open; see `sojourn docs admin/access`
         #[arg(long)]
         secure: bool,
     },
-    /// Let a restored cluster accept signals, fire timers and run actions
+    /// Let a restored cluster run; overdue messages wait for `sojourn cluster release`
     BeginRestored(restored::BeginArgs),
     /// Show what a restore has kept, what is still paused and what may have been lost
     Restored,

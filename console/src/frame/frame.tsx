@@ -6,13 +6,12 @@ import { clientSideError } from "../format/api-error";
 import { useConnection } from "../api";
 import { useIsSample } from "../api/journeys/sample";
 import { AccountMenu } from "./account-menu";
-import { ExposureBanner } from "./exposure";
 import style from "./frame.module.css";
 import { Navigation } from "./navigation";
 import { NoAccessPage } from "./permissions";
 import { RoutedPage } from "./routed-page";
 import { SearchBox } from "./search";
-import { PauseBanners, PauseButton } from "./sending";
+import { OverdueBanner, PauseBanners, PauseButton } from "./sending";
 import { SaveView } from "./views";
 import { WorkspaceStatus } from "./workspace-status";
 
@@ -125,8 +124,8 @@ export function AppFrame() {
       </header>
       <div>
         <ConnectionLostBar />
-        <ExposureBanner />
         <PauseBanners />
+        <OverdueBanner />
         <main id="main" ref={main} tabIndex={-1} className={style.main}>
           <PageErrorBoundary key={path}>
             <Suspense fallback={<LoadingSkeleton />}>

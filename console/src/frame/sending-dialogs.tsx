@@ -1,10 +1,11 @@
-// Confirms pausing, resuming and discarding outgoing messages.
+// Confirms pausing, resuming, releasing and discarding outgoing messages.
 import { useState } from "react";
 import type { ReadState } from "../api";
 import {
   CLUSTER_SCOPE,
   discardMessages,
   pauseSending,
+  releaseOverdueMessages,
   resumeSending,
   type SendingPause,
   type SendingStatus,
@@ -51,6 +52,26 @@ export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => 
         value={reason}
         onChange={(event) => setReason(event.target.value)}
       />
+    </ConfirmDialog>
+  );
+}
+
+export function ReleaseDialog({ close }: { close: () => void }) {
+  const who = useActorFields({ why: false });
+  return (
+    <ConfirmDialog
+      title="Release overdue messages"
+      verb="Release now"
+      needs={who.needs}
+      close={close}
+      act={() => releaseOverdueMessages(who.actor())}
+      done="Overdue messages are released"
+    >
+      <p>
+        Have your applications resend their signals first. Otherwise, a customer who has paid in the meantime can still
+        get a reminder.
+      </p>
+      {who.fields}
     </ConfirmDialog>
   );
 }

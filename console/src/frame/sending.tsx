@@ -1,4 +1,4 @@
-// The button that pauses outgoing messages, and the banner that every page shows during a pause.
+// The button that pauses outgoing messages, and the banners that every page shows while messages wait.
 import { lazy, Suspense, useState } from "react";
 import { createPortal } from "react-dom";
 import { useCan, useRoute } from "../routing";
@@ -13,12 +13,19 @@ const loadDialogs = () => import("./sending-dialogs");
 const PauseDialog = lazy(async () => ({ default: (await loadDialogs()).PauseDialog }));
 const ResumeDialog = lazy(async () => ({ default: (await loadDialogs()).ResumeDialog }));
 const DiscardDialog = lazy(async () => ({ default: (await loadDialogs()).DiscardDialog }));
+const ReleaseDialog = lazy(async () => ({ default: (await loadDialogs()).ReleaseDialog }));
 
-/** The pauses that affect the current workspace. Operators may be able to read only the cluster's. */
-function usePauses() {
+/** The current workspace's status. Operators may be able to read only the cluster's. */
+function useOwnStatus() {
   const { workspace } = useRoute();
   const scope = useCan("journeys.read") ? workspace : CLUSTER_SCOPE;
-  const { data } = useSendingStatus(scope, false);
+  return useSendingStatus(scope, false).data;
+}
+
+/** The pauses that affect the current workspace. */
+function usePauses() {
+  const { workspace } = useRoute();
+  const data = useOwnStatus();
   return data?.pauses.filter((pause) => [CLUSTER_SCOPE, workspace].includes(pause.workspace)) ?? [];
 }
 
@@ -49,6 +56,25 @@ export function PauseButton() {
           document.body,
         )}
     </>
+  );
+}
+
+/** Shown while a restored cluster holds the messages that fell due before it began. */
+export function OverdueBanner() {
+  const heldUpTo = useOwnStatus()?.heldUpTo;
+  const [isAsking, setIsAsking] = useState(false);
+  if (heldUpTo === undefined) return null;
+  return (
+    <section className={bannerStyle.banner} aria-label="Overdue messages">
+      <p role="status">
+        <b>Overdue messages are on hold after a restore.</b> They were due by {formatDateTime(heldUpTo)}. Later messages
+        are sent as usual.
+      </p>
+      <Button small needs="cluster.change" onClick={() => setIsAsking(true)}>
+        Release messages…
+      </Button>
+      <Suspense>{isAsking && <ReleaseDialog close={() => setIsAsking(false)} />}</Suspense>
+    </section>
   );
 }
 

@@ -1,4 +1,4 @@
-// What Home and Cluster say about the email provider and an unfinished upgrade, and the warning about a missing login.
+// What Home and Cluster say about the email provider and an unfinished upgrade.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -8,7 +8,6 @@ import { createInterface } from "node:readline";
 import type { Locator } from "playwright-core";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
-import { fillField } from "../support/canvas";
 import { consoleDirectory, startProductionServer } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, send } from "../support/world";
@@ -180,24 +179,4 @@ test("a workspace records every signal only once that is set, and a paused journ
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.button("Activate journey"));
   await user.button("Pause or deactivate…").waitFor();
-});
-
-test("saving a public URL while login is off shows a warning on every page", async () => {
-  const { user } = await startServerAndOpenHome();
-  const { page } = user;
-  const warning = "Anyone who can reach https://journeys.example.org has full access";
-  const banner = page.getByRole("region", { name: "No login required" });
-  await user.link("Connect a provider").click();
-  await fillField(page, "SMTP host", "127.0.0.1");
-  await fillField(page, "Sender", "hello@example.org");
-  await fillField(page, "Public URL", "https://journeys.example.org");
-  expect(await banner.count()).toBe(0);
-
-  await user.click(user.button("Save settings"));
-  await page.locator("form").getByText(warning).waitFor();
-  await banner.getByText(warning).waitFor();
-  expect(await user.accessibilityViolations()).toEqual([]);
-
-  await user.open("/w/default/journeys");
-  await banner.getByText("sojourn access enable").waitFor();
 });

@@ -92,7 +92,8 @@ enum BackupCommand {
     },
 }
 
-/// Create a new cluster's data directory from a backup and its log, or from stopped nodes
+/// Create a new cluster's data directory from a backup and its log, or from stopped nodes; exits
+/// with code 3 if the result lacks data
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
     /// Backup location (a directory or s3://BUCKET/PREFIX), or the data directories of all stopped
@@ -112,7 +113,8 @@ pub struct RestoreArgs {
     /// is given
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
-    /// Leave out people, service accounts and tokens, and require no credentials; for test copies
+    /// Leave out people, service accounts and tokens, and require no credentials; for test copies,
+    /// whose nodes need access.open
     #[arg(long)]
     no_access: bool,
     /// Source of the credentials for a bucket [default: keys]
@@ -179,6 +181,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
         _ => Box::pin(restore_directories(&args, access)).await,
     };
 
+    let has_gap = restored.as_ref().is_ok_and(|restored| !restored.lacks.is_empty());
     let output = restored.map(|restored| {
         for warning in &restored.warnings {
             eprintln!("warning: {warning}");
@@ -187,7 +190,17 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
         value["changed"] = sojourn_cli::changed_definitions_json(&restored.changed);
         (describe_restore(&restored, &args.data), value)
     });
-    print_result(output, json)
+    let exit = print_result(output, json);
+    if !has_gap {
+        return exit;
+    }
+
+    eprintln!(
+        "error: the restore is incomplete; look for a better copy of what it lacks, or accept the \
+         loss and start a node on {}",
+        args.data.display()
+    );
+    ServerExit::Incomplete
 }
 
 /// A script may name a backup to undo what followed it, so the log then needs its own flag.

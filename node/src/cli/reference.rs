@@ -26,7 +26,7 @@ const EXIT_CODES: &str = "\
 | 0 | The command succeeded. | |
 | 1 | The request was refused or a check failed. | Read the message. |
 | 2 | The command line, configuration or mapping is invalid. | Correct it. |
-| 3 | The outcome is unknown: the request may have been processed. | Resend it with the same ID, or check the result. |
+| 3 | The outcome is unknown: the request may have been processed. For `restore`, the new cluster lacks data. | Resend it with the same ID, or check the result. |
 | 4 | No server responded in time, or the server was overloaded. | Try again. |
 | 5 | Data is damaged or unsafe to use. | See [Disk failures](production/repair.md). |
 | 70 | An internal error occurred. | Report it as a bug. |

@@ -32,7 +32,8 @@ fn max_stop_duration(config: &Config) -> Duration {
 fn every_package_has_access_control_and_the_default_ports() {
     for package in ["debian", "image", "kubernetes"] {
         let config = config(package);
-        assert!(config.access.enabled, "{package}");
+        assert!(config.guards_new_cluster(), "{package}");
+        assert!(config.backup.refuse_new_cluster, "{package}");
         assert!(!config.cluster.bootstrap, "{package}");
         assert_eq!(config.backup.credentials, BucketCredentials::Keys, "{package}");
         assert_eq!(ports(&config), ports(&Config::default()), "{package}");

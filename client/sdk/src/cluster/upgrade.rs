@@ -31,7 +31,8 @@ pub struct UpgradeReport {
 #[non_exhaustive]
 pub struct UpgradeCheck {
     /// `nodes`, `change`, `replicas`, `equal`, `disk` or `backup`. A cluster that is too old for a
-    /// rolling upgrade to this version also fails the check `level`.
+    /// rolling upgrade to this version also fails the check `level`, and one that requires no login
+    /// has the check `access` until its upgrade is finished.
     pub name: &'static str,
     /// Whether the precondition holds.
     pub result: CheckResult,
@@ -158,6 +159,31 @@ fn check_backup(status: &v1::ClusterStatus) -> UpgradeCheck {
     UpgradeCheck { name: "backup", result, detail }
 }
 
+/// Checks that the operator of a cluster that requires no login has chosen to keep it so.
+fn check_open_access(status: &v1::ClusterStatus) -> UpgradeCheck {
+    const CHOICE: &str = "create tokens and run `sojourn access enable`, or set access.open = true \
+                          on every node";
+    // The previous release does not report the setting, except through this notice.
+    let is_exposed = status.problems.iter().any(|problem| problem.kind == "no_login");
+    let is_upgraded = |node: &v1::NodeStatus| node.max_feature_level >= NEWEST_LEVEL;
+    let undecided = nodes_where(status, |node| is_upgraded(node) && !node.allows_open_access);
+
+    let (result, detail) = if !undecided.is_empty() {
+        let nodes = NodeNames::from_status(status).nodes(undecided);
+        let finding =
+            format!("the cluster requires no login, but access.open is not set on {nodes}");
+        (CheckResult::Failed, format!("{finding}; {CHOICE}"))
+    } else if is_exposed {
+        (CheckResult::Failed, format!("the cluster is exposed without a login; {CHOICE}"))
+    } else if status.nodes.iter().all(is_upgraded) {
+        (CheckResult::Passed, "every node has access.open, so the cluster stays open".to_owned())
+    } else {
+        let finding = "the cluster requires no login, which the new version needs you to confirm";
+        (CheckResult::Warning, format!("{finding}; {CHOICE}"))
+    };
+    UpgradeCheck { name: "access", result, detail }
+}
+
 fn build_report(
     status: &v1::ClusterStatus,
     verified: Option<&v1::VerifyResponse>,
@@ -218,14 +244,23 @@ impl Client {
         let available = status.nodes.iter().all(|node| node.reachable)
             && status.shards.iter().all(|shard| shard.owner != 0);
         let verified = if available { Some(self.cluster_verify(&[]).await?) } else { None };
-        Ok(build_report(&status, verified.as_ref()))
+        let mut report = build_report(&status, verified.as_ref());
+
+        let level = status.feature_level;
+        let must_choose =
+            level >= OLDEST_LEVEL && !Feature::GuardedByDefault.is_available_at(level);
+        if must_choose && !Box::pin(self.who_am_i()).await?.guarded {
+            report.checks.push(check_open_access(&status));
+        }
+        Ok(report)
     }
 
     /// Raises the cluster's feature level to the one that its nodes support. This cannot be undone:
     /// earlier releases refuse the data folders afterwards. Calling it again changes nothing.
     ///
     /// # Errors
-    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version.
+    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version, or lacks
+    /// `access.open` in a cluster that requires no login.
     pub async fn cluster_finish_upgrade(
         &self,
         actor: &str,
@@ -243,5 +278,39 @@ impl Client {
             return Ok(());
         }
         Err(Error::new(Code::Unsupported, feature.unavailable_at(level)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_open_cluster_passes_only_once_every_node_is_known_to_allow_that() {
+        let node = |max_feature_level, allows_open_access| v1::NodeStatus {
+            info: Some(v1::NodeInfo::default()),
+            max_feature_level,
+            allows_open_access,
+            ..Default::default()
+        };
+        let old = node(OLDEST_LEVEL, false);
+        let open = node(NEWEST_LEVEL, true);
+        let undecided = node(NEWEST_LEVEL, false);
+
+        for (nodes, notice, expected) in [
+            ([&old, &old], "no_backup", CheckResult::Warning),
+            ([&old, &old], "no_login", CheckResult::Failed),
+            ([&open, &old], "no_backup", CheckResult::Warning),
+            ([&undecided, &old], "no_backup", CheckResult::Failed),
+            ([&open, &undecided], "no_backup", CheckResult::Failed),
+            ([&open, &open], "no_backup", CheckResult::Passed),
+        ] {
+            let status = v1::ClusterStatus {
+                nodes: nodes.into_iter().cloned().collect(),
+                problems: vec![v1::HealthProblem { kind: notice.into(), ..Default::default() }],
+                ..Default::default()
+            };
+            assert_eq!(check_open_access(&status).result, expected, "{status:?}");
+        }
     }
 }

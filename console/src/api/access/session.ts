@@ -12,8 +12,6 @@ import { queryClient } from "../core/read";
 export interface Session {
   /** Whether the cluster requires a login. */
   guarded: boolean;
-  /** Set while other machines can use the cluster without logging in. */
-  exposureWarning?: string;
   /** Absent if nobody is logged in. */
   principal?: { id: bigint; name: string };
   /** The principal's account, if it is a person. */
@@ -58,18 +56,16 @@ export async function loadSession(signal: AbortSignal): Promise<Session> {
 
 async function fetchSession(signal: AbortSignal): Promise<Session> {
   const response = await call(Access.method.whoAmI, {}, signal);
-  const { guarded, kind, principal: id, name, workspaces, featureLevel, exposureWarning } = response;
+  const { guarded, kind, principal: id, name, workspaces, featureLevel } = response;
   currentFeatureLevel = featureLevel;
   const person = kind === CallerKind.PERSON ? await call((await loadPeopleService()).getSelf, {}, signal) : undefined;
   const principal = id === 0n ? undefined : { id, name };
   setLoginName(principal?.name);
   applyFormats(person?.settings ?? browserFormats());
-  if (!guarded && !principal)
-    return exposureWarning ? { ...unrestrictedSession, exposureWarning } : unrestrictedSession;
+  if (!guarded && !principal) return unrestrictedSession;
   const granted = new Map(workspaces.map(({ workspace, permissions }) => [workspace, permissions]));
   return {
     guarded,
-    exposureWarning,
     principal,
     person,
     workspaces: [...granted.keys()].filter((workspace) => workspace !== "*"),

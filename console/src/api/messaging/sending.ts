@@ -48,6 +48,11 @@ export async function resumeSending({ workspace }: SendingPause, actor: string) 
   void refreshAll();
 }
 
+export async function releaseOverdueMessages(actor: string) {
+  await callWrite(method.resumeCluster, { actor, onlyHold: true });
+  void refreshAll();
+}
+
 export async function discardMessages({ workspace, revision }: SendingPause, actor: string, journey: string) {
   await (workspace === CLUSTER_SCOPE
     ? callWrite(method.discardCluster, { actor, revision })

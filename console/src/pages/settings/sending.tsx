@@ -15,7 +15,6 @@ import {
   TextField,
   useWrite,
 } from "../../components";
-import { ExposureWarning } from "../../components/exposure-warning";
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { currentUserName } from "../../format/me";
@@ -154,11 +153,6 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
         {!rest && (save.error ?? test.error) && <Notice tone="bad">Correct the marked field above.</Notice>}
         {save.done && status.source === Source.SAVED && (
           <Notice tone="good">Settings saved. They apply from the next email.</Notice>
-        )}
-        {save.done && status.exposureWarning && (
-          <Notice tone="warn">
-            <ExposureWarning warning={status.exposureWarning} />
-          </Notice>
         )}
         {!isFixed && (
           <div className={style.buttons}>

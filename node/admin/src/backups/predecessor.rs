@@ -12,7 +12,8 @@ use sojourn_node_runtime::health::problems::Kind;
 use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_node_runtime::node_error::NodeError;
 use sojourn_proto::v1::HealthProblem;
-use std::path::PathBuf;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -96,10 +97,18 @@ async fn open_scheduled_location(plan: &config::Backup) -> Result<Option<Archive
     };
     let credentials = plan.credentials;
     let open = move || match Location::parse(&place) {
-        Ok(Location::Folder(dir)) if matches!(dir.try_exists(), Ok(false)) => Ok(None),
+        Ok(Location::Folder(dir)) if is_missing(&dir) => Ok(None),
         _ => Archive::open(&place, false, credentials, None).map(Some),
     };
     tokio::task::spawn_blocking(open).await.map_err(BackupError::store)?
+}
+
+/// Whether there is certainly no directory at a path.
+fn is_missing(dir: &Path) -> bool {
+    match std::fs::metadata(dir) {
+        Ok(found) => !found.is_dir(),
+        Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
+    }
 }
 
 /// Applies `backup.refuse_new_cluster`, before a node creates a cluster.

@@ -5,13 +5,13 @@
 //! therefore hold data of the new level while an earlier release would still open it.
 
 use sojourn_cluster::NodeId;
-use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::membership::{ClusterContext, level, status};
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
-use sojourn_proto::node_names::node_label;
+use sojourn_proto::node_names::{NodeNames, node_label};
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -20,13 +20,20 @@ use tonic::{Code, Status};
 /// How long the response waits for the other nodes to apply the new level.
 const LEVEL_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Checks that every node is reachable and supports the new level. A finished upgrade passes.
+/// Checks that every node is reachable, supports the new level and would start at it. A finished
+/// upgrade passes.
 ///
 /// # Errors
 /// Names each node that prevents the upgrade from finishing.
 pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
     let status = status::cluster_status(membership);
-    let obstacles = upgrade_blockers(status.feature_level, &status.nodes);
+    let mut obstacles = upgrade_blockers(status.feature_level, &status.nodes);
+    if obstacles.is_empty()
+        && !Feature::GuardedByDefault.is_available_at(status.feature_level)
+        && !membership.catalog.access().guarded
+    {
+        obstacles.extend(open_access_blocker(&status));
+    }
     if obstacles.is_empty() {
         return Ok(());
     }
@@ -57,6 +64,20 @@ fn upgrade_blockers(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
         })
     };
     nodes.iter().filter_map(obstacle).collect()
+}
+
+/// What keeps a cluster that requires no login from staying so. Guarding it unasked would lock its
+/// applications out.
+fn open_access_blocker(status: &v1::ClusterStatus) -> Option<String> {
+    let undecided = status.nodes.iter().filter(|node| !node.allows_open_access);
+    let ids = Vec::from_iter(undecided.filter_map(|node| Some(node.info.as_ref()?.id)));
+    (!ids.is_empty()).then(|| {
+        format!(
+            "the cluster requires no login, but access.open is not set on {}; create tokens and run \
+             `sojourn access enable`, or restart every node with access.open = true",
+            NodeNames::from_status(status).nodes(ids)
+        )
+    })
 }
 
 /// Finishes the upgrade. Runs on the owner of the catalog.

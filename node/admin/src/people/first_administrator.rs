@@ -57,6 +57,11 @@ pub async fn maintain_setup_code(api: Arc<ApiContext>, directory: PathBuf) {
         if let Some(code) = read_valid_code(&path, &state)
             && printed_code.as_ref() != Some(&code)
         {
+            let page = codes::invitation_page(&api);
+            let file = path.display();
+            tracing::info!(
+                "to create the first administrator, open {page} and enter the code in {file}"
+            );
             print_link_to_terminal(&api, &code);
             printed_code = Some(code);
         }
@@ -103,19 +108,13 @@ async fn issue_setup_code(api: &ApiContext, path: &Path) {
         return;
     }
 
-    let page = codes::invitation_page(api);
-    let file = path.display();
-    match blocking::block_in_place(|| write_private(path, &code)) {
-        Ok(()) => tracing::info!(
-            "to create the first administrator, open {page} within 24 hours and enter the code in {file}"
-        ),
-        Err(error) => {
-            tracing::warn!(
-                %error,
-                "cannot write {file}; invite the first administrator with `sojourn user invite` over the admin socket"
-            );
-            print_link_to_terminal(api, &code);
-        }
+    if let Err(error) = blocking::block_in_place(|| write_private(path, &code)) {
+        tracing::warn!(
+            %error,
+            "cannot write {}; invite the first administrator with `sojourn user invite` over the admin socket",
+            path.display()
+        );
+        print_link_to_terminal(api, &code);
     }
 }
 

@@ -17,7 +17,7 @@ use std::sync::Arc;
 const GUARD_MARKER_FILE: &str = "rules";
 
 /// The choice that the operator of an open cluster must make.
-pub const OPEN_CLUSTER_ADVICE: &str = "set access.enabled = true to require credentials, or \
+const OPEN_CLUSTER_ADVICE: &str = "set access.enabled = true to require credentials, or \
     access.open = true to give full access to anyone who can reach the node";
 
 fn is_exposed(address: SocketAddr) -> bool {

@@ -83,10 +83,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            {{- if not (hasKey (.Values.config.backup | default dict) "refuse_new_cluster") }}
-            # Keeps an empty cluster from taking the place of one that has lost its volumes.
-            - { name: SOJOURN_BACKUP__REFUSE_NEW_CLUSTER, value: "true" }
-            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
