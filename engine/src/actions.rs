@@ -22,6 +22,7 @@ pub mod gate;
 pub(crate) mod group;
 mod http_clients;
 mod log;
+mod member_values;
 mod outage_log;
 pub mod outgoing;
 pub mod priority;

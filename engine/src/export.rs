@@ -154,7 +154,7 @@ impl Page<'_> {
             if record.index > self.window.up_to {
                 return Ok(false);
             }
-            let decision = Decision::decode(&record.bytes)?;
+            let decision = Decision::decode(&record.bytes)?.without_account_values();
             if decision.workspace == self.request.workspace {
                 self.begin_decision(record.index, record.sub);
                 let id = format!("{}:{}:{}", replica.shard(), record.index, record.sub);

@@ -145,8 +145,11 @@ impl GroupAttempt<'_> {
         // An erasure after the record was read must win. The version is a time from before that read.
         let Member { customer, membership } = member;
         let recipient = (customer.key.clone(), membership.account_id.as_str());
-        let signal = signal_for_member(self.attempt, recipient, Time(membership.version))
+        let mut signal = signal_for_member(self.attempt, recipient, Time(membership.version))
             .map_err(DeliveryFailure::Refused)?;
+        self.context
+            .limit_account_values(workspace, &mut signal)
+            .map_err(DeliveryFailure::Unreachable)?;
         if self.was_received_before_merge(&customer, &signal).await? {
             return Ok(Some(customer.key.clone()));
         }

@@ -58,8 +58,7 @@ pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState)
         waiting: u32::try_from(e.waiting.len()).unwrap_or(u32::MAX),
         events: e.next,
         facts: e
-            .facts
-            .iter()
+            .own_facts()
             .filter(|(path, _)| NoteKey::from_path(path).is_none())
             .map(|(path, f)| {
                 let info =
@@ -67,7 +66,7 @@ pub fn execution_to_proto(workspace: &str, e: &Execution, journey: JourneyState)
                 (path.clone(), info)
             })
             .collect(),
-        variables: values(&e.vars),
+        variables: values(e.own_variables()),
         kept: values(&e.kept),
         timers: e.timers.iter().map(timer_to_proto).collect(),
         owed: e

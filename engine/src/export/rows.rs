@@ -385,7 +385,7 @@ pub(super) fn execution_row(
         Kind::Bool(e.overdue),
         Kind::Bool(e.stalled),
         Kind::Bool(e.incident.is_some()),
-        Kind::String(Value::Map(e.vars.clone()).to_json()),
+        Kind::String(Value::Map(e.own_variables().clone()).to_json()),
         Kind::String(Value::Map(groups.collect()).to_json()),
         e.goal_in_time.map_or(NULL, Kind::Bool),
     ]);

@@ -6,11 +6,13 @@
 
 mod log;
 mod preview;
+mod reads;
 mod sender;
 mod values;
 
 pub use log::{LoggedMemberEmail, MAX_LOGGED_MEMBER_EMAILS, MemberEmailLog};
 pub use preview::add_preview_account;
+pub use reads::EmailReads;
 pub use sender::Sender;
 pub(crate) use values::SenderValues;
 
@@ -18,7 +20,7 @@ use crate::customers::customer::Customer;
 use crate::data::signal::{MEMBER_EMAIL, Signal};
 use crate::data::value::Value;
 use crate::executions::event::Action;
-use crate::executions::execution::Execution;
+use crate::executions::execution::{Execution, Fact};
 use std::collections::BTreeMap;
 
 /// The start of a generated journey's name. The sending journey's name follows it.
@@ -64,6 +66,31 @@ pub fn signal_data(
     joined_as.clone_into(&mut sender.joined_as);
     data.insert(SENDER_KEY.to_owned(), sender.to_value());
     Some(data)
+}
+
+/// Removes the account's values from the data of a member's signal, so that it can be shown.
+pub fn remove_account_values(data: &mut BTreeMap<String, Value>) {
+    data.remove(VALUES_KEY);
+}
+
+/// Whether the facts and variables of a journey's executions are copies of an account's values. They
+/// serve only to render the email, and are never shown as the member's own.
+pub fn holds_account_values(journey: &str) -> bool {
+    sender_of_journey(journey).is_some()
+}
+
+impl Execution {
+    /// The facts to show, which leave out [an account's](holds_account_values).
+    pub fn own_facts(&self) -> impl Iterator<Item = (&String, &Fact)> {
+        let are_own = !holds_account_values(&self.journey);
+        self.facts.iter().filter(move |_| are_own)
+    }
+
+    /// The variables to show, which leave out [an account's](holds_account_values).
+    pub fn own_variables(&self) -> &BTreeMap<String, Value> {
+        static NONE: BTreeMap<String, Value> = BTreeMap::new();
+        if holds_account_values(&self.journey) { &NONE } else { &self.vars }
+    }
 }
 
 /// Why a member's email must not be sent, if they have left the account or lost the role.

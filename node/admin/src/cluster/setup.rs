@@ -156,9 +156,14 @@ impl SetupService {
     }
 
     async fn resend_signal(&self, repeat: &RepeatedSignal) -> Result<(), Status> {
-        let (customer, input) =
-            CustomerInput::signal(&repeat.workspace, repeat.signal.clone().unwrap_or_default())
-                .map_err(|wrong| errors::invalid_fields(&wrong))?;
+        let mut signal = repeat.signal.clone().unwrap_or_default();
+        // If the email's version was published after the backup, no member can be sent it.
+        if self.api.actions.limit_account_values(&repeat.workspace, &mut signal).is_err() {
+            return Ok(());
+        }
+
+        let (customer, input) = CustomerInput::signal(&repeat.workspace, signal)
+            .map_err(|wrong| errors::invalid_fields(&wrong))?;
         match self.api.actions.signals.send(customer, input).await {
             Reply::Receipt(_) | Reply::Refused(_) => Ok(()),
             reply if sojourn_engine::erasure::late::is_customer_erased(&reply) => Ok(()),

@@ -34,6 +34,7 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_node_journeys::journeys::visitor_warnings;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -241,6 +242,7 @@ impl HooksService {
         if let Some(form) = &hook.form {
             forms::validate::check_against_workspace(&self.api, space, form)
                 .map_err(|(field, why)| errors::invalid_field(field, why))?;
+            visitor_warnings::check_form(&self.api, space, &hook)?;
         }
 
         let stored = self

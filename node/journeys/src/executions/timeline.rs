@@ -207,7 +207,7 @@ fn read_local_page(
             return Ok(false);
         }
         bytes += size;
-        decisions.push_back((place, size, decision));
+        decisions.push_back((place, size, decision.without_account_values()));
         if asked.newest_first {
             // Records can only be read oldest first, so keep just the last page.
             while decisions.len() > page_size

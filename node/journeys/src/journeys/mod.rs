@@ -191,7 +191,7 @@ impl JourneysService {
             crate::tracking::add_journey_warnings(&api, &space, &text, &mut checked);
             order_warnings::add_to_journey(&api, &space, &text, &mut checked);
             sender_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
-            visitor_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
+            visitor_warnings::check_journey(&api, &space, &text, &templates, &mut checked)?;
             unconfirmed_warnings::add_to_journey(&api, &space, &text, &templates, &mut checked);
             Ok(checked)
         };

@@ -1,10 +1,12 @@
-//! Warns of emails that repeat a form's fields to an unconfirmed address. That takes a form, a
-//! journey and perhaps a template, so saving any of them asks here.
+//! Finds emails that repeat a form's fields to an unconfirmed address. That takes a form, a journey
+//! and perhaps a template, so saving any of them is refused if it would add such an email. Only one
+//! from before the upgrade to feature level 13 is left with a warning.
 
 use super::{templates, unconfirmed_warnings};
 use prost::Message;
-use sojourn_email::template::{Library, layout_name};
+use sojourn_email::template::{Library, layout_name, split_name};
 use sojourn_engine::catalog::View;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::CheckedJourney;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::place::Place;
@@ -12,8 +14,12 @@ use sojourn_journey::language::visitor_text::{EmailBeforeConfirmation, VisitorCo
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::reports::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_proto::saved_text::SavedText;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use tonic::Status;
 
 const REMEDY: &str = "anyone can send their own text to a stranger this way, so leave the value out until \
                       the address is confirmed";
@@ -50,37 +56,90 @@ impl EmailWithVisitorText {
     }
 }
 
-/// The warnings for a hook; none unless it is a form.
+/// Checks a hook that is about to be saved.
+///
+/// # Errors
+/// It is a form, and an email would start to repeat one of its fields.
+pub fn check_form(api: &ApiContext, space: &str, hook: &v1::Hook) -> Result<(), Status> {
+    let library = api.actions.templates(space);
+    let after =
+        find_emails_with_visitor_text(api, space, std::slice::from_ref(hook), &library, None);
+    refuse_new_emails(api, space, &after, "hook.form.fields")
+}
+
+/// Checks a template or layout that is about to be saved.
+///
+/// # Errors
+/// An email would start to repeat a form's field.
+pub fn check_template(api: &ApiContext, space: &str, name: &str, text: &str) -> Result<(), Status> {
+    let edit =
+        v1::JourneyEmail { template: name.to_owned(), text: text.to_owned(), ..Default::default() };
+    let library = api.actions.templates(space).with_edited_emails(&[edit]);
+    let after = find_emails_with_visitor_text(api, space, &saved_forms(api, space), &library, None);
+    refuse_new_emails(api, space, &after, "text")
+}
+
+fn refuse_new_emails(
+    api: &ApiContext,
+    space: &str,
+    after: &BTreeSet<EmailWithVisitorText>,
+    field: &str,
+) -> Result<(), Status> {
+    if after.is_empty() || !refuses_visitor_text(api) {
+        return Ok(());
+    }
+    match after.difference(&current_emails_with_visitor_text(api, space)).next() {
+        Some(email) => Err(errors::invalid_field(field, email.to_warning())),
+        None => Ok(()),
+    }
+}
+
+fn refuses_visitor_text(api: &ApiContext) -> bool {
+    api.require_feature(Feature::SafeEmailSignals).is_ok()
+}
+
+/// The warnings for a saved hook; none unless it is a form.
 pub fn for_form(api: &ApiContext, space: &str, hook: &v1::Hook) -> Vec<String> {
-    let exposures = find_emails_with_visitor_text(api, space, std::slice::from_ref(hook), None);
+    let library = api.actions.templates(space);
+    let exposures =
+        find_emails_with_visitor_text(api, space, std::slice::from_ref(hook), &library, None);
     let warnings = exposures.iter().map(EmailWithVisitorText::to_warning);
     warnings.chain(unconfirmed_warnings::for_form(api, space, hook)).collect()
 }
 
 /// The warnings for a saved template or layout.
 pub fn for_template(api: &ApiContext, space: &str, name: &str) -> Vec<String> {
-    find_emails_with_visitor_text(api, space, &saved_forms(api, space), None)
+    current_emails_with_visitor_text(api, space)
         .iter()
         .filter(|exposure| exposure.templates.iter().flatten().any(|template| template == name))
         .map(EmailWithVisitorText::to_warning)
         .collect()
 }
 
-/// Adds the warnings to a journey that was compiled from `text`: about its own emails, and about
-/// those of the journeys to which it starts passing a visitor's text.
-pub(super) fn add_to_journey(
+/// Checks a journey that was compiled from `text`: its own emails, and those of the journeys to which
+/// it starts passing a visitor's text. The live version's own text only gets warnings, so that
+/// applying an unchanged file succeeds.
+pub(super) fn check_journey(
     api: &ApiContext,
     space: &str,
     text: &str,
     library: &Library,
     checked: &mut CheckedJourney,
-) {
-    let forms = saved_forms(api, space);
-    let before = find_emails_with_visitor_text(api, space, &forms, None);
+) -> Result<(), Vec<Problem>> {
+    let journey = &checked.compiled;
+    let before = current_emails_with_visitor_text(api, space);
+    let after =
+        find_emails_with_visitor_text(api, space, &saved_forms(api, space), library, Some(journey));
 
-    let draft = Some((&checked.compiled, library));
-    for exposure in find_emails_with_visitor_text(api, space, &forms, draft) {
-        if exposure.journey != checked.compiled.name && before.contains(&exposure) {
+    let view = api.catalog.newest_view();
+    let published = view.workspace_or_empty(space).journey(&journey.name);
+    let is_live_text =
+        published.and_then(|known| known.live()).is_some_and(|live| live.text == text);
+
+    let mut errors = Vec::new();
+    for exposure in after {
+        let is_known = before.contains(&exposure);
+        if is_known && exposure.journey != journey.name {
             continue;
         }
 
@@ -89,16 +148,31 @@ pub(super) fn add_to_journey(
             None => exposure.value.clone(),
         };
         let line = (1..).zip(text.lines()).find(|(_, line)| line.contains(&near));
-        checked.warnings.push(Problem {
+        let problem = |severity| Problem {
             path: String::new(),
             line: line.map_or(1, |(number, _)| number),
             column: 1,
             message: exposure.describe(),
             help: Some(REMEDY.to_owned()),
-            severity: Severity::Warning,
+            severity,
             code: None,
-        });
+        };
+
+        if (is_known && is_live_text) || !refuses_visitor_text(api) {
+            checked.warnings.push(problem(Severity::Warning));
+        } else {
+            errors.push(problem(Severity::Error));
+        }
     }
+    if errors.is_empty() { Ok(()) } else { Err(errors) }
+}
+
+fn current_emails_with_visitor_text(
+    api: &ApiContext,
+    space: &str,
+) -> BTreeSet<EmailWithVisitorText> {
+    let library = api.actions.templates(space);
+    find_emails_with_visitor_text(api, space, &saved_forms(api, space), &library, None)
 }
 
 pub(crate) fn saved_forms(api: &ApiContext, space: &str) -> Vec<v1::Hook> {
@@ -130,14 +204,13 @@ fn find_emails_with_visitor_text(
     api: &ApiContext,
     space: &str,
     hooks: &[v1::Hook],
-    draft: Option<(&CompiledJourney, &Library)>,
+    library: &Library,
+    draft: Option<&CompiledJourney>,
 ) -> BTreeSet<EmailWithVisitorText> {
     if hooks.iter().all(|hook| hook.form.is_none()) {
         return BTreeSet::new();
     }
 
-    let (draft, library) = draft.unzip();
-    let library = library.map_or_else(|| api.actions.templates(space), Library::clone);
     let view = api.catalog.newest_view();
     let journeys = journeys_with_draft(&view, space, draft);
 
@@ -149,7 +222,7 @@ fn find_emails_with_visitor_text(
         let text = VisitorControlledFields::trace(&hook.r#type, &form.fields, &journeys);
         for journey in &journeys {
             for email in text.emails_before_confirmation(journey) {
-                let printed = printed_visitor_fields(&email, &library).into_iter();
+                let printed = printed_visitor_fields(&email, library).into_iter();
                 found.extend(printed.map(|(templates, value)| EmailWithVisitorText {
                     form: hook.name.clone(),
                     journey: journey.name.clone(),
@@ -172,8 +245,8 @@ fn printed_visitor_fields(
     let mut found = Vec::from_iter(email.printed.iter().map(|path| (None, path.to_string())));
 
     let names = templates::sent_by_action(email.keys, library);
-    for sent in names.iter().flat_map(|name| library.with_variants(name)) {
-        let layouts = layout_name(sent).into_iter().flat_map(|name| library.with_variants(name));
+    for sent in names.iter().flat_map(|name| with_variants(library, name)) {
+        let layouts = layout_name(sent).into_iter().flat_map(|name| with_variants(library, name));
         for text in layouts.chain([sent]) {
             let Ok(source) = library.parsed_source(text) else { continue };
             let mut parts = source.parts().into_iter();
@@ -183,4 +256,13 @@ fn printed_visitor_fields(
         }
     }
     found
+}
+
+/// A text and its language variants, including those that have yet to be saved.
+fn with_variants<'a>(
+    library: &'a Library,
+    name: &'a str,
+) -> impl Iterator<Item = &'a Arc<SavedText>> {
+    let unsaved = library.edited().iter().filter(move |edit| split_name(&edit.name).0 == name);
+    library.with_variants(name).chain(unsaved)
 }

@@ -73,6 +73,7 @@ impl TemplatesService {
         let dialect = self.validate(request)?;
         new.liquid = dialect.syntax == Syntax::Liquid;
         new.mjml = dialect.allows_mjml;
+        visitor_warnings::check_template(&self.api, space, &name, &request.text)?;
 
         let id = CatalogTextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &SavedTexts, revision: u64| {

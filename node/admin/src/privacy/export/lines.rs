@@ -177,7 +177,7 @@ fn suppression_line(address: &str, entry: &v1::Suppression) -> String {
 }
 
 pub(super) fn execution_line(workspace: &str, execution: &Execution) -> String {
-    let facts = execution.facts.iter().map(|(path, fact)| (path, &fact.value));
+    let facts = execution.own_facts().map(|(path, fact)| (path, &fact.value));
     let line = json!({
         "kind": "execution",
         "id": execution.id(workspace).to_string(),
@@ -190,7 +190,7 @@ pub(super) fn execution_line(workspace: &str, execution: &Execution) -> String {
         "started_at": format_time(execution.started.at),
         "ended_at": execution.ended.map(|ended| format_time(ended.at)),
         "facts": values_to_json(facts),
-        "variables": values_to_json(&execution.vars),
+        "variables": values_to_json(execution.own_variables()),
         "kept": values_to_json(&execution.kept),
     });
     line.to_string()

@@ -158,7 +158,7 @@ impl Page<'_> {
                         next = Some(Cursor::History(entry.index, entry.sub));
                         return Ok(false);
                     }
-                    let decision = Decision::decode(&entry.bytes)?;
+                    let decision = Decision::decode(&entry.bytes)?.without_account_values();
                     let is_theirs = decision.workspace == workspace && decision.customer == *key;
                     if is_theirs && (entry.index, entry.sub) >= (index, sub) {
                         lines::decision_lines(&decision)
