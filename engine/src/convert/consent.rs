@@ -13,7 +13,7 @@ use sojourn_journey::customers::contact::state::{
 use sojourn_journey::customers::contact::statement::{
     Confirmation, ConsentAnswers, ConsentStatement, Submission,
 };
-use sojourn_journey::customers::contact::tracking::TrackingRecord;
+use sojourn_journey::customers::contact::tracking::{CopyHistory, TrackingRecord};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_proto::stored;
@@ -63,6 +63,7 @@ pub(super) fn statement_from_proto(sent: &v1::ConsentStatement) -> Option<Consen
 pub fn profile_to_proto(
     fallbacks: &BTreeMap<String, String>,
     answer: Option<ApplicationAnswer>,
+    earliest_consent: Option<Time>,
 ) -> Kind {
     let state = match answer {
         Some(answer) if answer.is_consent() => v1::ConsentState::Subscribed,
@@ -78,6 +79,7 @@ pub fn profile_to_proto(
         state: state.into(),
         at: answer.map_or(0, |answer| answer.at.0),
         single_opt_in: answer.is_some_and(|answer| answer.kind == AnswerKind::Accepted),
+        earliest: earliest_consent.map(|time| time.0),
     })
 }
 
@@ -90,7 +92,7 @@ fn profile_from_proto(profile: v1::consent_statement::Profile) -> Profile {
     };
     let answer = kind.map(|kind| ApplicationAnswer { kind, at: Time(profile.at) });
     let fallbacks = profile.fallbacks.into_iter().map(|one| (one.name, Value::String(one.value)));
-    Profile { fallbacks: fallbacks.collect(), answer }
+    Profile { fallbacks: fallbacks.collect(), answer, earliest_consent: profile.earliest.map(Time) }
 }
 
 fn topics_from_proto(answers: &[TopicAnswer]) -> BTreeMap<String, ConsentState> {
@@ -268,6 +270,9 @@ pub(crate) fn consent_record_to_proto(record: &ConsentRecord) -> stored::Consent
             evidence: Some(evidence_to_proto(choice.evidence)),
             is_explicit: choice.is_explicit,
             last_copy: choice.last_copy,
+            copies: choice.copies.map(|CopyHistory { is_disputed, refusing_senders }| {
+                stored::CopyHistory { is_disputed, refusing_senders }
+            }),
         }),
         list_answers: record.list_answers.into_iter().map(remembered_to_proto).collect(),
         basis: record.basis.map(basis_to_proto),
@@ -289,6 +294,9 @@ pub(crate) fn consent_record_from_proto(
             evidence: choice.evidence.map(evidence_from_proto).unwrap_or_default(),
             is_explicit: choice.is_explicit,
             last_copy: choice.last_copy,
+            copies: choice.copies.map(|stored::CopyHistory { is_disputed, refusing_senders }| {
+                CopyHistory { is_disputed, refusing_senders }
+            }),
         }),
         list_answers: record.list_answers.into_iter().filter_map(remembered_from_proto).collect(),
         basis: record.basis.map(basis_from_proto),

@@ -40,6 +40,8 @@ pub struct Profile {
     pub consent: Option<AnswerKind>,
     /// When the customer gave it, in microseconds, if not at the event's time.
     pub consent_time: Option<i64>,
+    /// Set if the event may only repeat consent that they gave at any time since then.
+    pub earliest_consent: Option<i64>,
 }
 
 impl Profile {
@@ -77,11 +79,19 @@ pub(super) struct ProfileRule {
     fill: NamedExpressions,
     consent: FallbackExpressions,
     consent_time: FallbackExpressions,
+    earliest_consent: FallbackExpressions,
 }
 
 impl ProfileRule {
     pub fn parse(entry: &DocumentValue<'_>) -> Result<ProfileRule, String> {
-        entry.check_keys(&["enabled", "set", "fill", "consent", "consent_time"])?;
+        entry.check_keys(&[
+            "enabled",
+            "set",
+            "fill",
+            "consent",
+            "consent_time",
+            "earliest_consent",
+        ])?;
 
         // A preset lists its setting before the value that applies without one.
         let enabled = entry.get("enabled").and_then(|all| all.list().into_iter().next());
@@ -93,6 +103,7 @@ impl ProfileRule {
             fill: entry.optional("fill", parse_attributes)?.unwrap_or_default(),
             consent: entry.parse_alternatives("consent", Some(ITEM_VARIABLE))?,
             consent_time: entry.parse_alternatives("consent_time", Some(ITEM_VARIABLE))?,
+            earliest_consent: entry.parse_alternatives("earliest_consent", Some(ITEM_VARIABLE))?,
         })
     }
 }
@@ -142,10 +153,8 @@ impl Definition {
         fill.retain(|name, _| !set.contains_key(name));
 
         let mut profile = Profile { set, fill, ..Profile::default() };
-        match self.evaluate_profile_consent(reader, rule) {
-            Ok(Some((kind, time))) => (profile.consent, profile.consent_time) = (Some(kind), time),
-            Ok(None) => {}
-            Err(why) => notes.push(format!("the consent was ignored: {why}")),
+        if let Err(why) = self.add_profile_consent(reader, rule, &mut profile) {
+            notes.push(format!("the consent was ignored: {why}"));
         }
         Some(profile)
     }
@@ -173,17 +182,22 @@ impl Definition {
         attributes
     }
 
-    fn evaluate_profile_consent(
+    fn add_profile_consent(
         &self,
         reader: &Evaluator<'_>,
         rule: &ProfileRule,
-    ) -> Result<Option<(AnswerKind, Option<i64>)>, String> {
+        profile: &mut Profile,
+    ) -> Result<(), String> {
         let Some(word) = reader.text("profile.consent", &rule.consent)? else {
-            return Ok(None);
+            return Ok(());
         };
         let Some((_, kind)) = CONSENT_WORDS.into_iter().find(|(known, _)| *known == word) else {
             return Err("expected subscribed, pending, accepted or null".to_owned());
         };
-        Ok(Some((kind, self.evaluate_time(reader, &rule.consent_time)?)))
+
+        profile.consent_time = self.evaluate_time(reader, &rule.consent_time)?;
+        profile.earliest_consent = self.evaluate_time(reader, &rule.earliest_consent)?;
+        profile.consent = Some(kind);
+        Ok(())
     }
 }

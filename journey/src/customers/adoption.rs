@@ -216,6 +216,7 @@ pub fn merge_customer_runs(
     }
 
     into.merge_consent_basis([&before, from]);
+    into.merge_tracking_answers([&before, from], merge.level);
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }

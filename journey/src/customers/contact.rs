@@ -57,6 +57,7 @@ pub fn receipt_remarks(
     customer: Option<&Customer>,
     signal: &Signal,
     occurred: Time,
+    level: u32,
 ) -> Vec<String> {
     if !consent::may_change_consent(signal) {
         return Vec::new();
@@ -65,7 +66,7 @@ pub fn receipt_remarks(
         consent::apply_consent_signal(customer, signal, occurred, &mut CustomerChange::default())
     };
     let mut remarks = customer.map(ignored).unwrap_or_default();
-    remarks.extend(tracking::receipt_remark(customer, signal));
+    remarks.extend(tracking::receipt_remark(customer, signal, level));
     for (name, value) in &signal.attributes {
         if customer.is_some_and(|customer| customer.ignores_address_update(name, value)) {
             remarks.push(format!(

@@ -7,7 +7,10 @@ use crate::customers::audience::{ChangeCause, is_recent};
 use crate::customers::contact::list_answers::remember_list_answers;
 use crate::customers::contact::message_only::message_only_change;
 use crate::customers::contact::new_subscriber::{self, NEW_SUBSCRIBER_TRIGGER};
-use crate::customers::contact::statement::{SignalWithConsentStatement, record_consent};
+use crate::customers::contact::state::ConsentState;
+use crate::customers::contact::statement::{
+    ConsentStatement, SignalWithConsentStatement, record_consent,
+};
 use crate::customers::contact::{consent, tracking, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
@@ -15,6 +18,7 @@ use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
 use crate::executions::execution::Status;
+use crate::feature::Feature;
 use crate::language::compiled::{CompiledEntry, CompiledJourney, EntryCap, Reentry};
 use crate::limits;
 use std::sync::Arc;
@@ -169,7 +173,7 @@ pub fn plan_with_entry_caps(
     let time = signal.occurred_at(at);
     record_consent(&customer, stated, time, &mut change);
     crate::customers::contact::profile::apply_profile(&customer, stated, time, &mut change);
-    tracking::record_choice(&customer, stated, time, &mut change);
+    tracking::record_choice(&customer, stated, (time, moment.level), &mut change);
     remember_list_answers(&customer, stated.1, time, &mut change);
 
     let seen = catalog.watchers().activity_from_signal(signal, time);
@@ -192,9 +196,17 @@ pub fn plan_with_entry_caps(
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
     let changes = change.is_visible_to_expressions(&customer);
     let may_subscribe = new_subscriber::may_subscribe(&customer, signal, &change);
+    let may_be_old = may_subscribe
+        && matches!(stated.1, Some(ConsentStatement::Profile(_)))
+        && Feature::IntegrationDefaults.is_available_at(moment.level);
+    let before_consent = may_be_old.then(|| customer.clone());
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
     }
+    let subscribes = may_subscribe && new_subscriber::has_new_consent(&customer, at);
+    let old_subscriber = before_consent
+        .filter(|_| !subscribes && customer.consent_state() == ConsentState::Subscribed)
+        .map(|before| new_subscriber::with_old_consent(&before, &change));
 
     if let Some(early) = crate::customers::early::early_facts_after(catalog, &customer, signal, at)
     {
@@ -202,7 +214,14 @@ pub fn plan_with_entry_caps(
         change.early = Some(early);
     }
 
-    update_memberships(catalog, &mut customer, &mut change, signal, is_new, moment.at);
+    update_memberships(
+        catalog,
+        &mut customer,
+        &mut change,
+        signal,
+        (is_new, old_subscriber),
+        moment.at,
+    );
     if !joins_awaiting_confirmation.is_empty() {
         let cause = cause_of_released_joins(signal, time, moment.at);
         let record = Arc::make_mut(&mut customer);
@@ -216,7 +235,6 @@ pub fn plan_with_entry_caps(
         }
     }
 
-    let subscribes = may_subscribe && new_subscriber::has_new_consent(&customer, at);
     let mut listening = catalog.journeys_starting_on(&signal.kind);
     if subscribes {
         listening.extend(catalog.journeys_starting_on(NEW_SUBSCRIBER_TRIGGER));
@@ -272,13 +290,14 @@ fn cause_of_released_joins(signal: &Signal, occurred: Time, now: Time) -> Change
     if is_live && !abandons_sign_up { ChangeCause::Live } else { ChangeCause::Past }
 }
 
-/// Applies a signal to the customer's audience memberships, and adds the result to `change`.
+/// Applies a signal to the customer's audience memberships, and adds the result to `change`. If
+/// the signal only reveals old consent, `old_subscriber` is the customer with nothing else applied.
 fn update_memberships(
     catalog: &dyn Catalog,
     customer: &mut Arc<Customer>,
     change: &mut CustomerChange,
     signal: &Signal,
-    is_new: bool,
+    (is_new, old_subscriber): (bool, Option<Customer>),
     now: Time,
 ) {
     let audiences = catalog.audiences();
@@ -291,11 +310,19 @@ fn update_memberships(
         audiences.initialize_record(Arc::make_mut(customer));
     }
 
+    let mut has_changed = false;
+    if let Some(mut subscriber) = old_subscriber {
+        subscriber.audiences = customer.audiences.clone();
+        has_changed = audiences.update_for_old_consent(&mut subscriber, now);
+        Arc::make_mut(customer).audiences = subscriber.audiences;
+    }
+
     // Report the new memberships only if the customer has been evaluated before, or the signal is
     // an import or a type that an audience counts. Otherwise they alone would cause a record to be
     // created for an unknown customer.
     let had_record = customer.audiences.record().known_since.is_some();
-    if audiences.update_for_signal(customer, signal, change, now) && (had_record || is_asked) {
+    has_changed |= audiences.update_for_signal(customer, signal, change, now);
+    if has_changed && (had_record || is_asked) {
         change.audiences = Some(customer.audiences.clone());
     }
 }

@@ -231,6 +231,7 @@ fn prepare_signal(
             record.as_deref(),
             signal,
             moment.occurred,
+            moment.level,
         ))
         .chain(crate::customers::lists::unapplied_list_edit_remarks(signal))
         .chain(crate::customers::accounts::receipt_remarks(record.as_deref(), signal, moment.at))

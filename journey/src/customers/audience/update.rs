@@ -3,6 +3,7 @@
 use super::{
     Audiences, ChangeCause, Membership, Memberships, SavedAudience, TallyBackfill, subscriptions,
 };
+use crate::customers::contact::consent::UNSUBSCRIBED;
 use crate::customers::customer::{Customer, CustomerChange};
 use crate::data::reading::ParsingRules;
 use crate::data::signal::{IMPORTED, Signal};
@@ -121,6 +122,25 @@ impl Audiences {
             }
         }
         self.reevaluate(customer, ChangeCause::Definition, now);
+    }
+
+    /// Evaluates the audiences that read consent, without notifying journeys, for a customer who
+    /// turns out to have subscribed long ago. Returns whether the memberships changed.
+    pub(crate) fn update_for_old_consent(&self, customer: &mut Customer, now: Time) -> bool {
+        if !self.is_current(customer) {
+            return false;
+        }
+
+        let before = customer.audiences.clone();
+        self.refresh_subscriptions(customer);
+        let readers = self.by_attribute.get(UNSUBSCRIBED);
+        for (place, saved) in self.all().iter().enumerate() {
+            let reads_flag = readers.is_some_and(|places| places.contains(&place));
+            if reads_flag || !saved.audience.when.topics().is_empty() {
+                self.evaluate_membership(saved, customer, ChangeCause::Past, now);
+            }
+        }
+        self.finish_update(customer, &before, now)
     }
 
     /// Updates the memberships for a signal, after `change` has been applied to the customer.

@@ -27,6 +27,8 @@ pub struct Profile {
     /// The attributes to set if the customer lacks them.
     pub fallbacks: BTreeMap<String, Value>,
     pub answer: Option<ApplicationAnswer>,
+    /// Set if the answer may only repeat consent that the customer gave at any time since then.
+    pub earliest_consent: Option<Time>,
 }
 
 /// The consent that an application has on record.
@@ -79,7 +81,13 @@ impl ApplicationAnswer {
     }
 
     /// Stores the answer as a list's would be stored. The flag's time dates the latest answer.
-    fn record(self, customer: &Customer, source: &str, change: &mut CustomerChange) {
+    fn record(
+        self,
+        customer: &Customer,
+        source: &str,
+        earliest: Option<Time>,
+        change: &mut CustomerChange,
+    ) {
         let flag = Attribute { value: Value::Bool(!self.is_consent()), occurred: self.at };
         change.attributes.insert(UNSUBSCRIBED.to_owned(), flag);
 
@@ -92,8 +100,11 @@ impl ApplicationAnswer {
             return;
         }
 
+        // Consent that follows a blank or pending answer cannot be a repetition.
+        let may_be_old = self.is_consent() && unsubscribed_at(customer).is_none();
+        let given_at = earliest.filter(|_| may_be_old).map_or(self.at, |time| time.min(self.at));
         // A restore keeps the newest evidence, so this must follow the evidence that it replaces.
-        let at = earlier.map_or(self.at, |e| self.at.max(Time(e.at.0.saturating_add(1))));
+        let at = earlier.map_or(given_at, |e| given_at.max(Time(e.at.0.saturating_add(1))));
         let record =
             change.consent.get_or_insert_with(|| customer.consent.clone().unwrap_or_default());
         Arc::make_mut(record).set_overall_evidence(ConsentEvidence {
@@ -123,7 +134,7 @@ pub(crate) fn apply_profile(
     let answer = ApplicationAnswer { at: answer.at.min(occurred), ..answer };
     if !change.attributes.contains_key(UNSUBSCRIBED) && answer.applies_to(customer, &signal.source)
     {
-        answer.record(customer, &signal.source, change);
+        answer.record(customer, &signal.source, profile.earliest_consent, change);
     }
 }
 

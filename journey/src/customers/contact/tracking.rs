@@ -4,10 +4,12 @@
 //! signal or a list is only a *copy* of an answer that is kept elsewhere, and may be out of date. So
 //! a copy counts only when it differs from the last one, and never lifts an explicit refusal.
 
+mod merge;
 #[cfg(test)]
 mod tests;
 mod wording;
 
+pub use merge::CopyHistory;
 pub use wording::checkbox_label;
 
 use super::ContactPolicy;
@@ -81,6 +83,8 @@ pub struct TrackingRecord {
     pub is_explicit: bool,
     /// The answer that a list or an application last sent as an attribute.
     pub last_copy: Option<bool>,
+    /// Absent from a record that was last written below feature level 13.
+    pub copies: Option<CopyHistory>,
 }
 
 impl TrackingRecord {
@@ -98,7 +102,8 @@ impl TrackingRecord {
         (TRACKING_ATTRIBUTE.to_owned(), Attribute { value, occurred: self.evidence.at })
     }
 
-    /// The choice of a merged customer. A refusal wins, as an opt-out does.
+    /// The choice of a merged customer. A refusal wins, as an opt-out does. From feature level 13,
+    /// [`Customer::merge_tracking_answers`] replaces the result.
     pub(super) fn merged(sides: [&Customer; 2]) -> Option<TrackingRecord> {
         // Choices from before level 12 are only attributes, and merge like any other attribute.
         if sides.iter().all(|side| side.consent_record().tracking.is_none()) {
@@ -106,7 +111,11 @@ impl TrackingRecord {
         }
 
         let choices = sides.into_iter().filter_map(TrackingRecord::for_customer);
-        choices.max_by_key(|one| (!one.has_agreed(), one.is_explicit, one.evidence.at))
+        choices.max_by_key(TrackingRecord::rank_in_merge)
+    }
+
+    fn rank_in_merge(&self) -> (bool, bool, Time) {
+        (!self.has_agreed(), self.is_explicit, self.evidence.at)
     }
 
     /// A customer's choice. An attribute that was set below feature level 12 has no record, and
@@ -123,7 +132,7 @@ impl TrackingRecord {
             at: attribute.occurred,
             ..ConsentEvidence::default()
         };
-        Some(TrackingRecord { evidence, is_explicit: false, last_copy: Some(agrees) })
+        Some(TrackingRecord { evidence, is_explicit: false, last_copy: Some(agrees), copies: None })
     }
 }
 
@@ -227,7 +236,7 @@ fn evidence_for(
 }
 
 /// Whether an answer replaces the `known` choice.
-fn replaces(answer: &Answer, known: &TrackingRecord) -> bool {
+fn replaces(answer: &Answer, known: &TrackingRecord, sender: u64) -> bool {
     // A refusal wins a tie.
     let is_outdated = (answer.at, !answer.agrees) < (known.evidence.at, !known.has_agreed());
     match answer.kind {
@@ -236,7 +245,7 @@ fn replaces(answer: &Answer, known: &TrackingRecord) -> bool {
         AnswerKind::Unverified => false,
         AnswerKind::Copy => {
             answer.agrees != known.has_agreed()
-                && known.last_copy != Some(answer.agrees)
+                && known.is_changed_copy(answer.agrees, sender)
                 && !known.is_explicit_refusal()
         }
     }
@@ -246,7 +255,7 @@ fn replaces(answer: &Answer, known: &TrackingRecord) -> bool {
 pub(crate) fn record_choice(
     customer: &Customer,
     stated: SignalWithConsentStatement<'_>,
-    occurred: Time,
+    (occurred, level): (Time, u32),
     change: &mut CustomerChange,
 ) {
     let answer = find_answer(customer, stated, occurred, change);
@@ -254,7 +263,7 @@ pub(crate) fn record_choice(
     change.left_out.retain(|name| name != TRACKING_ATTRIBUTE);
     let Some(mut answer) = answer else { return };
 
-    let known = TrackingRecord::for_customer(customer);
+    let known = TrackingRecord::at_level(customer, level);
     let known = known.as_ref();
     if let Some(copy) = known.filter(|known| !known.is_explicit)
         && answer.kind == AnswerKind::Explicit
@@ -265,16 +274,26 @@ pub(crate) fn record_choice(
         answer.at = answer.at.max(copy.evidence.at);
     }
 
+    let evidence = evidence_for(&answer, stated);
+    let subject = stated.0.identifiers.first().unwrap_or(&customer.key);
+    let sender = merge::sender_hash(&evidence, subject);
     let mut choice = match known {
-        Some(known) if !replaces(&answer, known) => known.clone(),
+        Some(known) if !replaces(&answer, known, sender) => known.clone(),
         _ => TrackingRecord {
-            evidence: evidence_for(&answer, stated),
+            evidence,
             is_explicit: answer.kind == AnswerKind::Explicit,
             last_copy: known.and_then(|known| known.last_copy),
+            copies: known.map_or_else(|| CopyHistory::empty(level), |known| known.copies.clone()),
         },
     };
     if answer.kind == AnswerKind::Copy && answer.at >= choice.evidence.at {
         choice.last_copy = Some(answer.agrees);
+        // An older answer may be one that its sender had changed before the merge.
+        if let Some(copies) = &mut choice.copies
+            && !merge::was_merged_since(customer, answer.at)
+        {
+            copies.remember(answer.agrees, sender);
+        }
     }
     if known == Some(&choice) {
         return;
@@ -286,19 +305,23 @@ pub(crate) fn record_choice(
 }
 
 /// A remark for the receipt of a signal whose attribute will not have the effect that it states.
-pub(super) fn receipt_remark(customer: Option<&Customer>, signal: &Signal) -> Option<String> {
+pub(super) fn receipt_remark(
+    customer: Option<&Customer>,
+    signal: &Signal,
+    level: u32,
+) -> Option<String> {
     let sent = signal.attributes.get(TRACKING_ATTRIBUTE)?;
     if choice_of_signal_type(&signal.kind).is_some() {
         return None;
     }
 
-    let known = customer.and_then(|customer| customer.consent_record().tracking.as_ref());
+    let known = customer.and_then(|customer| TrackingRecord::at_level(customer, level));
     match parse_flag(sent) {
         Flag::Invalid => Some(format!(
             "`{TRACKING_ATTRIBUTE}` is {:?}, which counts as a refusal: expected true, yes or 1, or false, no or 0",
             crate::problem::shorten(&sent.to_text())
         )),
-        Flag::Yes if known.is_some_and(TrackingRecord::is_explicit_refusal) => Some(format!(
+        Flag::Yes if known.is_some_and(|known| known.is_explicit_refusal()) => Some(format!(
             "`{TRACKING_ATTRIBUTE}: true` was ignored: the customer has declined tracking, and only a signal of type \
              `{TRACKING_AGREED_SIGNAL}` changes that"
         )),

@@ -20,9 +20,10 @@ fn take_step(world: &mut World, step: &str, hour: usize) {
         "tick" => ("shop.ordered".to_owned(), answer(AnswerKind::Accepted)),
         "pending" => ("shop.changed".to_owned(), answer(AnswerKind::Pending)),
         "yes" => ("shop.changed".to_owned(), answer(AnswerKind::Subscribed)),
-        "order" => {
-            ("shop.ordered".to_owned(), Profile { fallbacks: parse_map(json), answer: None })
-        }
+        "order" => (
+            "shop.ordered".to_owned(),
+            Profile { fallbacks: parse_map(json), ..Profile::default() },
+        ),
         "account" => (format!("shop.changed attributes={json}"), Profile::default()),
         "blank" => {
             (r#"customer.imported attributes={"unsubscribed":true}"#.to_owned(), Profile::default())

@@ -88,8 +88,9 @@ impl HookIntake {
 
         profile.add_attributes_to(&mut event.signal);
         if answer.is_some() || !profile.set.is_empty() || !profile.fill.is_empty() {
+            let earliest = profile.earliest_consent.map(|time| Time(time.max(1)));
             event.signal.consent =
-                consent_statement_for_signal(profile_to_proto(&profile.fill, answer));
+                consent_statement_for_signal(profile_to_proto(&profile.fill, answer, earliest));
         }
 
         let source = event.signal.source.clone();

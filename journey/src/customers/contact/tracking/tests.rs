@@ -4,6 +4,7 @@ use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::Time;
 use crate::data::value::Value;
+use crate::feature::NEWEST_LEVEL;
 
 fn ann() -> Customer {
     Customer::new(Identifier::new("email", "ann@example.org").expect("an identifier"))
@@ -30,7 +31,7 @@ fn receive(
     occurred: Time,
 ) {
     let mut change = CustomerChange::default();
-    record_choice(customer, (signal, statement), occurred, &mut change);
+    record_choice(customer, (signal, statement), (occurred, NEWEST_LEVEL), &mut change);
     customer.apply(&change);
 }
 
