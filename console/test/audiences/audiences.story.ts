@@ -10,7 +10,7 @@ import { parsePlainValue } from "../../src/document";
 import { blankCanvas, button, chooseOption, fillField, field, group } from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, type User } from "../support/user";
-import { runId, send, type Step } from "../support/world";
+import { runId, send, type Step, waiveConsent } from "../support/world";
 
 const api = apiOf(inject("server"));
 const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
@@ -189,6 +189,7 @@ test("a journey emails current and future members of an audience of Pro customer
 
 test("a newsletter scheduled for Tuesday at 9:00 is sent at that local time in each time zone", async () => {
   const workspace = `newsletter-${runId}`;
+  await waiveConsent(api, workspace);
   await putTemplate(workspace, "newsletter", "This week’s news");
   const reader = (name: string, zone: string) => person(name, { newsletter: true, time_zone: zone });
   await send(
@@ -283,6 +284,7 @@ test("a newsletter scheduled for Tuesday at 9:00 is sent at that local time in e
 
 test("a broadcast shows each recipient's result, and an audience finds those who did not open it", async () => {
   const workspace = `results-${runId}`;
+  await waiveConsent(api, workspace);
   await putTemplate(workspace, "news", "Spring is here");
   const text = "journey: synced\nentry: [{ on: crm.synced }]\nstages: [{ stage: seen, end: seen }]\n";
   await api.journeys.publish({ workspace, text, actor: "Ada" });
@@ -340,6 +342,7 @@ test("a broadcast shows each recipient's result, and an audience finds those who
 
 test("a broadcast's recipient list ends at an exactly full page, and a recipient's record shows the email's subject", async () => {
   const workspace = `ten-${runId}`;
+  await waiveConsent(api, workspace);
   await putTemplate(workspace, "news", "Spring is here");
   await audiences.put({ workspace, text: "audience: pro\nwhen: customer.plan == 'pro'\n", actor: "Ada" });
   await send(
@@ -417,6 +420,7 @@ test(
   { tags: ["slow"] },
   async () => {
     const workspace = `typed-${runId}`;
+    await waiveConsent(api, workspace);
     await putTemplate(workspace, "news", "News");
     const today = Date.now();
     const day = (ahead: number) => wallTime(today + ahead * DAY).slice(0, 10);

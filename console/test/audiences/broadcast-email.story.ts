@@ -5,7 +5,7 @@ import { button, chooseOption, fillField, field, group } from "../support/canvas
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithTracking } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { send } from "../support/world";
+import { send, waiveConsent } from "../support/world";
 
 afterEach(releaseAllUsers);
 
@@ -92,6 +92,7 @@ test(
       type: "crm.synced",
       attributes: { name },
     }));
+    await waiveConsent(api, workspace);
     await send(api, people, workspace);
     const inbox = async (to: string) => (await api.templates.listInbox({ workspace, to })).messages;
 
