@@ -7,7 +7,6 @@ import { Announcer, Dialog, MutedText } from "../components";
 import type { FieldGroup } from "../components/field-picker";
 import { fillWithSamples } from "../document/samples";
 import { formatList } from "../format/numbers";
-import { journeyTitle } from "../format/states";
 import { loadDraft, parseTemplate, storeDraft } from "./draft";
 import style from "./email.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";

@@ -1,5 +1,5 @@
 // Loads the workspace's titles and meanings, with which pages put a journey's rules into words.
-import { useMemo } from "react";
+import { createContext, use, useMemo } from "react";
 import type { Journey } from "../../document/model";
 import type { Value } from "../../document/nodes";
 import { withProducts } from "../../document/wording/products";
@@ -51,8 +51,14 @@ export async function loadVocabulary(workspace: string, signal: AbortSignal): Pr
   };
 }
 
+type Subjects = ReadonlyMap<string, string>;
+
+/** The subjects that the open draft has edited, by template. They take the place of the saved ones. */
+export const EditedSubjectsContext = createContext<Subjects>(new Map());
+
 /** Parts that are still loading, or that the user may not read, are empty. */
-export function useVocabulary(workspace: string): Vocabulary {
+export function useVocabulary(workspace: string, editedSubjects?: Subjects): Vocabulary {
+  const edited = editedSubjects ?? use(EditedSubjectsContext);
   const titles = useTitlesByType(workspace);
   const audiences = JSON.stringify(useAudienceOptions(workspace));
   const subjects = subjectsJson(useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates);
@@ -64,10 +70,10 @@ export function useVocabulary(workspace: string): Vocabulary {
       ...(data === undefined ? noMeanings : (JSON.parse(data) as Meanings)),
       titles,
       audiences: parseMap(audiences),
-      subjects: parseMap(subjects),
+      subjects: new Map([...parseMap(subjects), ...edited]),
       describeSignal: describeNoticeSignal,
     }),
-    [data, titles, audiences, subjects],
+    [data, titles, audiences, subjects, edited],
   );
 }
 
@@ -78,7 +84,7 @@ export function useWording(workspace: string, root: Value | undefined): Wording 
 }
 
 /** The journey with sentences in its labels. */
-export function useTitledJourney(workspace: string, journey: Journey | undefined) {
-  const vocabulary = useVocabulary(workspace);
+export function useTitledJourney(workspace: string, journey: Journey | undefined, editedSubjects?: Subjects) {
+  const vocabulary = useVocabulary(workspace, editedSubjects);
   return useMemo(() => journey && titledJourney(journey, vocabulary), [journey, vocabulary]);
 }

@@ -2,6 +2,7 @@
 import { type RefObject, createContext, useMemo, useState } from "react";
 import type { EditorHandle } from "../../components/editor";
 import type { Value } from "../../document";
+import { parseTemplate } from "../../email/draft";
 import {
   type EmailEdits,
   type HistoryMove,
@@ -33,6 +34,11 @@ export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObj
     return Object.fromEntries(Object.entries(history.emails).filter(([template]) => names.has(template)));
   }, [history.emails, sent]);
 
+  const subjects = useMemo(
+    () => new Map(Object.entries(edits).map(([template, { text }]) => [template, parseTemplate(text).subject ?? ""])),
+    [edits],
+  );
+
   const change: DraftEmails["change"] = (next, editText, join = false) => {
     const before = currentText();
     editText();
@@ -45,6 +51,7 @@ export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObj
   };
   return {
     edits,
+    subjects,
     change,
     canUndo: history.past.length > 0,
     canRedo: history.future.length > 0,

@@ -9,8 +9,6 @@ import { useCatalogue } from "../../api/signals/catalogue";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
-import { parseTemplate } from "../../email/draft";
-import { type EmailEdits, editedText } from "./email-edits";
 import { unsavedStarterEmails } from "./starters/unsaved-emails";
 import { toKnownSignals } from "./known-signals";
 import type { FieldsBySignal } from "./signal-data/received";
@@ -57,7 +55,7 @@ export function useWorkspaceVocabulary(
   workspace: string,
   journey: Journey | undefined,
   value: Value,
-  emails: EmailEdits,
+  editedSubjects: ReadonlyMap<string, string>,
 ): WorkspaceVocabulary {
   const { endpoints, operations } = useRead(Journeys.method.listEndpoints, { workspace }, { every: 30_000 }).data ?? {};
   const integrations = useRead(Integrations.method.list, { workspace }, { every: 30_000 }).data?.integrations;
@@ -72,10 +70,10 @@ export function useWorkspaceVocabulary(
     const mentioned = JSON.stringify(value).match(/\b(?:customer|signal\.data)(?:\.[A-Za-z_]\w*\b(?!\())+/g) ?? [];
     const named = journey ? listTriggerSignals(journey) : [];
     const values = new Map([...received.examples, ...actionResultFields(value)]);
-    const withEditedSubject = ({ name, subject }: { name: string; subject: string }) => {
-      const edited = editedText(emails, name);
-      return { name, subject: edited === undefined ? subject : (parseTemplate(edited).subject ?? "") };
-    };
+    const withEditedSubject = ({ name, subject }: { name: string; subject: string }) => ({
+      name,
+      subject: editedSubjects.get(name) ?? subject,
+    });
     return {
       stages,
       variables,
@@ -102,7 +100,7 @@ export function useWorkspaceVocabulary(
       received: received.fieldsBySignal,
       values,
     };
-  }, [journey, value, emails, endpoints, operations, templates, topics, tags, received]);
+  }, [journey, value, editedSubjects, endpoints, operations, templates, topics, tags, received]);
 }
 
 /** The IDs of all journeys and of all drafts but this one. Undefined for a published journey, whose ID is fixed. */

@@ -4,7 +4,7 @@ import { navigate } from "../../routing";
 import { locateOffset, parseJourney } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
-import { useTitledJourney } from "../../api/signals/wording";
+import { EditedSubjectsContext, useTitledJourney } from "../../api/signals/wording";
 import { useJourneyResults } from "../../steps/results";
 import { JourneySummary } from "../../steps/summary";
 import type { BlockTarget } from "./blocks";
@@ -74,7 +74,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
     editor,
   );
   const { value } = source;
-  const journey = useTitledJourney(workspace, source.journey);
+  const journey = useTitledJourney(workspace, source.journey, emails.subjects);
   const { base } = autosave;
   const live = useRead(
     Journeys.method.get,
@@ -85,7 +85,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const liveVersion = live.data?.journey?.liveVersion;
   const counted = useJourneyResults({ workspace, journey: counting ? name : undefined, liveVersion, isDraft: true });
 
-  const known = useWorkspaceVocabulary(workspace, journey, value, work.emails);
+  const known = useWorkspaceVocabulary(workspace, journey, value, emails.subjects);
   const signalData = useSignalData(workspace, value, known.received, work.emails);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
   const isIdTaken = takenIds?.includes(journey?.name ?? "") ?? false;
@@ -136,7 +136,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   };
   const title = journey?.title ?? name ?? "New journey";
 
-  return (
+  const page = (
     <div className={style.workbench} data-full-window>
       <Toolbar
         title={title}
@@ -189,85 +189,77 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           <JourneySummary results={counted.results} live={counted.live} rate={counted.rate} />
         </div>
       )}
-      <DraftEmailsContext value={emails}>
-        <div className={style.columns}>
-          {view !== "code" && target && (
-            <Palette
+      <div className={style.columns}>
+        {view !== "code" && target && (
+          <Palette
+            target={target}
+            act={act}
+            counting={isNew ? undefined : counting}
+            setCounting={setCounting}
+            showShortcuts={() => setDialog("shortcuts")}
+          />
+        )}
+        <div className={style.centre}>
+          <Suspense>
+            {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
+          </Suspense>
+          <div className={style.view} hidden={view === "code"}>
+            <BuilderCanvas
+              workspace={workspace}
               target={target}
+              steps={steps}
+              counted={counting ? name : undefined}
+              results={counted.results}
+              unreadable={source.unreadable}
+              problems={problems.list}
+              selection={selection}
+              route={route}
               act={act}
-              counting={isNew ? undefined : counting}
-              setCounting={setCounting}
-              showShortcuts={() => setDialog("shortcuts")}
-            />
-          )}
-          <div className={style.centre}>
-            <Suspense>
-              {listingProblems && <ProblemList problems={problems} journey={journey} show={showProblem} />}
-            </Suspense>
-            <div className={style.view} hidden={view === "code"}>
-              <BuilderCanvas
-                workspace={workspace}
-                target={target}
-                steps={steps}
-                counted={counting ? name : undefined}
-                results={counted.results}
-                unreadable={source.unreadable}
-                problems={problems.list}
-                selection={selection}
-                route={route}
-                act={act}
-              >
-                {takenIds && (
-                  <Suspense>
-                    <StarterGallery takenIds={takenIds} act={act} setTests={setTests} />
-                  </Suspense>
-                )}
-              </BuilderCanvas>
-            </div>
-            <div className={`${style.view} ${style.code}`} hidden={view !== "code"}>
-              <Editor
-                ref={editor}
-                initial={opened.text}
-                label="Code of the journey"
-                remarks={problems.list}
-                onText={source.onText}
-                onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
-                complete={async (now, offset) =>
-                  (await import("../../document/complete")).suggestCompletions(now, offset, known)
-                }
-              />
-            </div>
-            {place.try !== undefined && journey && (
-              <Suspense>
-                <TestPanel
-                  workspace={workspace}
-                  journey={journey}
-                  value={value}
-                  known={known.signals}
-                  received={known.received}
-                  tests={trials}
-                  tried={tried}
-                  change={setTests}
-                  at={place.try}
-                  show={(at) => updateRoute({ try: at })}
-                  close={() => updateRoute({ try: undefined })}
-                />
-              </Suspense>
-            )}
+            >
+              {takenIds && (
+                <Suspense>
+                  <StarterGallery takenIds={takenIds} act={act} setTests={setTests} />
+                </Suspense>
+              )}
+            </BuilderCanvas>
           </div>
-          {journey && selection.panelOpen && (
-            <FormContext value={{ ...form, journey }}>
-              <SidePanel
-                ref={panel}
-                stage={stage}
-                way={way}
-                steps={steps}
-                close={() => selection.setPanelOpen(false)}
+          <div className={`${style.view} ${style.code}`} hidden={view !== "code"}>
+            <Editor
+              ref={editor}
+              initial={opened.text}
+              label="Code of the journey"
+              remarks={problems.list}
+              onText={source.onText}
+              onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
+              complete={async (now, offset) =>
+                (await import("../../document/complete")).suggestCompletions(now, offset, known)
+              }
+            />
+          </div>
+          {place.try !== undefined && journey && (
+            <Suspense>
+              <TestPanel
+                workspace={workspace}
+                journey={journey}
+                value={value}
+                known={known.signals}
+                received={known.received}
+                tests={trials}
+                tried={tried}
+                change={setTests}
+                at={place.try}
+                show={(at) => updateRoute({ try: at })}
+                close={() => updateRoute({ try: undefined })}
               />
-            </FormContext>
+            </Suspense>
           )}
         </div>
-      </DraftEmailsContext>
+        {journey && selection.panelOpen && (
+          <FormContext value={{ ...form, journey }}>
+            <SidePanel ref={panel} stage={stage} way={way} steps={steps} close={() => selection.setPanelOpen(false)} />
+          </FormContext>
+        )}
+      </div>
       {question && <QuestionDialog question={question} act={act} close={() => setQuestion(undefined)} />}
       <Suspense>
         {dialog === "shortcuts" && <ShortcutsDialog canvas={steps.canvas} close={() => setDialog(undefined)} />}
@@ -292,5 +284,10 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         </Suspense>
       )}
     </div>
+  );
+  return (
+    <DraftEmailsContext value={emails}>
+      <EditedSubjectsContext value={emails.subjects}>{page}</EditedSubjectsContext>
+    </DraftEmailsContext>
   );
 }
