@@ -1,5 +1,6 @@
 //! Restores a cluster from a backup or a data directory, using the operator's commands.
 
+use crate::cli::{self, Cli};
 use crate::process::{Server, Setup};
 use anyhow::{Result, ensure};
 use serde_json::Value;
@@ -18,10 +19,19 @@ pub async fn restore_server_with(
     let mut server = Server::new(setup)?;
     let data = server.data().display().to_string();
     let args = [&["restore", from, "--data", &data][..], flags].concat();
-    let summary = server.commands().json(&args).await?;
+    let summary = run_restore(&server.commands(), &args).await?;
     server.launch()?;
     server.wait_until_listening().await?;
     Ok((server, summary))
+}
+
+/// Runs `restore` with `--json`, and checks that its exit code says whether data is missing.
+pub async fn run_restore(cli: &Cli, args: &[&str]) -> Result<Value> {
+    let output = cli.run(args.iter().chain(&["--json"])).await?;
+    let summary = cli::json(&output)?;
+    let expected = if summary["lacks"][0].is_null() { 0 } else { 3 };
+    ensure!(output.status.code() == Some(expected), "{}: {summary}", output.status);
+    Ok(summary)
 }
 
 /// Checks that the restored shards have the hashes that `backup now` reported.

@@ -114,6 +114,7 @@ mod timers {
     mod local_waits;
     mod reminders;
     mod repair_time;
+    mod restore_hold;
     mod rhythm;
     pub mod time;
 }

@@ -93,15 +93,17 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     };
     let addresses = format!("--listen {HOST}:7410 --http {HOST}:7411 --peer {HOST}:7412");
     let serve = format!("serve --bootstrap --shards 2 --data data {addresses}");
-    let findings = ["set listen.tls", "set listen.peer_tls", "access enable"];
+    let findings = ["set listen.tls", "set listen.peer_tls"];
     for check in ["", "--check"] {
-        let guarded = format!("SOJOURN_ACCESS__ENABLED=true sojourn {serve} {check}");
-        let refusal = machine.exits(2, &guarded).await?;
+        let refusal = machine.exits(2, &format!("sojourn {serve} {check}")).await?;
         ensure_contains(&refusal, findings[0]).and(ensure_contains(&refusal, findings[1]))?;
     }
-    let checked = output(machine.shell(&format!("sojourn {serve} --check"))?).await?;
+
+    machine.write("open.toml", "access.open = true\n")?;
+    let open = format!("{serve} --config open.toml");
+    let checked = output(machine.shell(&format!("sojourn {open} --check"))?).await?;
     assert!(checked.status.success());
-    let (mut node, log) = machine.start(&serve, "for other nodes on").await?;
+    let (mut node, log) = machine.start(&open, "for other nodes on").await?;
     for finding in findings {
         ensure_contains(&String::from_utf8_lossy(&checked.stderr), finding)?;
         ensure_contains(&log, finding)?;
@@ -124,8 +126,9 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
     let files = ca.issue(HOST)?;
     let identity = format!("cert = {:?}, key = {:?}", files.cert, files.key);
     let peer_tls = format!("listen.peer_tls = {{ {identity}, ca = {:?} }}\n", ca.pem());
-    machine.write("peers.toml", &peer_tls)?;
-    machine.write("tls.toml", &format!("{peer_tls}listen.tls = {{ {identity} }}\n"))?;
+    machine.write("peers.toml", &format!("access.open = true\n{peer_tls}"))?;
+    let tls = format!("access.open = true\n{peer_tls}listen.tls = {{ {identity} }}\n");
+    machine.write("tls.toml", &tls)?;
     let secured = format!("{serve} --config tls.toml");
     let (mut node, log) = machine.start(&secured, "for other nodes on").await?;
     assert!(!log.contains("without TLS"), "{log}");
@@ -162,17 +165,17 @@ async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requi
 }
 
 #[tokio::test]
-async fn dev_warns_on_a_non_loopback_address_unless_access_is_explicitly_open() -> Result<()> {
+async fn dev_refuses_a_non_loopback_address_unless_access_is_explicitly_open() -> Result<()> {
     let Some(machine) = Machine::create().await? else {
         return Ok(());
     };
-    let exposed = format!("--listen {HOST}:7410");
-    let opened = format!("{exposed} --open");
-    for (flags, warns) in [("", false), (&*exposed, true), (&*opened, false)] {
-        let dev = format!("dev --shards 1 --data data {flags}");
-        let (mut node, log) = machine.start(&dev, "Ctrl-C").await?;
-        assert_eq!(log.contains("--open"), warns, "{log}");
-        node.kill().await?;
+    let dev = format!("dev --shards 1 --data data --listen {HOST}:7410");
+    for nodes in [1, 3] {
+        let refusal = machine.exits(2, &format!("sojourn {dev} --nodes {nodes}")).await?;
+        ensure_contains(&refusal, "--open")?;
     }
-    Ok(())
+
+    let (mut node, _) = machine.start(&format!("{dev} --open"), "Ctrl-C").await?;
+    machine.exits(0, &format!("sojourn --server http://{HOST}:7410 journey list")).await?;
+    Ok(node.kill().await?)
 }

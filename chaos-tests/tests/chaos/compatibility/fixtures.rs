@@ -200,7 +200,8 @@ async fn metrics(server: &Server) -> Result<Vec<String>> {
 fn is_current_metric(line: &str) -> bool {
     const REMOVED: [&str; 4] =
         ["sojourn_endpoint", "sojourn_node", "sojourn_peer", "sojourn_shard"];
-    !line.split(['{', ' ']).next().is_some_and(|name| REMOVED.contains(&name))
+    let is_removed = line.split(['{', ' ']).next().is_some_and(|name| REMOVED.contains(&name));
+    !is_removed && !line.contains(r#"kind="no_login""#)
 }
 
 /// Waits until the server has every metric in `expected`, which lists one per line. Some appear

@@ -47,6 +47,7 @@ pub async fn restore(place: &str, id: &str, setup: Setup) -> Result<(Shop, [Stri
     server.launch()?;
     server.wait_until_listening().await?;
     let begun = run(&server, "cluster begin-restored").await?;
+    run(&server, "cluster release").await?;
     let client = server.client()?;
     Ok((Shop { server, relay, client }, [restored, begun]))
 }

@@ -300,6 +300,7 @@ async fn an_action_links_to_its_signal_after_a_hold_a_merge_a_migration_and_a_re
     run(&server, &format!("backup now --to {backups}")).await?;
     let (restored, _) = restore_server(&backups, receiver.setup(HTTP)).await?;
     run(&restored, "cluster begin-restored").await?;
+    run(&restored, "cluster release").await?;
     restored.wait_until_ready().await?;
     run(&restored, &format!("execution resume {target}")).await?;
     receiver.action_of(&won, "webhook", "done").await?;

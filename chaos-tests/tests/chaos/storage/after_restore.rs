@@ -132,6 +132,74 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     ensure_contains(&run(&new.server, 0, "cluster release").await?, "not held")
 }
 
+const TRIAL_JOURNEY: &str = "
+journey: trial
+entry: [{ on: trial.started }]
+stages:
+  - { stage: trying, transitions: [{ to: over, after: 1h }] }
+  - { stage: over, end: done }
+";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_messages_that_fell_due_in_the_gap_wait_for_the_release() -> Result<()> {
+    let mut lost = Shop::open(setup()).await?;
+    let place = backup_location(&lost.server);
+    publish(&lost.client, CART_JOURNEY).await?;
+    publish(&lost.client, TRIAL_JOURNEY).await?;
+    for who in ["buyer", "idler", "decliner"] {
+        lost.send_with_address("cart.filled", who).await?;
+    }
+    lost.send_with_address("trial.started", "tester").await?;
+    backup(&lost.server, &place).await?;
+    lost.server.kill()?;
+
+    let mut new = restore(&place, setup().with_faults()).await?;
+    new.server.faults()?.skip(DAY / 12)?;
+    let begun = run(&new.server, 0, "cluster begin-restored").await?;
+    ensure_contains(&begun, "wait for `sojourn cluster release`: 3")?;
+    new.server.kill_and_restart().await?;
+    new.client = new.server.client()?;
+
+    // Resent signals, a timer without a message and a new customer's reminder all go ahead.
+    new.send_with_address("cart.bought", "buyer").await?;
+    new.send_with_address("cart.declined", "decliner").await?;
+    new.send_with_address("cart.filled", "newcomer").await?;
+    until_execution(&new.client, &customer("tester"), "trial", "is over", |e| e.stage == "over")
+        .await?;
+    new.server.faults()?.skip(DAY / 12)?;
+    eventually("the buyer is thanked, and the newcomer is reminded", || {
+        new.subjects("buyer@example.org") == ["Thanks"]
+            && new.subjects("newcomer@example.org") == ["Reminder"]
+    })
+    .await?;
+    ensure!(new.relay.count() == 2);
+    wait_for_notice(&new.server, "paused_after_restore", true).await?;
+
+    ensure_contains(&run(&new.server, 0, "cluster release").await?, "the hold has ended")?;
+    eventually("the idler is reminded", || new.subjects("idler@example.org") == ["Reminder"])
+        .await?;
+    until_execution(&new.client, &customer("decliner"), "cart", "has declined", |e| {
+        e.stage == "declined" && e.owed.is_empty()
+    })
+    .await?;
+    ensure!(new.relay.count() == 3);
+    wait_for_notice(&new.server, "paused_after_restore", false).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restored_cluster_with_nothing_overdue_needs_no_release() -> Result<()> {
+    let lost = Shop::open(setup()).await?;
+    let place = backup_location(&lost.server);
+    publish(&lost.client, CART_JOURNEY).await?;
+    lost.send_with_address("cart.filled", "idler").await?;
+    backup(&lost.server, &place).await?;
+
+    let new = restore(&place, setup()).await?;
+    run(&new.server, 0, "cluster begin-restored").await?;
+
+    ensure_contains(&run(&new.server, 0, "cluster release").await?, "not held")
+}
+
 const LAPSED_AUDIENCE: &str = "audience: lapsed\nsettle: 0s\nwhen: '!happened(app.login, 1d)'\n";
 const PAYING_AUDIENCE: &str = "audience: paying\nsettle: 5s\nwhen: customer.plan == 'pro'\n";
 const WIN_BACK_JOURNEY: &str = r#"

@@ -46,8 +46,7 @@ async fn a_node_on_an_empty_disk_refuses_or_warns_and_its_command_restores_the_c
     let place = backups.path().display().to_string();
     let setup = Setup::default()
         .env("SOJOURN_BACKUP__TO", &place)
-        .env("SOJOURN_BACKUP__EVERY_SECONDS", "0")
-        .env("SOJOURN_BACKUP__REFUSE_NEW_CLUSTER", "true");
+        .env("SOJOURN_BACKUP__EVERY_SECONDS", "0");
     let mut server = Server::start(setup).await?;
     publish(&server.client()?, JOURNEY).await?;
     send(&server.client()?, signal("l.tick", &customer("ann"), "first")).await?;

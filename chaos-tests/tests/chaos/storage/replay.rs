@@ -166,7 +166,7 @@ async fn a_restore_replays_the_log_unless_it_is_given_a_backup() -> Result<()> {
     std::fs::write(&objects[0], "damaged")?;
     let name = objects[0].file_name().context("a name")?.to_string_lossy();
     ensure_contains(&cli.expect_exit(5, &check).await?, &name)?;
-    ensure_contains(&cli.expect_exit(0, &restore).await?, &name)
+    ensure_contains(&cli.expect_exit(3, &restore).await?, &name)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -130,6 +130,7 @@ async fn after_a_restore_an_idempotency_key_is_reused_only_for_the_same_action()
     let client = new.client()?;
     let earlier = shop.received().len();
     client.cluster_begin_restored("test").await?;
+    client.cluster_release("test").await?;
     for ((name, later, is_repeat), before) in cases.into_iter().zip(keys) {
         if let Some((kind, id)) = later {
             send(&client, signal(kind, &customer(name), id)).await?;

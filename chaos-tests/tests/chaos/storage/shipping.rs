@@ -1,5 +1,6 @@
 //! Continuous backup while the cluster runs: what is shipped, when, and what happens at a gap.
 
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::load::{check_acknowledged_applied_once, start_load, wait_for_more_receipts};
 use crate::support::{customer, ensure_contains, now, publish, send, signal};
@@ -12,6 +13,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::{restore_server, restore_server_with};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
+use sojourn_client::wire::ContinuousBackupState;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -375,4 +377,30 @@ async fn new_owners_continue_the_log_without_another_backup() -> Result<()> {
     ensure!(location.backup_count()? == backups, "{}", cluster.stderr());
     let (restored, _) = restore_server(&location.name(), Setup::default()).await?;
     check_acknowledged_applied_once(&restored.client()?, "kept", &books).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_from_before_continuous_backup_ships_its_log_once_it_is_upgraded() -> Result<()> {
+    let location = Location::new()?;
+    let mut server = start_on_fixture("0.5.0").await?;
+    server.set_env("SOJOURN_BACKUP__TO", &location.name());
+    server.set_env("SOJOURN_BACKUP__SHIP_EVERY_SECONDS", "1");
+    server.kill_and_restart().await?;
+    let client = server.client()?;
+    until("the first backup", HEALTHY_TIMEOUT, async || {
+        Ok(client.cluster_status().await?.last_backup)
+    })
+    .await?;
+    let backup = client.cluster_status().await?.continuous_backup.context("the status")?;
+    ensure!(backup.state() == ContinuousBackupState::AwaitsUpgrade, "{backup:?}");
+
+    client.cluster_finish_upgrade("test").await?;
+    publish(&client, JOURNEY).await?;
+    wait_until_protected(&client).await?;
+    sign_up(&client, "newcomer").await?;
+    wait_until_protected(&client).await?;
+    server.kill()?;
+
+    ensure!(location.restored_customers(&["newcomer"]).await? == ["newcomer"]);
+    Ok(())
 }

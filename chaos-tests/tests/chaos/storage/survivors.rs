@@ -9,6 +9,7 @@ use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::mishaps::copy_folder;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::run_restore;
 use std::os::unix::fs::PermissionsExt as _;
 
 fn directory(server: &Server) -> String {
@@ -24,7 +25,7 @@ fn restore_arguments<'a>(from: &[&'a str], data: &'a str) -> Vec<&'a str> {
 async fn restore_from_directories(from: &[&str]) -> Result<(Server, Value)> {
     let mut server = Server::new(Setup::default())?;
     let data = directory(&server);
-    let summary = server.commands().json(&restore_arguments(from, &data)).await?;
+    let summary = run_restore(&server.commands(), &restore_arguments(from, &data)).await?;
     ensure!(std::fs::metadata(&data)?.permissions().mode() & 0o777 == 0o700);
 
     server.launch()?;

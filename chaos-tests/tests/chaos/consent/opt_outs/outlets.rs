@@ -163,6 +163,7 @@ impl ChannelFixture {
         let setup = with_relay(setup().with_faults(), &self.shop.relay.url());
         (self.shop.server, _) = restore_server(from, setup).await?;
         self.run("cluster begin-restored").await?;
+        self.run("cluster release").await?;
         self.shop.server.wait_until_ready().await?;
         self.shop.client = self.shop.server.client()?;
         self.worker = spawn_worker(&self.shop, &self.calls);

@@ -197,6 +197,7 @@ impl Publisher {
         self.shop.client = server.client()?;
         self.shop.server = server;
         self.run("cluster begin-restored").await?;
+        self.run("cluster release").await?;
         self.shop.server.wait_until_ready().await
     }
 
