@@ -73,6 +73,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         applied: _,
         resumed: _,
         corrected: _,
+        workspaces_before_consent_default: _,
         upgraded_at: _,
         hook_data: _,
         batches: _,
