@@ -73,13 +73,14 @@ impl LoanSample {
     }
 }
 
-/// Writes the loan journey without its `reorder_within`. The oracle takes rows in file order, and
+/// Writes the loan journey with `reorder_within: off`. The oracle takes rows in file order, and
 /// catching up would hide a fault that reorders them.
 pub fn write_journey() -> Result<tempfile::NamedTempFile> {
     let mut file = tempfile::Builder::new().suffix(".yaml").tempfile()?;
     for line in JOURNEY.lines().filter(|line| !line.starts_with("reorder_within:")) {
         writeln!(file, "{line}")?;
     }
+    writeln!(file, "reorder_within: off")?;
     Ok(file)
 }
 

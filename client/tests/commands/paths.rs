@@ -196,7 +196,6 @@ async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
     assert_eq!(exit, Exit::Done, "{stderr}");
     assert!(text.contains("which 4 of 4 customers took (100 %)"), "{text}");
     assert!(text.contains("{ stage: pay, end: converted }"), "{text}");
-    assert!(text.contains("\nreorder_within: 3d\n"), "{text}");
     assert!(
         stderr.contains("4 of 4 customers who took these paths take the same route"),
         "{stderr}"

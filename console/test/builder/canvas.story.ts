@@ -98,7 +98,6 @@ test("an abandoned cart journey that emails every three days until purchase is b
   expect(await liveJourney(workspace, "abandoned_cart")).toEqual({
     journey: "abandoned_cart",
     title: "Abandoned cart",
-    reorder_within: "3d",
     reentry: { wait: "1w" },
     entry: [{ on: "cart.updated", where: "signal.data.total > 20" }],
     exit: [{ on: "cart.emptied", outcome: "cart_emptied" }],
@@ -223,7 +222,6 @@ test(
       journey: "webinar_2027",
       title: "Webinar 2027",
       zone: "Europe/Amsterdam",
-      reorder_within: "3d",
       variables: { starts: { type: "time", from: "signal.data.starts", on: ["webinar.registered", "webinar.moved"] } },
       entry: [{ on: "webinar.registered" }],
       stages: [
@@ -365,7 +363,6 @@ test(
     expect(await liveJourney(workspace, "loan")).toEqual({
       journey: "loan",
       title: "Loan",
-      reorder_within: "3d",
       entry: [
         {
           on: "loan.applied",

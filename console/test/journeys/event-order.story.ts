@@ -1,7 +1,7 @@
-// Signals that arrive out of order: noticing them, turning on catching up, and reading the result.
+// Signals that arrive out of order: testing a journey on them, and reading the result.
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
-import { button, chooseOption, fillField } from "../support/canvas";
+import { button, fillField } from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -26,7 +26,7 @@ const tests = `tests:
     steps: [{ signal: order.placed }, { after: 1h, signal: order.shipped }, { signal: order.paid }]
 `;
 
-test("the journey page counts customers stuck on out-of-order signals, and enabling catch-up lets such signals advance them", async () => {
+test("a journey catches up in its test and for a customer, whose timeline marks the early and the late signal", async () => {
   const workspace = `order-${runId}`;
   const sendSwapped = async (who: string) => {
     for (const [type, ago] of [
@@ -37,30 +37,16 @@ test("the journey page counts customers stuck on out-of-order signals, and enabl
       await send(api, [{ who, type, ago }], workspace);
   };
   await publish(api, order, "Ada", workspace, tests);
-  await sendSwapped("ann@example.com");
 
   const user = await User.create(await sharedBrowser(), inject("console"), { width: 1440, height: 1000 });
   const { page } = user;
-  await user.open(`/w/${workspace}/journeys/order`);
-  await user.sees(/^1 customer would have moved on/);
-  await user.click(user.link("change the journey"));
-  await chooseOption(page, "If signals arrive out of order", "Catch up within 3 days");
+  await user.open(`/w/${workspace}/journeys/order/edit`);
 
   await button(page, "Test").click();
   await button(page, "Edit data").nth(2).click();
   await fillField(page, "Happened earlier by", "10");
   await user.sees("Caught up on “order.shipped”, which arrived early: Paid → Shipped");
   await user.sees(/“Packing” .* is skipped \(withdrawn: overtaken/);
-
-  await button(page, "Publish…").click();
-  await user.sees("If signals arrive out of order: catch up within 3 days");
-  await page.getByLabel("Migrate customers in progress to this version").check();
-  await user.sees(/^1 customer would catch up/);
-  await button(page, "Publish version 2 and migrate").click();
-  await page.waitForURL(/\/batches\/\d+/);
-  const getLiveJourney = () => api.journeys.get({ workspace, journey: "order" });
-  await expect.poll(async () => (await getLiveJourney()).journey?.active, { timeout: 30_000 }).toBe(0n);
-  expect((await getLiveJourney()).text).toBe(order.replace("entry:", "reorder_within: 3d\nentry:"));
 
   await sendSwapped("bo@example.com");
   await user.open(`/w/${workspace}/customers#email=bo@example.com`);

@@ -55,7 +55,9 @@ fn reorder_within_changes_nothing_if_signals_arrive_as_they_occur() {
     crate::check(generate, |steps| {
         let mut with_key = steps.to_vec();
         add_reorder_within(&mut with_key, || Some("7d"));
-        let expected = list_moves_and_messages(steps)?;
+        let mut turned_off = steps.to_vec();
+        add_reorder_within(&mut turned_off, || Some("off"));
+        let expected = list_moves_and_messages(&turned_off)?;
         let found = list_moves_and_messages(&with_key)?;
         (expected == found).then_some(()).ok_or_else(|| format!("{expected:#?} became {found:#?}"))
     });
@@ -65,7 +67,9 @@ fn reorder_within_changes_nothing_if_signals_arrive_as_they_occur() {
 fn the_engine_and_the_simulator_agree_on_shuffled_signals() {
     let generate = |random: &mut Random| {
         let mut steps = script::journeys(random);
-        add_reorder_within(&mut steps, || random.pick(&[None, Some("9h"), Some("7d"), Some("7d")]));
+        add_reorder_within(&mut steps, || {
+            random.pick(&[None, Some("9h"), Some("7d"), Some("off")])
+        });
         set_event_times(&mut steps, || {
             let hours = random.pick(&[None, Some(0), Some(1), Some(3), Some(8), Some(20)]);
             hours.map(|hours: i64| Span::from_seconds(hours * 3_600))

@@ -46,7 +46,9 @@ fn reorder_within_changes_nothing_if_signals_arrive_as_they_occur() {
     check(generate, |scenario| {
         let mut with_key = scenario.clone();
         with_key.journey.extras.push("reorder_within: 7d".to_owned());
-        compare_lines(&World::run(scenario).behaviour(), &World::run(&with_key).behaviour())?;
+        let mut turned_off = scenario.clone();
+        turned_off.journey.extras.push("reorder_within: off".to_owned());
+        compare_lines(&World::run(&turned_off).behaviour(), &World::run(&with_key).behaviour())?;
         Ok(true)
     });
 }

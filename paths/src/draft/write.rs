@@ -88,7 +88,6 @@ impl<'a> DraftWriter<'a> {
             ),
             "# The number after each transition says how often it was taken.".to_owned(),
             format!("journey: {}", quote_if_needed(self.name)),
-            "reorder_within: 3d".to_owned(),
         ];
 
         if let [goal] = &self.paths.goals[..] {

@@ -136,7 +136,6 @@ async fn server_reports_match_reports_on_the_imported_file() -> Result<()> {
     run(&["signal", "title", "delete", "Take_Order"]).await?;
     let draft = run(&["path", "draft"]).await?;
     ensure!(draft.contains("on: [Take_Order]"), "{draft}");
-    ensure!(draft.contains("reorder_within: 3d"), "{draft}");
     Ok(())
 }
 

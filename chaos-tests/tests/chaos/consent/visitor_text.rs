@@ -1,4 +1,4 @@
-//! The warning about an email that repeats a form's field to an unconfirmed address.
+//! The refusal of an email that repeats a form's field to an unconfirmed address.
 
 use crate::support::mailing::Shop;
 use anyhow::{Result, ensure};
@@ -15,26 +15,30 @@ stages:
 const PUT_FORM: &str = "hook put guide --form --type guide.requested --field name --redirect https://example.org/thanks";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn saving_a_form_journey_or_template_warns_if_visitor_text_would_reach_an_email() -> Result<()>
+async fn a_form_journey_or_template_is_refused_if_visitor_text_would_reach_an_email() -> Result<()>
 {
     let shop = Shop::open(Setup::default()).await?;
     let file = shop.server.scratch().join("saved").display().to_string();
 
-    for (command, text, should_warn) in [
+    for (command, text, is_refused) in [
         ("template put guide FILE", "Subject: Guide\n\nHello {{ vars.who }}", false),
         ("journey publish FILE", JOURNEY, false),
         (PUT_FORM, "", true),
-        ("journey publish FILE", &format!("{JOURNEY}title: Guide"), true),
         ("template put guide FILE", "Subject: Guide\n\nHello", false),
+        (PUT_FORM, "", false),
         ("template put guide FILE", "Subject: For {{ vars.who }}\n\nHello", true),
+        ("template put guide.de FILE", "Subject: Für {{ vars.who }}\n\nHallo", true),
+        ("template put personal FILE", "Subject: For {{ vars.who }}\n\nHello", false),
+        ("journey publish FILE", &JOURNEY.replace("template: guide", "template: personal"), true),
+        ("journey publish FILE", &format!("{JOURNEY}title: Guide"), false),
     ] {
         std::fs::write(&file, text)?;
         let command = command.replace("FILE", &file);
         let output = shop.server.commands().run(command.split(' ')).await?;
 
         let printed = String::from_utf8([output.stdout, output.stderr].concat())?;
-        ensure!(output.status.success(), "{command}: {printed}");
-        ensure!(printed.contains("a visitor can type") == should_warn, "{command}: {printed}");
+        ensure!(output.status.success() != is_refused, "{command}: {printed}");
+        ensure!(printed.contains("a visitor can type") == is_refused, "{command}: {printed}");
     }
     Ok(())
 }

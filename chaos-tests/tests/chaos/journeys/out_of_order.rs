@@ -1,6 +1,7 @@
 //! What reports, explanations and migration plans say about signals that arrived out of order, and
 //! the order in which their emails are sent.
 
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::support::mailing::{eventually, with_relay};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
@@ -9,8 +10,6 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Client, Paths};
-
-const KEY: &str = "reorder_within: 3d";
 
 fn order_journey(name: &str, keys: &str) -> String {
     format!(
@@ -47,24 +46,24 @@ fn words(line: &str) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_customer_stuck_by_out_of_order_signals_is_reported_and_freed_by_a_migration()
+async fn a_customer_stuck_by_out_of_order_signals_is_explained_and_freed_by_a_migration()
 -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
     let run = async |line: &str| cli.expect_exit(0, &words(line)).await;
-    publish(&client, &order_journey("shop", "")).await?;
+    publish(&client, &order_journey("shop", "reorder_within: off")).await?;
     send_all(&client, "shop", "ann", "placed1 shipped3 paid2").await?;
     // Bob's parcel really did precede his payment.
     send_all(&client, "shop", "bob", "placed1 shipped2 paid3").await?;
 
-    let report = cli.json(&words("journey report shop")).await?;
-    let stranded = &report["stranded"];
-    ensure!([&stranded["customers"], &stranded["recoverable"]] == [1, 1], "{report}");
     let why = run("execution why --customer id=ann --journey shop").await?;
-    ensure_contains(&why, "would have moved the customer to `shipped`; add `reorder_within`")?;
+    ensure_contains(
+        &why,
+        "would have moved the customer to `shipped`; this version does not catch up",
+    )?;
 
-    publish(&client, &order_journey("shop", KEY)).await?;
+    publish(&client, &order_journey("shop", "")).await?;
     let migrate = "journey migrate shop --from 1 --to 2";
     let plan = cli.json(&words(migrate)).await?;
     let counts = ["executions", "catch_up", "move_at_once"].map(|key| &plan[key]);
@@ -73,7 +72,6 @@ async fn a_customer_stuck_by_out_of_order_signals_is_reported_and_freed_by_a_mig
     until_execution(&client, &customer("ann"), "shop", "catches up", |e| e.stage == "shipped")
         .await?;
 
-    ensure!(client.stranded("shop", None).await?.customers == 0);
     let timeline = run("execution timeline --customer id=ann --journey shop").await?;
     ensure_contains(&timeline, "caught up on signal shop.order.shipped shipped3")?;
     let late = Vec::from_iter(timeline.lines().filter(|line| line.contains("arrived late")));
@@ -83,6 +81,33 @@ async fn a_customer_stuck_by_out_of_order_signals_is_reported_and_freed_by_a_mig
     let unmatched = run("signal unmatched --journey shop").await?;
     ensure!(unmatched.contains("id=bob") && !unmatched.contains("id=ann"), "{unmatched}");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_live_journey_catches_up_only_on_signals_that_arrive_after_the_upgrade() -> Result<()> {
+    let mut server = start_on_fixture("0.6.0").await?;
+    let client = server.client()?;
+    let turned_off = order_journey("parcel", "reorder_within: off");
+    ensure!(client.publish(&turned_off, "test").await.is_err(), "0.6.0 cannot read `off`");
+    publish(&client, &order_journey("parcel", "")).await?;
+    send_all(&client, "parcel", "stuck", "placed1 shipped3 paid2").await?;
+    send_all(&client, "parcel", "halfway", "placed1 shipped3").await?;
+    send_all(&client, "parcel", "running", "placed1").await?;
+
+    server.commands().expect_exit(0, &words("cluster upgrade --finish")).await?;
+    send_all(&client, "parcel", "running", "shipped3 paid2").await?;
+    server.restart().await?;
+    let client = server.client()?;
+    send_all(&client, "parcel", "halfway", "paid2").await?;
+    send_all(&client, "parcel", "newcomer", "shipped3 paid2 placed1").await?;
+
+    for (who, stage) in
+        [("stuck", "paid"), ("halfway", "paid"), ("running", "shipped"), ("newcomer", "shipped")]
+    {
+        until_execution(&client, &customer(who), "parcel", stage, |e| e.stage == stage).await?;
+    }
+    let why = words("execution why --customer id=stuck --journey parcel");
+    ensure_contains(&server.commands().expect_exit(0, &why).await?, "arrived before the upgrade")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -98,7 +123,7 @@ async fn reports_and_backfilled_values_are_the_same_in_any_order_of_arrival() ->
         ("swapped", "placed1 shipped5 paid2"),
         ("reversed", "shipped5 paid2 placed1"),
     ] {
-        publish(&client, &order_journey(journey, KEY)).await?;
+        publish(&client, &order_journey(journey, "")).await?;
         send_all(&client, journey, journey, arrivals).await?;
 
         let stages = client.report(journey, None).await?.stages;
@@ -111,7 +136,7 @@ async fn reports_and_backfilled_values_are_the_same_in_any_order_of_arrival() ->
         ensure!(report == *expected, "{arrivals}: {report}, not {expected}");
 
         let total = "variables: { total: { type: number, from: '(has(vars.total) ? vars.total : 0) + signal.data.weight' } }";
-        publish(&client, &order_journey(journey, &format!("{KEY}\n{total}"))).await?;
+        publish(&client, &order_journey(journey, total)).await?;
         let execution = format!("--customer id={journey} --journey {journey}");
         cli.expect_exit(
             0,

@@ -2,6 +2,7 @@
 //! has the rules, and `customers/account_lists/seeded.rs` adds merges, failovers and a restore.
 
 use super::sending::current_quiet_hours;
+use crate::compatibility::upgrade::start_on_fixture;
 use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::mailing::{Shop, eventually};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
@@ -10,6 +11,7 @@ use serde_json::json;
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::invariants::latest;
+use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{
@@ -110,6 +112,58 @@ async fn until_counts(
     })
     .await;
     waited.with_context(|| format!("the last counts: {last:?}"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_keeps_only_the_accounts_values_that_the_email_reads() -> Result<()> {
+    let shop = open_shop(Setup::default()).await?;
+    join(&shop, "ann", ("acme", "admin"), "en").await?;
+    shop.run(&["sending", "pause", "--reason", "test"]).await?;
+    let attributes = json!({ "name": "Acme", "note": "Offer no discount" });
+    send(&shop.client, trial_signal("app.trial.ending", "acme")?.attributes(&attributes)?).await?;
+    until_record(&shop, "ann", MessageStatus::Waiting).await?;
+
+    // The waiting email shows what the member's record has.
+    let probe =
+        "Subject: {{ account.name }}: {{ account.note | default: 'no note' }}\n\n(unsubscribe:)";
+    shop.client.put_template("ending", probe, None, "test").await?;
+    shop.run(&["sending", "resume"]).await?;
+    assert_eq!(until_record(&shop, "ann", MessageStatus::Sent).await?.subject, "Acme: no note");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_reader_shows_the_values_that_a_member_got_before_the_upgrade() -> Result<()> {
+    let server = start_on_fixture("0.6.0").await?;
+    let client = server.client()?;
+    let shop = Shop { server, relay: MailRelay::listen(0).await?, client };
+    shop.client.put_template("ending", ENGLISH_TEMPLATE, None, "test").await?;
+    let with_note = "variables:\n  note: { from: customer.note }\n";
+    let journey = TRIAL_JOURNEY.replace("journey: trial", "journey: team");
+    publish(&shop.client, &journey.replace("variables:\n", with_note)).await?;
+    join(&shop, "vera", ("initech", "admin"), "en").await?;
+
+    let attributes = json!({ "name": "Initech", "note": "Offer no discount" });
+    send(&shop.client, trial_signal("app.trial.ending", "initech")?.attributes(&attributes)?)
+        .await?;
+    until("the member has the email", HEALTHY_TIMEOUT, async || {
+        Ok(records(&shop, &customer("vera")).await?.pop())
+    })
+    .await?;
+
+    for command in [
+        "customer export id=vera",
+        "customer timeline id=vera --json",
+        "execution show --customer id=vera --journey members.team --json",
+        "execution timeline --customer id=vera --journey members.team --json",
+        "export signals --type customer.member_email",
+        "export executions --journey members.team",
+    ] {
+        let shown = shop.run(&Vec::from_iter(command.split(' '))).await?;
+        ensure!(shown.contains("vera") || shown.contains("team"), "{command}: {shown}");
+        ensure!(!shown.contains("no discount"), "{command}: {shown}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -62,7 +62,7 @@ async fn check_simulation(file: &Path, file_order: bool, expected: &ExpectedResu
         return Ok(());
     }
 
-    // In time order, `reorder_within` changes no move. It records more signals, so the receipts
+    // In time order, catching up changes no move. It records more signals, so the receipts
     // report more duplicates.
     let with_key = simulate_journey(Path::new("examples/loan/journey.yaml"), file, false).await?;
     check_report(&with_key["reports"][0], expected)

@@ -31,15 +31,11 @@ async fn warnings(client: &Client, text: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_variable_that_a_click_would_overwrite_gets_a_warning_unless_limited_to_a_signal_type()
--> Result<()> {
+async fn a_click_does_not_overwrite_a_variable() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let unrestricted = format!("{CART_JOURNEY}variables: {{ url: {{ from: signal.data.url }} }}");
-    ensure_contains(&warnings(&client, &unrestricted).await?, "`email.clicked` would overwrite")?;
-
-    let restricted = unrestricted.replace("data.url", "data.url, on: shop.cart.updated");
-    publish(&client, &restricted).await?;
+    publish(&client, &unrestricted).await?;
     for (kind, url) in [("shop.cart.updated", "/cart/77"), ("email.clicked", "/help")] {
         let sent = signal(kind, &customer("ann"), kind).data(&json!({ "url": url }))?;
         send(&client, sent.attributes(&json!({ "country": "US" }))?).await?;

@@ -64,7 +64,6 @@ export const rewordOrderAdvice = (advice: string, now?: bigint) =>
   toSentence(
     advice
       .replace(/\bat (\d{4}-[\d-]+T[\d:.]+Z)/g, (_, time: string) => formatTimePhrase(toMicros(new Date(time)), now))
-      .replace("add `reorder_within` to the journey", "turn on catching up in the journey’s settings")
-      .replace(/`reorder_within: (\w+)`/, (_, period: string) => `the journey’s limit of ${spellOutDuration(period)}`)
+      .replace(/\bover (\w+) ago\b/, (_, period: string) => `over ${spellOutDuration(period)} ago`)
       .replace(/\b(this|the) execution\b/g, "$1 record"),
   );

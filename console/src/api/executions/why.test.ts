@@ -15,9 +15,9 @@ const State = Condition_State;
 
 test("advice about an early signal uses the console's words and the user's time zone", () => {
   const advice =
-    "`a.b` arrived early, at 2026-12-18T08:39:48.162211Z; add `reorder_within` to the journey and migrate this execution";
+    "`a.b` arrived early, at 2026-12-18T08:39:48.162211Z; that was over 7d ago, so correct this execution manually";
   expect(rewordOrderAdvice(advice, today)).toBe(
-    "“a.b” arrived early, today at 09:39; turn on catching up in the journey’s settings and migrate this record.",
+    "“a.b” arrived early, today at 09:39; that was over 7 days ago, so correct this record manually.",
   );
 });
 

@@ -21,8 +21,9 @@ export function changeWording(before: string, after: string, vocabulary = emptyV
 
   const change = ({ kind, place, text }: Pick<JourneyChange, "kind" | "place" | "text">): string => {
     if (place === "reorder_within") {
-      const period = spellOutDuration(textOf(valueAt(now?.value, [place])));
-      return `If signals arrive out of order: ${period === "" ? "don’t catch up" : `catch up within ${period}`}`;
+      const period = textOf(valueAt(now?.value, [place])) || "7d";
+      const rule = period === "off" ? "don’t catch up" : `catch up within ${spellOutDuration(period)}`;
+      return `If signals arrive out of order: ${rule}`;
     }
 
     const wordings = {

@@ -2,7 +2,6 @@
 // server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
 import { parsePlainValue, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
-import { prepareNewJourney } from "../../document/new-journey";
 import { currentUserName } from "../../format/me";
 import { type Draft, Journeys, call, callWrite } from "../../api";
 import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
@@ -100,7 +99,7 @@ export async function openDraft(
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
     const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
-    return uneditedDraft(withoutEdits({ text: prepareNewJourney(blankJourney(taken, zone)) }), 0);
+    return uneditedDraft(withoutEdits({ text: blankJourney(taken, zone) }), 0);
   }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);

@@ -25,7 +25,6 @@ const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
 const NudgePanels = lazy(() => import("./nudge"));
 const RolloutNotice = lazy(() => import("./rollout"));
-const StrandedNotice = lazy(() => import("./stranded"));
 const ChangeStateDialog = lazy(async () => ({ default: (await import("./state")).ChangeStateDialog }));
 const PauseNotice = lazy(async () => ({ default: (await import("./state")).PauseNotice }));
 const DeleteJourneyDialog = lazy(async () => ({ default: (await import("./state")).DeleteJourneyDialog }));
@@ -122,11 +121,6 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       <Suspense>
         {info?.state === JourneyState.HELD && <PauseNotice journey={info} />}
         {info?.rollout && <RolloutNotice workspace={workspace} journey={info} rollout={info.rollout} />}
-      </Suspense>
-      <Suspense>
-        {seesReports && info && info.active > 0n && (
-          <StrandedNotice workspace={workspace} journey={name} version={version} />
-        )}
       </Suspense>
       {read.data?.literalTags && (
         <Notice tone="warn">

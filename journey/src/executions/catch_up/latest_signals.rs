@@ -122,3 +122,90 @@ fn is_spent_by_run(part: &DecisionPart) -> bool {
         )
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::customers::plan::{Catalog, JourneyState};
+    use crate::data::time::Span;
+    use crate::executions::decide::Moment;
+    use crate::executions::event::{Cause, Event};
+    use crate::language::compile::{CompileContext, Journey};
+    use std::sync::Arc;
+
+    const JOURNEY: &str = "
+journey: j
+entry: [{ on: cart.opened }]
+variables: { items: { from: signal.data.items, on: cart.updated } }
+stages:
+  - { stage: open, transitions: [{ to: paid, on: cart.paid }] }
+  - { stage: paid, transitions: [{ to: done, on: cart.shipped }] }
+  - { stage: done, end: converted }";
+    const SECOND: Time = Time(1_767_600_007_000_000);
+
+    /// A catalog of a cluster that has not been restored.
+    struct NoJourneys;
+
+    impl Catalog for NoJourneys {
+        fn live(&self, _: &str) -> Option<(u32, Arc<CompiledJourney>)> {
+            None
+        }
+
+        fn version(&self, _: &str, _: u32) -> Option<Arc<CompiledJourney>> {
+            None
+        }
+
+        fn journeys_starting_on(&self, _: &str) -> Vec<String> {
+            Vec::new()
+        }
+
+        fn state(&self, _: &str) -> JourneyState {
+            JourneyState::Active
+        }
+    }
+
+    fn part(what: EventKind) -> DecisionPart {
+        let events = vec![Event { number: 1, at: SECOND, occurred: SECOND, what }];
+        DecisionPart {
+            journey: "j".to_owned(),
+            instance: None,
+            run: 1,
+            origin: None,
+            events,
+            fate: None,
+        }
+    }
+
+    #[test]
+    fn only_a_signal_that_is_unused_or_newer_needs_history() {
+        let compiled = Journey::compile(JOURNEY, &CompileContext::default()).unwrap().compiled;
+        let moved = || EventKind::Moved {
+            from: "open".to_owned(),
+            to: "paid".to_owned(),
+            visit: 2,
+            cause: Cause::Signal { place: "stage/open/transition/0".to_owned() },
+        };
+        let unmatched = || EventKind::Unmatched { kind: String::new() };
+        let moment = Moment::now(SECOND.plus(Span::from_seconds(9)));
+        let mut window =
+            CatchUpWindow::for_step(&NoJourneys, &compiled, SECOND, moment, false).unwrap();
+        window.purpose = Purpose::RunningInput;
+
+        for (earlier, needs_history) in [
+            (vec![("cart.paid", 0, moved())], false),
+            (vec![("cart.updated", 0, unmatched()), ("page.viewed", 0, unmatched())], false),
+            (vec![("cart.shipped", -1, unmatched()), ("cart.paid", 0, moved())], false),
+            (vec![("page.viewed", 1, unmatched())], false),
+            (vec![("cart.shipped", 0, unmatched())], true),
+            (vec![("cart.paid", 0, unmatched()), ("cart.paid", 0, moved())], true),
+            (vec![("cart.paid", 1, moved())], true),
+            (vec![("cart.shipped", 0, unmatched()), ("page.viewed", 1, unmatched())], true),
+        ] {
+            let mut latest = LatestSignals::default();
+            for (kind, seconds, what) in &earlier {
+                latest.add(kind, SECOND.plus(Span::from_seconds(*seconds)), &[part(what.clone())]);
+            }
+            assert_eq!(latest.may_matter(&window, &compiled), needs_history, "{earlier:?}");
+        }
+    }
+}

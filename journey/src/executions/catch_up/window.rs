@@ -153,7 +153,7 @@ impl CatchUpWindow {
     }
 
     /// The window for the signals that may have occurred after a step with this event time.
-    fn for_step(
+    pub(super) fn for_step(
         catalog: &dyn Catalog,
         compiled: &CompiledJourney,
         occurred: Time,

@@ -174,7 +174,9 @@ fn a_timer_overdue_after_a_hold_waits_for_a_pending_membership_change() {
 
 #[test]
 fn a_move_on_a_quiet_membership_change_replays_signals_from_the_settle_period() {
-    for (key, expected) in [("reorder_within: 1d", "converted thanks"), ("", "using")] {
+    for (key, expected) in
+        [("reorder_within: 1d", "converted thanks"), ("reorder_within: off", "using")]
+    {
         let mut world = world_in_trial(&(trial_journey("{ to: using, joins: paying }") + key));
         world.step("3d1h", LATE_UPGRADE);
         world.step("3d1h30s", "a.renewed");

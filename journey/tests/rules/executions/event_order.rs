@@ -2,6 +2,7 @@
 //! [`script`] explains the notation.
 
 mod awaited;
+mod by_default;
 mod earlier_values;
 mod operations;
 mod passed_stages;
@@ -11,7 +12,7 @@ mod stale;
 mod totals;
 
 use crate::helper::problems;
-use script::{check_paths, journey, run, time, without_reorder_within};
+use script::{check_paths, journey, run, time, without_catching_up};
 use sojourn_journey::executions::event::EventKind;
 use sojourn_journey::limits::MAX_OFFERED_SIGNALS;
 
@@ -52,7 +53,14 @@ stages:
 
 #[test]
 fn reorder_within_must_be_positive_and_at_most_seven_days() {
-    for (period, is_valid) in [("1s", true), ("7d", true), ("169h", false), ("0s", false)] {
+    for (period, is_valid) in [
+        ("1s", true),
+        ("7d", true),
+        ("169h", false),
+        ("0s", false),
+        ("off", true),
+        ("never", false),
+    ] {
         let per_order = journey(&format!("instance_key: signal.data.key{ORDER_JOURNEY}"));
         let found = problems(&per_order.replace("3d", period));
         assert_eq!(found.is_empty(), is_valid, "{period}: {found}");
@@ -84,9 +92,9 @@ fn a_late_signals_receipt_includes_the_moves_made_by_catching_up() {
 }
 
 #[test]
-fn a_journey_without_reorder_within_takes_signals_as_they_arrive() {
+fn a_journey_without_catching_up_takes_signals_as_they_arrive() {
     check_paths(
-        &without_reorder_within(&journey(ORDER_JOURNEY)),
+        &without_catching_up(&journey(ORDER_JOURNEY)),
         &[
             ("placed1 shipped3 paid2", "placed paid"),
             ("placed5 paid1", "placed paid"),
@@ -94,7 +102,7 @@ fn a_journey_without_reorder_within_takes_signals_as_they_arrive() {
         ],
     );
     check_paths(
-        &without_reorder_within(&journey(SUBSCRIPTION_JOURNEY)),
+        &without_catching_up(&journey(SUBSCRIPTION_JOURNEY)),
         &[("opened0 failed1 paid3 failed2", "active dunning active dunning")],
     );
 }

@@ -81,7 +81,6 @@ impl<'a> NudgeWriter<'a> {
         let mut lines = vec![
             format!("journey: {}", quote_if_needed(self.plan.name)),
             format!("title: {}", quote_if_needed(&format!("Nudge after {step_title}"))),
-            "reorder_within: 7d".to_owned(),
         ];
         if self.remembers_progress() {
             let wait = Span(MAX_ENTRY_SIGNAL_AGE_MICROS);

@@ -139,12 +139,12 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
     Object.keys(schema.properties ?? {}).flatMap((key) => (offered.get(schema)?.has(key) ? [] : `${name}.${key}`)),
   );
   expect(objects.length).toBeGreaterThan(10);
-  expect(missing).toEqual([]);
+  // Catching up is right for nearly everyone, so only the text can turn it off.
+  expect(missing).toEqual(["Journey.reorder_within"]);
 });
 
-test("the forms show a reorder period that is not a usual one, and the signals that update a variable", () => {
-  const html = renderForms("journey: a\nreorder_within: 36h\nvariables: { b: { on: c } }\nstages: []");
-  expect(html).toContain('selected="">Catch up within 36 hours');
+test("the forms show the signals that update a variable", () => {
+  const html = renderForms("journey: a\nvariables: { b: { on: c } }\nstages: []");
   expect(html).toContain("Updated by");
 });
 

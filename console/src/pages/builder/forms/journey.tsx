@@ -33,7 +33,6 @@ import { CommittingInput } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { OncePerField } from "./once-per";
 import { OwnerFields } from "./owner";
-import { ReorderField } from "./reorder";
 import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
 import { DeadlinesSection } from "./timers";
 import { TopicField } from "./topic";
@@ -191,7 +190,6 @@ function ReentryAndTiming() {
         {mode === "after_exit" && <DurationField path={["reentry", "wait"]} label="Wait before re-entry" />}
       </div>
       <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
-      <ReorderField />
     </div>
   );
 }

@@ -35,7 +35,7 @@ export function VariableSourceFields({ variable }: { variable: Variable }) {
         path={["variables", name, "on"]}
         label="Updated by"
         placeholder="Any signal"
-        hint="If you name none, any signal can overwrite the value, even a click in an email."
+        hint="If you name none, any signal can overwrite the value, except those about emails."
       />
     </>
   );

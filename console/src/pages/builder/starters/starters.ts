@@ -2,7 +2,6 @@
 import { type Value, applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
 import { duplicateJourney } from "../../../document/duplicate";
 import { firstUnusedId, slugify } from "../../../document/ids";
-import { prepareNewJourney } from "../../../document/new-journey";
 import { BLANK_TITLE } from "../gestures";
 
 const starterFiles = import.meta.glob<string>("/examples/{webinar,cart,home-loan,property,onboarding}/*.yaml", {
@@ -40,8 +39,7 @@ export const starters = starterFolders.map(loadStarter);
 export function starterText(starter: Starter, blank: string, takenIds: readonly string[]): string {
   const typed = textOf(valueAt(parsePlainValue(blank), ["title"]));
   const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-  const source = prepareNewJourney(starter.text);
-  const copy = duplicateJourney(source, firstUnusedId(slugify(title, "journey"), takenIds), title);
+  const copy = duplicateJourney(starter.text, firstUnusedId(slugify(title, "journey"), takenIds), title);
   const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(blank), ["zone"]);
   return zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));
 }

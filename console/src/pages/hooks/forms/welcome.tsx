@@ -10,7 +10,6 @@ import { zoneForNewJourney } from "../../../api/workspaces/workspaces";
 import { Button, ErrorBox, Panel, ReadResult, useWrite } from "../../../components";
 import { itemPaths, parsePlainValue, textOf, toStringList, valueAt } from "../../../document";
 import { slugify } from "../../../document/ids";
-import { prepareNewJourney } from "../../../document/new-journey";
 import { currentUserName } from "../../../format/me";
 import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
 import { finishedWelcomeDesign } from "../../../email/designs/designs";
@@ -64,7 +63,7 @@ async function createWelcomeDraft(form: WelcomeProps): Promise<string> {
     stages: [{ stage: "welcomed", enter: [{ email }], end: NEUTRAL_OUTCOME }],
   };
   return createUnderFreeId(workspace, slugify(title, "journey"), async (journey) => {
-    const text = prepareNewJourney(stringify({ journey, ...definition }, { lineWidth: 0 }));
+    const text = stringify({ journey, ...definition }, { lineWidth: 0 });
     const { saved } = await callWrite(Journeys.method.putDraft, { workspace, journey, text, actor: currentUserName() });
     return saved ? journey : undefined;
   });

@@ -1,7 +1,7 @@
 //! Waiting for an action's result loses no signal.
 
 use super::TOTAL_VARIABLE;
-use super::script::{check_paths, journey, run, time, without_reorder_within};
+use super::script::{check_paths, journey, run, time, without_catching_up};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::CommandKind;
 use sojourn_journey::executions::event::EventKind;
@@ -43,7 +43,7 @@ fn a_signal_since_the_step_that_created_the_action_is_offered_after_its_result()
             ("placed1 paid2 +3d answer", "reserving unpaid"),
         ],
     );
-    check_paths(&without_reorder_within(&journey), &[("placed1 paid2 answer", "reserving unpaid")]);
+    check_paths(&without_catching_up(&journey), &[("placed1 paid2 answer", "reserving unpaid")]);
 }
 
 #[test]

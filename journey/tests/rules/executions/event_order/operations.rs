@@ -1,6 +1,6 @@
 //! Catching up across merges, migrations, holds, pauses and imports.
 
-use super::script::{check_paths, journey, run, without_reorder_within};
+use super::script::{check_paths, journey, run, without_catching_up};
 use super::{ORDER_JOURNEY, TOTAL_VARIABLE, with_trigger};
 use crate::helper::compile;
 use sojourn_journey::executions::event::EventKind;
@@ -123,7 +123,7 @@ fn adding_reorder_within_catches_up_on_migration_but_not_on_publishing() {
         ("placed1 shipped3 paid2 +3d", "placed paid"),
         ("placed1 shipped3 >paid", "placed paid"),
     ] {
-        let mut stuck = run(&without_reorder_within(&new), script);
+        let mut stuck = run(&without_catching_up(&new), script);
         stuck.world.simulation.publish(compile(&new));
         assert_eq!(stuck.path(), "placed paid", "{script}");
         assert_eq!(stuck.migrate_to(&new).path(), expected, "{script}");

@@ -1,6 +1,6 @@
 //! A time in whole seconds ties with every other time in its second.
 
-use super::script::{check_paths, journey, run, without_reorder_within};
+use super::script::{check_paths, journey, run, without_catching_up};
 use super::{ORDER_JOURNEY, TOTAL_VARIABLE, with_trigger};
 use sojourn_journey::limits::MAX_OFFERED_SIGNALS;
 
@@ -23,7 +23,7 @@ fn signals_of_one_second_are_used_in_any_order_of_arrival() {
         &with_trigger("sequence: [$a, $b, $c]"),
         &[("next1 c1 b1 go1 a1", "one two three")],
     );
-    check_paths(&without_reorder_within(&journey(ORDER_JOURNEY)), &[("paid1 placed1", "placed")]);
+    check_paths(&without_catching_up(&journey(ORDER_JOURNEY)), &[("paid1 placed1", "placed")]);
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_burst_within_one_second_that_arrives_in_order_raises_no_incident() {
 #[test]
 fn a_migration_that_adds_the_key_repairs_a_swap_within_one_second() {
     let with_key = journey(ORDER_JOURNEY);
-    let stuck = run(&without_reorder_within(&with_key), "placed0 shipped1 paid1");
+    let stuck = run(&without_catching_up(&with_key), "placed0 shipped1 paid1");
     assert_eq!(stuck.path(), "placed paid");
     assert_eq!(stuck.migrate_to(&with_key).path(), "placed paid shipped");
 }

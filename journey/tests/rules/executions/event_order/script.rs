@@ -49,6 +49,10 @@ pub fn without_reorder_within(journey: &str) -> String {
     journey.replace("reorder_within: 3d\n", "")
 }
 
+pub fn without_catching_up(journey: &str) -> String {
+    journey.replace("reorder_within: 3d\n", "reorder_within: off\n")
+}
+
 /// The time that a script writes as this number.
 pub fn time(number: i64) -> Time {
     at("0s").plus(Span::from_seconds(number * 600))
@@ -63,7 +67,10 @@ pub fn check_paths(journey: &str, rows: &[(&str, &str)]) {
 }
 
 pub fn run(journey: &str, script: &str) -> Run {
-    let mut world = World::new(&[journey]);
+    run_in(World::new(&[journey]), script)
+}
+
+pub fn run_in(mut world: World, script: &str) -> Run {
     let names = vec!["id".to_owned(), "device".to_owned()];
     world.simulation.link_identifiers(Settings { names, ..Settings::default() });
     world.simulation.use_outbox(ContactPolicy::default());

@@ -3,7 +3,6 @@ topic: offers
 title: Win-back
 description: Offer a discount to buyers who have not ordered for 30 days.
 reentry: { mode: after_exit }
-reorder_within: 3d
 entry:
   - { joins: lapsed_buyers, per_day: 200 }
 stages:
