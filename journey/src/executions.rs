@@ -3,6 +3,7 @@
 
 pub mod catch_up;
 pub mod decide;
+pub mod demand;
 pub mod enter;
 pub mod event;
 pub mod evolve;

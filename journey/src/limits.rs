@@ -62,6 +62,13 @@ pub const MAX_FAILED_ACTION_BYTES: usize = 256 * 1024;
 /// this time.
 pub const LATE_VALUE_WINDOW: Span = Span::from_seconds(3_600);
 
+/// For how long an account's signal can withdraw a reminder to its members. The account cannot tell
+/// when their copies have been sent, so its execution stays in memory for this long.
+pub const MEMBER_EMAIL_ANSWER_WINDOW: Span = Span::from_seconds(7 * 86_400);
+
+/// The most timeouts with unsent messages that an execution tracks. The oldest are forgotten first.
+pub const MAX_NOTED_DEMANDS: usize = 32;
+
 /// How long a message waits for an earlier one that is itself waiting for a webhook or record
 /// update.
 pub const MESSAGE_ORDER_TIMEOUT: Span = Span::from_seconds(60);

@@ -104,12 +104,14 @@ impl ExecutionRequest {
     fn run_rules(&self, state: Option<&Arc<Execution>>) -> Result<ExecutionAnswer, Refusal> {
         let compiled = &*self.compiled;
         let customer = &*self.customer;
-        let input = self.input.to_turn_input().filter(|_| !self.touched);
+        let input = self.input.to_turn_input();
         let data = turn::QuestionData {
             start: self.start.clone(),
             target: self.target.as_deref(),
             history: self.history.as_deref(),
+            signal: input.and_then(turn::TurnInput::signal),
         };
+        let input = input.filter(|_| !self.touched);
         turn::answer_question(compiled, state, customer, input, data, self.moment)
     }
 

@@ -6,6 +6,7 @@ mod action;
 mod all;
 mod awaited;
 mod command;
+mod demands;
 mod examples;
 mod facts;
 mod failed;
@@ -52,6 +53,7 @@ use crate::language::expr::{EvalFailure, Expression, Scope};
 pub use action::ACTION_FAILED;
 pub(crate) use awaited::result_origin;
 pub use command::check_outcome;
+pub(crate) use demands::answer_demands_only;
 pub use examples::{ExampleRun, run_with_examples};
 use history::Replay;
 pub use membership::is_ended_by_audience_edit;
@@ -397,6 +399,10 @@ pub(crate) struct DecisionBuilder<'a> {
     result_origin: Option<Time>,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
+    /// Set once a timeout or a setback has made this decision's messages demands.
+    new_demand: Option<Box<demands::NewDemand>>,
+    /// Set if this decision has ended the run: the signals that were still queued.
+    queue_at_end: Option<Vec<Signal>>,
 }
 
 /// An expression could not be evaluated. The incident has been recorded, and this input causes no
@@ -431,6 +437,8 @@ impl<'a> DecisionBuilder<'a> {
             order_context: &out_of_order::IN_ORDER_SIGNAL_CONTEXT,
             result_origin: None,
             trace: moment.trace,
+            new_demand: None,
+            queue_at_end: None,
         };
         if moment.history {
             let replay = Replay { now: moment.at, until: moment.clock(), releasing: false };
@@ -456,7 +464,10 @@ impl<'a> DecisionBuilder<'a> {
             }
             ExecutionInput::Timer { visit, place, round } => self.handle_timer(visit, place, round),
             ExecutionInput::ActionResult { action, attempt, result } => {
-                self.handle_attempt(action, attempt, result)
+                let visit = self.state.visit.number;
+                let first_event = self.state.next;
+                self.handle_attempt(action, attempt, result);
+                self.pass_demand_to_follow_ups(action, visit, first_event);
             }
             ExecutionInput::Command(command) => self.handle_command(command)?,
             // A decision has one event time, so after a quiet move the queue waits for the next
@@ -498,6 +509,7 @@ impl<'a> DecisionBuilder<'a> {
         } else {
             self.clear_obsolete_incident();
         }
+        self.finish_demands();
     }
 
     /// Records an event and applies it to the state.

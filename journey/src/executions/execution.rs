@@ -128,10 +128,13 @@ impl Execution {
         self.run == run && self.journey == journey && self.instance == *instance
     }
 
-    /// Whether the execution can still move, or has pending or failed actions. A server keeps only
-    /// such executions in memory.
+    /// Whether the execution can still move, has pending or failed actions, or may have to withdraw
+    /// an email to members. A server keeps only such executions in memory.
     pub fn is_unsettled(&self) -> bool {
-        !self.is_ended() || !self.owed.is_empty() || !self.failed.is_empty()
+        !self.is_ended()
+            || !self.owed.is_empty()
+            || !self.failed.is_empty()
+            || self.answer_deadline().is_some()
     }
 
     /// Whether `signal` can be queued without exceeding the limits on count and size.

@@ -23,6 +23,9 @@ const MAX_UNTIMED_SIGNALS: usize = 32;
 /// The paths of [`NoteKey::CatchUp`] and [`NoteKey::UntestedResult`], which every input looks up.
 const CATCH_UP_PATH: &str = "vars.order/pending";
 const UNTESTED_RESULT_PATH: &str = "vars.order/result";
+/// The same for [`NoteKey::Demands`] and [`NoteKey::AnswerDeadline`].
+const DEMANDS_PATH: &str = "vars.demand/list";
+const ANSWER_DEADLINE_PATH: &str = "vars.demand/until";
 
 /// Identifies a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +75,10 @@ pub enum NoteKey<'a> {
     /// A broadcast recipient's email address at enrolment, stored if their email waits for a local
     /// send time.
     EntryAddress,
+    /// The execution's [demands](crate::executions::demand).
+    Demands,
+    /// Until when a demand that went to members can be answered, or null.
+    AnswerDeadline,
 }
 
 impl<'a> NoteKey<'a> {
@@ -93,6 +100,9 @@ impl<'a> NoteKey<'a> {
             Some(("order", "result")) => NoteKey::UntestedResult,
             Some(("order", "emails")) => NoteKey::OrderedEmails,
             Some(("order", "overtaken")) => NoteKey::Marked(MessageWithdrawalReason::Overtaken),
+            Some(("order", "passed")) => NoteKey::Marked(MessageWithdrawalReason::Passed),
+            Some(("demand", "list")) => NoteKey::Demands,
+            Some(("demand", "until")) => NoteKey::AnswerDeadline,
             Some(("start", "stated")) => NoteKey::StatedStart,
             Some(("start", "first")) => NoteKey::FirstRun,
             Some(("start", "form")) => NoteKey::FromForm,
@@ -114,6 +124,9 @@ impl<'a> NoteKey<'a> {
             NoteKey::Marked(MessageWithdrawalReason::QuietChange) => ("quiet/", "messages"),
             NoteKey::CatchUp => return CATCH_UP_PATH.to_owned(),
             NoteKey::Marked(MessageWithdrawalReason::Overtaken) => ("order/", "overtaken"),
+            NoteKey::Marked(MessageWithdrawalReason::Passed) => ("order/", "passed"),
+            NoteKey::Demands => return DEMANDS_PATH.to_owned(),
+            NoteKey::AnswerDeadline => return ANSWER_DEADLINE_PATH.to_owned(),
             NoteKey::VisitOrigin => ("order/", "origin"),
             NoteKey::UntestedResult => return UNTESTED_RESULT_PATH.to_owned(),
             NoteKey::OrderedEmails => ("order/", "emails"),
@@ -339,12 +352,36 @@ pub(crate) fn entry_address_event(address: String) -> EventKind {
     NoteKey::EntryAddress.to_event(Value::String(address), false, None)
 }
 
+/// The event that sets [`Execution::demands`]. A new answer counts as a change, so that the signal's
+/// receipt is `recorded`.
+pub(crate) fn demands_event(demands: Value, has_new_answer: bool) -> EventKind {
+    NoteKey::Demands.to_event(demands, has_new_answer, None)
+}
+
+/// The event that sets or clears [`Execution::answer_deadline`].
+pub(crate) fn answer_deadline_event(deadline: Option<Time>) -> EventKind {
+    NoteKey::AnswerDeadline.to_event(deadline.map_or(Value::Null, Value::Timestamp), false, None)
+}
+
 impl Execution {
     fn note(&self, key: NoteKey<'_>) -> Option<&Fact> {
         if self.facts.is_empty() {
             return None;
         }
         self.facts.get(&key.path())
+    }
+
+    /// The stored form of [`Execution::demands`].
+    pub(crate) fn demands_note(&self) -> Option<&Value> {
+        Some(&self.facts.get(DEMANDS_PATH)?.value)
+    }
+
+    /// Until when a demand that went to members can be answered, if there is one.
+    pub(crate) fn answer_deadline(&self) -> Option<Time> {
+        match self.facts.get(ANSWER_DEADLINE_PATH)?.value {
+            Value::Timestamp(deadline) => Some(deadline),
+            _ => None,
+        }
     }
 
     /// A broadcast recipient's email address at enrolment. If the email was created straight away,

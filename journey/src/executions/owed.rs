@@ -2,6 +2,7 @@
 //! clock.
 
 use crate::data::time::Time;
+use crate::executions::demand::ANSWER_WAIT_PLACE;
 use crate::executions::execution::{Execution, FailedAction, PendingAction, Status, Timer};
 use crate::executions::unaddressed::ADDRESS_WAIT_PLACE;
 use crate::executions::withdrawal::MessageWithdrawalReason;
@@ -93,8 +94,8 @@ pub struct WakeUp<'a> {
     pub round: u32,
 }
 
-/// The next timer or, if that comes first, the end of a message's wait for an address. The latter
-/// also applies to an execution that has ended.
+/// The next timer or, if that comes first, the end of a wait for an address or for the answer to a
+/// demand. Those waits also apply to an execution that has ended.
 pub fn next_wake_up(state: &Execution) -> Option<WakeUp<'_>> {
     let timer = next_timer(state).map(|timer| WakeUp {
         due: timer.due,
@@ -103,8 +104,10 @@ pub fn next_wake_up(state: &Execution) -> Option<WakeUp<'_>> {
         round: timer.round,
     });
     let deadline = state.failed.iter().filter_map(FailedAction::address_deadline).min();
-    let address = deadline.map(|due| WakeUp { due, visit: 0, place: ADDRESS_WAIT_PLACE, round: 0 });
-    timer.into_iter().chain(address).min_by_key(|wake_up| wake_up.due)
+    let end_of_wait = |due, place| WakeUp { due, visit: 0, place, round: 0 };
+    let address = deadline.map(|due| end_of_wait(due, ADDRESS_WAIT_PLACE));
+    let answer = state.answer_deadline().map(|due| end_of_wait(due, ANSWER_WAIT_PLACE));
+    timer.into_iter().chain(address).chain(answer).min_by_key(|wake_up| wake_up.due)
 }
 
 /// When [`next_wake_up`] is due.
@@ -138,7 +141,9 @@ fn follows_passed_stage(state: &Execution, before: &PendingAction, owed: &Pendin
     before.action.kind.has_endpoint()
         && before.action.to == owed.action.to
         && before.next.is_none()
-        && state.has_withdrawal_mark(before.number, MessageWithdrawalReason::Overtaken)
+        && [MessageWithdrawalReason::Passed, MessageWithdrawalReason::Overtaken]
+            .into_iter()
+            .any(|mark| state.has_withdrawal_mark(before.number, mark))
 }
 
 /// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's

@@ -13,9 +13,13 @@ pub enum MessageWithdrawalReason {
     QueuedMove,
     /// A quiet change of membership caused the actions.
     QuietChange,
-    /// The actions belong to a stage that was only passed, or follow a value that has been
-    /// replaced.
+    /// The actions lead into a stage that a quiet change of membership has left at once. Below feature
+    /// level 13, catching up uses this mark too.
     Overtaken,
+    /// The actions belong to a stage that catching up has only passed, or follow a value that has
+    /// been replaced. Only the messages that are tied to their stage lapse; a
+    /// [demand](crate::executions::demand) is withdrawn by its answer instead.
+    Passed,
 }
 
 impl MessageWithdrawalReason {
@@ -26,6 +30,9 @@ impl MessageWithdrawalReason {
             MessageWithdrawalReason::QuietChange => !options.required,
             MessageWithdrawalReason::Overtaken => {
                 options.can_lapse() || options.lapses_if_overtaken
+            }
+            MessageWithdrawalReason::Passed => {
+                options.only_in_stage == Some(true) || options.lapses_if_overtaken
             }
         }
     }
@@ -38,7 +45,9 @@ impl MessageWithdrawalReason {
             MessageWithdrawalReason::QuietChange => {
                 "an import, a merge or a late change of membership moved the customer"
             }
-            MessageWithdrawalReason::Overtaken => "overtaken by a signal that had already arrived",
+            MessageWithdrawalReason::Overtaken | MessageWithdrawalReason::Passed => {
+                "overtaken by a signal that had already arrived"
+            }
         }
     }
 }
@@ -54,6 +63,7 @@ impl Execution {
             MessageWithdrawalReason::QueuedMove,
             MessageWithdrawalReason::QuietChange,
             MessageWithdrawalReason::Overtaken,
+            MessageWithdrawalReason::Passed,
         ]
         .into_iter()
         .find(|mark| mark.applies_to(options) && self.has_withdrawal_mark(message, *mark))

@@ -239,8 +239,6 @@ pub(crate) struct JourneyCompiler<'k> {
     zone: Option<TimeZone>,
     /// Set while the actions of a transition without `to` are compiled.
     staying: bool,
-    /// Whether the journey catches up.
-    reorders_signals: bool,
     /// The default topic of the journey's messages.
     topic: Option<String>,
     /// The source of the `owner` template, set once it has been compiled.
@@ -276,10 +274,6 @@ impl<'k> JourneyCompiler<'k> {
             uses: LanguageUse::default(),
             zone: None,
             staying: false,
-            reorders_signals: definition
-                .reorder_within
-                .as_ref()
-                .is_none_or(|key| key.text != "off"),
             topic: None,
             owner: None,
         }

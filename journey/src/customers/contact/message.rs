@@ -85,7 +85,8 @@ pub struct MessageOptions {
     /// other than the customer's.
     pub internal: Option<bool>,
     /// Whether to withdraw the message if the customer leaves the stage first. By default, the
-    /// messages of a `repeat` or `remind` are withdrawn.
+    /// messages of a `repeat` or `remind` are withdrawn. `false` also keeps a
+    /// [demand](crate::executions::demand) that has been answered.
     pub only_in_stage: Option<bool>,
     /// Set instead of `only_in_stage: true` for a message that is sent between stages. It is
     /// withdrawn, even if `required`, when its move leads into a stage that is only passed.

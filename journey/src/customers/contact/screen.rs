@@ -267,7 +267,9 @@ impl SendScreen<'_> {
                 .or(member_email::lost_membership_reason(self.customer, self.execution))
                 .or(misaddressed)
         };
-        match (standing == SendStatus::Wanted).then(obsolete).flatten() {
+        let answered = || self.execution.answered_reason(owed.number, &defined.options);
+        let reason = || obsolete().map(str::to_owned).or_else(answered);
+        match (standing == SendStatus::Wanted).then(reason).flatten() {
             Some(why) => SendStatus::Withdrawn(format!("withdrawn: {why}").into()),
             None if standing == SendStatus::Wanted => self.status_by_membership(defined),
             None => standing,

@@ -7,6 +7,7 @@ use super::{
 use crate::customers::activity::ActiveTimesCollector;
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::PlanPart;
+use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::catch_up::{self, CatchUpWindow, RecalledHistory};
 use crate::executions::decide::{self as rules, CommandKind, Moment, Refusal};
@@ -164,6 +165,22 @@ pub(super) fn prepare_for_execution(
     Ok(PreparedTurn::Ask(turn))
 }
 
+/// Adds to `touched` the ended runs whose unsent demands the signal may answer.
+pub(super) fn touch_ended_runs_with_demands(
+    context: &TurnContext<'_>,
+    signal: &Signal,
+    touched: &mut Vec<ExecutionKey>,
+) {
+    let executions = context.record.map_or(&[][..], |record| record.executions);
+    for run in executions.iter().filter(|run| run.is_ended() && run.may_have_open_demands()) {
+        let version = context.catalog.version(&run.journey, run.version);
+        let key = ExecutionKey::from_execution(run);
+        if version.is_some_and(|v| v.may_be_answered_by(signal)) && !touched.contains(&key) {
+            touched.push(key);
+        }
+    }
+}
+
 /// The event time of the timer that an input fires, if the execution catches up from there.
 fn reordered_timer_time(
     context: &TurnContext<'_>,
@@ -197,6 +214,9 @@ pub struct QuestionData<'a> {
     pub target: Option<&'a MigrationTarget>,
     /// Set if the input has a [`CatchUpWindow`] and the customer may have signals in it.
     pub history: Option<&'a RecalledHistory>,
+    /// The turn's signal. It can answer the [demands](crate::executions::demand) even of an execution
+    /// that is only [touched](ExecutionQuestion::touched).
+    pub signal: Option<&'a Signal>,
 }
 
 /// The version that an execution is migrated to.
@@ -222,7 +242,7 @@ pub fn answer_question(
     state: Option<&Arc<Execution>>,
     customer: &Customer,
     input: Option<TurnInput<'_>>,
-    QuestionData { start, target, history }: QuestionData<'_>,
+    QuestionData { start, target, history, signal }: QuestionData<'_>,
     moment: Moment,
 ) -> Result<ExecutionAnswer, Refusal> {
     let mut after = state.cloned();
@@ -257,6 +277,13 @@ pub fn answer_question(
             events = rules::migrate(versions, state, customer, command, &target.filled, moment)?;
             events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
         } else {
+            if let Some(signal) =
+                signal.filter(|_| input.is_none() && state.may_have_open_demands())
+            {
+                events = rules::answer_demands_only(compiled, state, customer, signal, moment);
+                events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
+            }
+
             let input = input.map_or(rules::ExecutionInput::Customer, TurnInput::for_execution);
             let (new_events, evolved) = match history {
                 None => rules::decide_and_evolve(compiled, state, customer, input, moment)?,
@@ -265,7 +292,7 @@ pub fn answer_question(
                 )?,
             };
             if !new_events.is_empty() {
-                events = new_events;
+                events = if events.is_empty() { new_events } else { [events, new_events].concat() };
                 *state = Arc::new(evolved);
             }
         }

@@ -156,6 +156,8 @@ struct CatchUpDecision<'a> {
     passed: Option<Range<u64>>,
     /// The event numbers of the steps that followed a value which has already been replaced.
     outdated: Vec<Range<u64>>,
+    /// The event numbers that lead into each stage which an early signal's value has left at once.
+    left_by_early_value: Vec<Range<u64>>,
     /// Whether a signal has ended the run in this decision.
     is_ended_by_signal: bool,
     /// The early signal whose values have ended the run before it could be offered.
@@ -180,6 +182,7 @@ impl<'a> CatchUpDecision<'a> {
             events: Vec::new(),
             passed: None,
             outdated: Vec::new(),
+            left_by_early_value: Vec::new(),
             is_ended_by_signal: false,
             ending_signal: None,
         }
@@ -259,8 +262,9 @@ impl<'a> CatchUpDecision<'a> {
                 events: &events,
                 after: &state,
             };
-            let last_move = input.find_move_caused_by_early_value().unwrap_or(first);
-            self.passed.get_or_insert(first..first).end = last_move;
+            let last_move = input.find_move_caused_by_early_value();
+            self.left_by_early_value.extend(last_move.map(|last_move| first..last_move));
+            self.passed.get_or_insert(first..first).end = last_move.unwrap_or(first);
             if state.is_ended() {
                 self.is_ended_by_signal = signal.is_some();
                 self.ending_signal = input.find_early_signal_behind_conditions();

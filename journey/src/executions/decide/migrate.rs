@@ -2,6 +2,7 @@
 //! used only to interpret the existing state.
 
 mod actions;
+mod demands;
 mod notes;
 mod progress;
 mod rounds;
@@ -103,6 +104,7 @@ impl DecisionBuilder<'_> {
         for event in rounds::move_newest_rounds(versions, before) {
             self.emit(event);
         }
+        self.migrate_demands(versions);
 
         self.clear_old_version_incident();
         for (place, message) in transfer.errors {

@@ -105,6 +105,7 @@ impl DecisionBuilder<'_> {
         }
         let lapsed = self.by_timer && !converted && self.state.goal.is_none();
         let stage = self.state.visit.stage.clone();
+        self.queue_at_end = Some(self.state.waiting.clone());
         self.emit(EventKind::Ended { status, stage, outcome, by, lapsed: Some(lapsed) });
     }
 
@@ -179,6 +180,7 @@ impl DecisionBuilder<'_> {
                         Trigger::All { .. } | Trigger::Sequence { .. }
                     );
                     let signal = self.switch_to_latest_pattern_signal(transition).or(signal);
+                    self.start_demand_if_timed(transition);
                     self.take_transition(transition, cause, signal.filter(|_| pattern));
                     // A transition without `to` is taken once per visit, so it cannot loop.
                     if transition.to.is_some() {

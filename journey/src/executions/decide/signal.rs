@@ -110,7 +110,9 @@ impl DecisionBuilder<'_> {
             return;
         }
 
+        let has_answered = self.answer_demands(signal);
         let before = self.events.len();
+        let first_event = self.state.next;
         if !self.order_context.is_repeat {
             self.update_facts(signal);
         }
@@ -124,6 +126,7 @@ impl DecisionBuilder<'_> {
             self.move_if_unblocked();
         }
         self.has_untested_values = false;
+        self.start_demand_if_setback(signal, first_event);
         self.retry_unrendered();
 
         let is_progress = |what: &EventKind| {
@@ -138,7 +141,7 @@ impl DecisionBuilder<'_> {
         };
         let active =
             moved || self.changed || self.events[before..].iter().any(|e| is_progress(&e.what));
-        if !active && reported {
+        if !active && !has_answered && reported {
             self.emit(EventKind::Unmatched { kind: signal.kind.clone() });
         }
     }
@@ -184,6 +187,7 @@ impl DecisionBuilder<'_> {
         {
             self.take_automatic_transitions(None);
         }
+        self.start_demand_if_setback(signal, 0);
 
         if !self.state.is_ended()
             && broadcast::broadcast_of_journey(&self.state.journey).is_some()

@@ -6,6 +6,7 @@ use super::{DecisionBuilder, EvaluationFailed};
 use crate::customers::waiting::has_queued_move;
 use crate::data::reason::IncidentMessage;
 use crate::data::time::Time;
+use crate::executions::demand::ANSWER_WAIT_PLACE;
 use crate::executions::event::{Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
@@ -21,6 +22,9 @@ impl DecisionBuilder<'_> {
     pub(super) fn handle_timer(&mut self, visit: u32, place: &str, round: u32) {
         if place == ADDRESS_WAIT_PLACE {
             return self.end_overdue_address_waits();
+        }
+        if place == ANSWER_WAIT_PLACE {
+            return self.end_overdue_answer_wait();
         }
         if self.state.is_ended() {
             return;
@@ -78,6 +82,7 @@ impl DecisionBuilder<'_> {
         self.changed = false;
         self.by_timer = true;
         self.trace = None;
+        self.start_demand_for_timeout(timer);
         self.emit(EventKind::TimerFired { visit: *visit, place: place.clone(), round: *round });
         match timer.kind {
             TimerKind::Absent | TimerKind::Delay => self.fire_timed_transition(timer),

@@ -157,14 +157,19 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Marks the actions from `replacement` on for withdrawal, if action `number` was marked.
+    /// Gives the actions from `replacement` on the marks of action `number`, and its place in a
+    /// demand.
     pub(super) fn pass_on_withdrawal_marks(&mut self, number: u64, replacement: u64) {
-        for withdrawal in [MessageWithdrawalReason::QuietChange, MessageWithdrawalReason::Overtaken]
-        {
+        for withdrawal in [
+            MessageWithdrawalReason::QuietChange,
+            MessageWithdrawalReason::Overtaken,
+            MessageWithdrawalReason::Passed,
+        ] {
             if self.state.has_withdrawal_mark(number, withdrawal) {
                 self.mark_actions_for_withdrawal(withdrawal, replacement..self.state.next);
             }
         }
+        self.pass_demand_to_replacement(number, replacement);
     }
 
     /// Retries this visit's actions that failed to render for lack of a value, if they failed

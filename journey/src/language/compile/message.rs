@@ -50,16 +50,6 @@ impl JourneyCompiler<'_> {
             self.staying || (stage.is_some() && !matches!(part, Part::Leave | Part::Transition(_)));
         options.lapses_if_overtaken =
             !during_visit && options.only_in_stage.take_if(|is_tied| *is_tied).is_some();
-        if options.lapses_if_overtaken
-            && !self.reorders_signals
-            && let Some((_, at)) = entries.get("only_in_stage")
-        {
-            self.problems.warning(
-                at,
-                "this action runs between stages, so `only_in_stage` withdraws it only if the next stage is passed at once, as can happen after an import or a restore",
-                "to tie a message to a stage, put it under a stage's `enter`, `repeat`, `remind` or `deadline`, or in a transition without `to`",
-            );
-        }
         options
     }
 }

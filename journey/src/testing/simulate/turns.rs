@@ -192,6 +192,7 @@ impl Simulation<'_> {
             .zip(state)
             .map(|(to, state)| self.prepare_migration_target(to, &compiled, state, &customer))
             .transpose()?;
+        let signal = input.signal();
         let input = (!question.touched).then_some(input);
         let window = CatchUpWindow::for_input(
             &self.journeys,
@@ -208,7 +209,8 @@ impl Simulation<'_> {
             history
         });
 
-        let data = QuestionData { start, target: target.as_ref(), history: history.as_ref() };
+        let data =
+            QuestionData { start, target: target.as_ref(), history: history.as_ref(), signal };
         let decided = turn::answer_question(&compiled, state, &customer, input, data, moment)?;
         turn.record_answer(DecisionPart::new(key, decided.events), decided.after);
         Ok(())

@@ -6,6 +6,7 @@ use crate::executions::catch_up::EarlySignal;
 use crate::executions::event::EventKind;
 use crate::executions::notes;
 use crate::executions::withdrawal::MessageWithdrawalReason;
+use crate::feature::Feature;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::Reentry;
 
@@ -49,16 +50,30 @@ impl CatchUpDecision<'_> {
         self.append_events(|builder| builder.emit(notes::ordered_emails_event(first)));
     }
 
-    /// Marks the actions of passed stages and outdated steps as overtaken, records the signals that
-    /// overtook the run's end, and returns the decision.
+    /// Marks the actions of passed stages and outdated steps. The signals that were offered have
+    /// answered demands as they would on arrival, which leaves the demands that their values answer.
+    fn mark_overtaken_actions(&mut self) {
+        let outdated = std::mem::take(&mut self.outdated);
+        let left_at_once = std::mem::take(&mut self.left_by_early_value);
+        for numbers in outdated.iter().chain(&left_at_once) {
+            self.append_events(|builder| builder.answer_demands_by_early_value(numbers));
+        }
+
+        let mark = if Feature::AnsweredMessages.is_available_at(self.moment.level) {
+            MessageWithdrawalReason::Passed
+        } else {
+            MessageWithdrawalReason::Overtaken
+        };
+        for numbers in outdated.into_iter().chain(self.passed.take()) {
+            self.append_events(|builder| builder.mark_actions_for_withdrawal(mark, numbers));
+        }
+    }
+
+    /// Adds the decision's notes, records the signals that overtook the run's end, and returns the
+    /// decision.
     pub(super) fn finish(mut self) -> EventsAndState {
         self.keep_emails_in_order();
-        let overtaken = std::mem::take(&mut self.outdated).into_iter().chain(self.passed.take());
-        for numbers in overtaken {
-            self.append_events(|builder| {
-                builder.mark_actions_for_withdrawal(MessageWithdrawalReason::Overtaken, numbers)
-            });
-        }
+        self.mark_overtaken_actions();
 
         if let Some(refusal) = self.refusal_for_entry_that_overtook_end() {
             self.append_events(|builder| builder.emit(refusal));
