@@ -15,3 +15,7 @@ const stepNouns = new Set([
 
 export const isPlaceholderTitle = (title: string) =>
   stepNouns.has(/^(.+?) \d+(?: copy(?: \d+)?)*$/.exec(title)?.[1] ?? "");
+
+/** For a notice about a stage that is known only from the journey's text, without the subjects of its emails. */
+export const titleOr = (stage: { title: string } | undefined, otherwise: string) =>
+  stage && !isPlaceholderTitle(stage.title) ? stage.title : otherwise;

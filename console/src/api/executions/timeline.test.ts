@@ -5,7 +5,7 @@ import { toMicros, setClockSettings } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
 import { SkipCode, Status } from "../generated/sojourn/v1/types_pb";
-import { describeEffect, groupByDay, timelineItems, attributeSource } from "./timeline";
+import { describeEffect, describeExclusion, groupByDay, timelineItems, attributeSource } from "./timeline";
 import { plainTimelineItems } from "./timeline-plain";
 
 beforeAll(() => setClockSettings({ locale: "en-GB", zone: "UTC" }));
@@ -79,6 +79,15 @@ test("out-of-order signals are marked early and late, and each stage change is s
   expect(items[1]?.effects.map((effect) => describeEffect(effect, () => "Parcel sent"))).toEqual([
     "Placed → Paid",
     "caught up on “Parcel sent”, which arrived early: Paid → Shipped",
+  ]);
+});
+
+test("a broadcast that left the customer out goes by its title", () => {
+  const cause = { case: "other", value: "left out of the broadcast offer_1-2027-01-06: unsubscribed" } as const;
+  const titles = new Map([["offer_1-2027-01-06", "Скидки"]]);
+  const items = timelineItems([entry(1, cause, [])], noJourney);
+  expect(items.map((item) => describeExclusion(item, (name) => titles.get(name) ?? name))).toEqual([
+    "Left out of the broadcast “Скидки”: unsubscribed",
   ]);
 });
 

@@ -253,6 +253,13 @@ const toJourneyEffects = (part: ExecutionEvents, telling: WordingContext): Journ
     }))
     .filter(({ empty }, index, all) => !empty || index > 0 || all.length === 1);
 
+/** The title of an item that says why a broadcast left the customer out. The server records the broadcast's name. */
+export function describeExclusion({ entries }: TimelineItem, broadcastTitle: (name: string) => string) {
+  const cause = entries[0]?.cause?.cause;
+  const found = cause?.case === "other" ? /^left out of the broadcast ([\w-]+): (.*)/s.exec(cause.value) : null;
+  return found ? `Left out of the broadcast “${broadcastTitle(found[1] ?? "")}”: ${found[2]}` : undefined;
+}
+
 /** An effect's text, after the name of the early signal that caused it, if one did. */
 export const describeEffect = ({ earlySignal, text }: JourneyEffect, signalTitle: (type: string) => string) =>
   earlySignal === undefined ? text : `caught up on “${signalTitle(earlySignal)}”, which arrived early: ${text}`;

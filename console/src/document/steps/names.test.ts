@@ -25,7 +25,7 @@ function titles(...stages: Record<string, Value>[]) {
 }
 
 test("a stage that the builder numbered is named after its first card", () => {
-  const branch = {
+  const branch: Record<string, Value> = {
     transitions: [
       { to: "done", when: 'customer.plan == "pro"' },
       { to: "done", otherwise: true },

@@ -38,8 +38,10 @@ export function duplicateStage(text: string, stage: Stage): EditResult {
     if (name !== undefined) setKeyIfMap(valueAt(action, [actionKindOf(action) ?? ""]), "await", name);
   }
 
-  let title = `${stage.title} copy`;
-  for (let count = 2; stages.some((other) => other.title === title); count += 1) title = `${stage.title} copy ${count}`;
+  // The title as it is written, so that a copy of an unnamed stage is also named after its card.
+  const written = stages.find(({ name }) => name === stage.name)?.title ?? stage.title;
+  let title = `${written} copy`;
+  for (let count = 2; stages.some((other) => other.title === title); count += 1) title = `${written} copy ${count}`;
   const id = firstUnusedId(
     slugify(title, "stage"),
     stages.map(({ name }) => name),

@@ -21,6 +21,7 @@ import {
   valueAt,
   editAndWrap,
 } from "../../document";
+import { titleOr } from "../../document/placeholder-titles";
 import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { firstUnusedId, isDerivedId, isId, slugify } from "../../document/ids";
@@ -175,7 +176,7 @@ export function removeStage(text: string, name: string): EditResult {
   )(text);
   const removed = ways.filter(({ trigger }) => trigger !== "split").length;
   const also = removed === 0 ? "" : ` and ${pluralise(removed, "transition")} to it`;
-  return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO_HINT}` };
+  return { changes, notice: `Deleted ${titleOr(stage, "the step")}${also}. ${UNDO_HINT}` };
 }
 
 export const moveStageFirst = (text: string, stage: Stage): EditResult => ({

@@ -38,6 +38,7 @@ import { useSignalTitles } from "../../api/signals/signal-titles";
 import type { ArrivalTiming } from "../../api/executions/arrival";
 import {
   describeEffect,
+  describeExclusion,
   groupByDay,
   type JourneyEffect,
   type TimelineItem,
@@ -298,12 +299,15 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
   const items = technical ? timelineItems(entries ?? [], find) : plainTimelineItems(entries ?? [], find, sent);
   const signalTitles = useSignalTitles(workspace);
   const audienceTitle = useAudienceTitles(workspace);
+  const broadcastTitle = useBroadcastTitles(workspace);
   const shown = (only ? items.filter(only) : items).map((item) => ({
     ...item,
-    title: describeNoticeSignal(item.title, audienceTitle) ?? signalTitles.of(item.title),
+    title:
+      describeExclusion(item, broadcastTitle) ??
+      describeNoticeSignal(item.title, audienceTitle) ??
+      signalTitles.of(item.title),
     effects: item.effects.map((effect) => ({ ...effect, text: describeEffect(effect, signalTitles.of) })),
   }));
-  const broadcastTitle = useBroadcastTitles(workspace);
   const titleOf = (name: string) => titleOfJourney({ name, title: find(name)?.title }, broadcastTitle);
   const journeyTitle = several ? titleOf : undefined;
   return (

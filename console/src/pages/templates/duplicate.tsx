@@ -1,10 +1,10 @@
 // Copies a template or layout, with all its languages.
 import { useState } from "react";
 import { navigate } from "../../routing";
-import { call, callWrite, refreshAll } from "../../api";
+import { call, callWrite, refreshAll, useRead } from "../../api";
 import { Templates } from "../../api/messaging/templates";
 import { ConfirmDialog, TextField, useActorFields, useDeveloperMode } from "../../components";
-import { slugify } from "../../document/ids";
+import { firstUnusedId, slugify } from "../../document/ids";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { humaniseId } from "../../format/states";
 import { draftNames } from "../../email/draft";
@@ -16,7 +16,10 @@ const idTakenError = (name: string) =>
 export function DuplicateDialog({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
   const isDeveloper = useDeveloperMode();
   const who = useActorFields({ why: false });
-  const [typed, setTyped] = useState(`${humaniseId(name)} copy`);
+  const known = useRead(Templates.method.list, { workspace }, { every: false }).data?.templates ?? [];
+  const taken = [name, ...known.map((one) => one.name), ...draftNames(workspace)];
+  const [chosen, setTyped] = useState<string>();
+  const typed = chosen ?? humaniseId(firstUnusedId(slugify(`${name} copy`, "template"), taken));
   // After a failure, trying again finishes the copy that this dialog started.
   const [started, setStarted] = useState<string>();
   const copy = typed.trim() === "" ? "" : slugify(typed, "template");
@@ -30,6 +33,7 @@ export function DuplicateDialog({ workspace, name, close }: { workspace: string;
         clientSideError(`You have an unsaved draft with the ID ${copy}`, "Choose another name."),
       );
     setStarted(copy);
+    setTyped(typed);
     const save = async (source: string) => {
       const text = (await call(Templates.method.list, { workspace, name: source })).templates[0]?.text;
       const target = copy + source.slice(name.length);

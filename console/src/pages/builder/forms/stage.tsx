@@ -1,5 +1,6 @@
 // The form of a stage.
-import { type Stage, humaniseId } from "../../../document";
+import { useState } from "react";
+import { type Stage, humaniseId, textOf, valueAt } from "../../../document";
 import { Button } from "../../../components";
 import { triggerDisplay } from "../../../components/drawing";
 import {
@@ -17,6 +18,7 @@ import { Advanced } from "./advanced";
 import { useForm } from "./context";
 import { Field, ProblemMessages, AdvancedFields, OutcomeField, TextValueField, checkId, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
+import { isPlaceholderTitle } from "../../../document/placeholder-titles";
 import { CommittingInput, Select } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
 import { SplitFields } from "./split";
@@ -65,7 +67,14 @@ export function TransitionsSection({ stage, onlyOthers }: { stage: Stage; onlyOt
 const stageTypeOf = ({ end, split }: Stage) => (end !== undefined ? "end" : split === undefined ? "step" : "split");
 
 export function StageNameField({ stage }: { stage: Stage }) {
-  const { act, publishedStages } = useForm();
+  const { act, journey, publishedStages } = useForm();
+  const written = textOf(valueAt(journey.definition, [...stage.path, "title"]));
+  // "Wait 2" is hidden as a placeholder, but not on the way to typing "Wait 2 days".
+  const [typed, setTyped] = useState<string>();
+  const rename = (title: string, join?: boolean) => {
+    setTyped(title);
+    act((text) => setStageTitle(text, stage, title, publishedStages), join);
+  };
   return (
     <>
       <ProblemMessages problems={useProblemsAt([...stage.path, "stage"], true)} />
@@ -74,7 +83,8 @@ export function StageNameField({ stage }: { stage: Stage }) {
         label="Name"
         placeholder={stage.title}
         spellCheck
-        commit={(title, join) => act((text) => setStageTitle(text, stage, title, publishedStages), join)}
+        value={isPlaceholderTitle(written) && written !== typed ? "" : written}
+        commit={rename}
       />
     </>
   );

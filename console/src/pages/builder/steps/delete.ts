@@ -1,5 +1,6 @@
 // Deletes a stage or a transition, and joins its neighbours.
 import { type Stage, type Transition, removeAtPath } from "../../../document";
+import { titleOr } from "../../../document/placeholder-titles";
 import { type Edit, combineEdits, setOrRemove, planStageEdit } from "../edits";
 import { UNDO_HINT, moveStageFirst, removeStage, removeTransition } from "../gestures";
 import {
@@ -23,8 +24,8 @@ const bypassStage = (name: string, next: Stage): Edit =>
     if (stage === journey.stages[0])
       edits.push(planStageEdit(next.name, (first) => (text) => moveStageFirst(text, first)));
 
-    const deleted = isGoal ? `${stage.title} and the journey’s goal` : stage.title;
-    const notice = `Deleted ${deleted}. Customers go straight to ${next.title}. ${UNDO_HINT}`;
+    const deleted = titleOr(stage, "the step") + (isGoal ? " and the journey’s goal" : "");
+    const notice = `Deleted ${deleted}. Customers go straight to ${titleOr(next, "the next step")}. ${UNDO_HINT}`;
     return combineEdits(...edits, () => ({ changes: [], notice }));
   });
 
@@ -38,9 +39,12 @@ const deleteStage = (name: string): Edit =>
     if (successors.length === 1) return bypassStage(name, next);
 
     const question = {
-      title: `Delete ${stage.title}`,
+      title: `Delete ${titleOr(stage, "this step")}`,
       text: "This step leads to several others. Where should customers go instead?",
-      answers: successors.map((one) => ({ label: one.title, edit: withUnusedEndsRemoved(bypassStage(name, one)) })),
+      answers: successors.map((one) => ({
+        label: titleOr(one, stage.ways.find(({ to }) => to === one.name)?.label ?? one.title),
+        edit: withUnusedEndsRemoved(bypassStage(name, one)),
+      })),
     };
     return () => ({ changes: [], question });
   });
@@ -65,7 +69,7 @@ const deleteTransition = (name: string, way: Transition): Edit =>
     return combineEdits(setOrRemove(way.path, immediateTransition(next.name)), () => ({
       changes: [],
       chosen: { stage: name },
-      notice: `Deleted the wait. Customers go straight to ${next.title}. ${UNDO_HINT}`,
+      notice: `Deleted the wait. Customers go straight to ${titleOr(next, "the next step")}. ${UNDO_HINT}`,
     }));
   });
 

@@ -1,5 +1,6 @@
 // Finds an Unsubscribe step that can overtake the email before it, which would then be skipped.
 import { type Journey, type Stage, type Value, valueAt } from "../../../document";
+import { titleOr } from "../../../document/placeholder-titles";
 import { customerChangeOf } from "../../../document/customer-changes";
 import type { ValidationFinding } from "../checks";
 import { incomingTransitions } from "./flow";
@@ -28,7 +29,7 @@ export const checkEarlyUnsubscribes = (journey: Journey, root: Value): Validatio
     stage.actions.flatMap(({ path, timing }) => {
       if (timing !== undefined || customerChangeOf(valueAt(root, [...path, "signal"])) !== "unsubscribe") return [];
       const sender = stagesJustBefore(journey, stage).find((one) => sendsOrdinaryEmail(root, one));
-      const message = `The email in ${sender?.title} is skipped if it has not gone out yet. Add a wait before unsubscribing.`;
+      const message = `The email in ${titleOr(sender, "the step before")} is skipped if it has not gone out yet. Add a wait before unsubscribing.`;
       return sender ? { path, message, warning: true, blank: false } : [];
     }),
   );

@@ -8,6 +8,7 @@ import {
   addListItem,
   unfoldCollection,
 } from "../../../document";
+import { titleOr } from "../../../document/placeholder-titles";
 import { type CustomerChange, newCustomerChange } from "../../../document/customer-changes";
 import { slugify } from "../../../document/ids";
 import { NEUTRAL_OUTCOME } from "../../../document/outcomes";
@@ -183,7 +184,7 @@ export function insertEnd(point: InsertionPoint | undefined, reserved: ReservedI
     if (isEndWithoutActions(next)) return revealOutcome(next.name);
     return combineEdits(redirect, () => ({
       changes: [],
-      notice: `Nothing leads to ${next.title} any more. Connect it again, or delete it.`,
+      notice: `Nothing leads to ${titleOr(next, "the next step")} any more. Connect it again, or delete it.`,
     }));
   });
 }

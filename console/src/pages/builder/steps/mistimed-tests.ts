@@ -1,5 +1,6 @@
 // Finds steps that look for an open, a click, a reply or a tag at a moment when they cannot see it.
 import type { Action, Journey, Stage, Transition } from "../../../document";
+import { titleOr } from "../../../document/placeholder-titles";
 import type { ValidationFinding } from "../checks";
 import { isEngagement } from "../own-email";
 import { incomingTransitions } from "./flow";
@@ -29,7 +30,7 @@ function describeLateWait(journey: Journey, stage: Stage, way: Transition): stri
   const missed = way.signals.includes("email.replied") ? "Replies" : "Opens and clicks";
   return (
     earlier &&
-    `${missed} during the wait in ${earlier.from.title} don’t count here. Wait for the signal straight after the email, and add a time limit.`
+    `${missed} during the wait in ${titleOr(earlier.from, "an earlier step")} don’t count here. Wait for the signal straight after the email, and add a time limit.`
   );
 }
 
