@@ -47,14 +47,21 @@ stages:
     title: First reminder
     enter:
       - email: { to: "{{ customer.email }}", template: ${email.first} }
-      # The entry rule reads this attribute to allow one series of reminders a week.
-      - signal: { type: console.attribute.edited, attributes: { last_checkout_reminder: "{{ now }}" } }
     transitions:
       - { to: reminded_again, after: 1d }
+      # The entry rule reads this attribute to allow one series a week. A skipped reminder does not set it.
+      - on: email.sent
+        where: ${is_own_email}
+        do:
+          - signal: { type: console.attribute.edited, attributes: { last_checkout_reminder: "{{ now }}" } }
   - stage: reminded_again
     title: Second reminder
     enter:
       - email: { to: "{{ customer.email }}", template: ${email.second} }
     transitions:
       - { to: finished, after: 1d }
+      - on: email.sent
+        where: ${is_own_email}
+        do:
+          - signal: { type: console.attribute.edited, attributes: { last_checkout_reminder: "{{ now }}" } }
   - { stage: finished, title: Finished, end: neutral }

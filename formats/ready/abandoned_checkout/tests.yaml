@@ -64,16 +64,21 @@
     steps:
       - { signal: email.subscribed }
       - ${signal checkout}
-      - { after: 3d, expect: { sent: [${email.first}, ${email.second}] } }
+      - { after: 1h, expect: { sent: [${email.first}] } }
+      - { signal: email.sent, data: { journey: ${journey} } }
+      - { after: 3d, expect: { sent: [${email.second}] } }
       - ${signal checkout items=2 total currency link}
       - { after: 7d, expect: { sent: [] } }
       - ${signal checkout items=2 total currency link}
       - { after: 1h, expect: { sent: [${email.first}] } }
 
 #if subscribers_only
-  - test: someone who has not subscribed gets nothing
+  - test: someone who has not subscribed gets nothing, and is reminded once they have
     customer: { email: ada@example.com }
     steps:
       - ${signal checkout items=2 total currency link}
-      - { after: 7d, expect: { sent: [] } }
+      - { after: 6d, expect: { sent: [] } }
+      - { signal: email.subscribed }
+      - ${signal checkout items=2 total currency link}
+      - { after: 1h, expect: { sent: [${email.first}] } }
 #end

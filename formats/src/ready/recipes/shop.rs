@@ -13,7 +13,7 @@ const QUIET_PERIOD_AFTER_ORDER: &str = "1d";
 const RETRY_PERIOD_AFTER_ORDER: &str = "3d";
 const IS_ON_TIME: &str =
     r#"(timestamp(signal.time) + duration("12h") > now && timestamp(signal.time) <= now)"#;
-/// The journey sets this attribute with its first reminder.
+/// The journey sets this attribute whenever one of its reminders has been sent.
 const NO_REMINDER_THIS_WEEK: &str = "(!has(customer.last_checkout_reminder) \
     || customer.last_checkout_reminder == null \
     || timestamp(customer.last_checkout_reminder) + duration(\"7d\") <= now)";
@@ -60,6 +60,8 @@ fn limit_checkout_entries(plan: &mut Plan<'_>, checkout: &BusinessEvent, order: 
     let mut conditions = Vec::from_iter(quiet.into_iter().chain(not_retried));
     conditions.push(NO_REMINDER_THIS_WEEK.to_owned());
     plan.set_expression("may_start", Some(conditions.join(" && ")));
+    let is_own_email = format!("signal.data.journey == {:?}", plan.journey);
+    plan.set_expression("is_own_email", Some(is_own_email));
 
     // `happened` cannot tell such an order from a checkout, so the journey waits after each run.
     let shares_a_type = order.on.iter().any(|one| checkout.on.contains(one));

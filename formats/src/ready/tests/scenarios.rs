@@ -50,6 +50,7 @@ impl Scenario {
         }
         simulation.use_outbox(ContactPolicy::default());
 
+        let mut now = 0;
         for (number, (arrival, (occurred, kind, data))) in arrivals.iter().enumerate() {
             let Ok(Value::Map(data)) = Value::from_json(data.to_string().as_bytes()) else {
                 panic!("{data} is not an object");
@@ -60,7 +61,8 @@ impl Scenario {
                 data,
                 ..Signal::new("vendor", number.to_string(), *kind)
             };
-            simulation.advance(at(*arrival));
+            self.advance_and_report_emails(&mut simulation, now, *arrival);
+            now = *arrival;
             simulation.signal(&signal);
             simulation.signal(&signal);
         }
@@ -70,6 +72,23 @@ impl Scenario {
             Vec::from_iter(simulation.executions().filter_map(|one| one.incident.as_ref()));
         assert!(incidents.is_empty(), "{incidents:?}");
         simulation
+    }
+
+    /// Lets time pass an hour at a time, and raises `email.sent` for each email as a server would.
+    fn advance_and_report_emails(&self, simulation: &mut Simulation<'_>, from: i64, until: i64) {
+        let data = json!({ "journey": self.journey.name }).to_string();
+        let Ok(Value::Map(data)) = Value::from_json(data.as_bytes()) else { unreachable!() };
+        for minute in (from..until).step_by(60).chain([until]) {
+            let earlier = self.sent(simulation).len();
+            simulation.advance(at(minute));
+            for number in earlier..self.sent(simulation).len() {
+                simulation.signal(&Signal {
+                    identifiers: vec![Identifier::new("email", "ada@example.com").unwrap()],
+                    data: data.clone(),
+                    ..Signal::new("sojourn", number.to_string(), "email.sent")
+                });
+            }
+        }
     }
 
     fn sent(&self, simulation: &Simulation<'_>) -> Vec<Sent> {
