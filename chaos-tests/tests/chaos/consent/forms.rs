@@ -89,6 +89,27 @@ fn key(who: &str) -> Identifier {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_link_leads_back_to_the_form_and_names_a_contact() -> Result<()> {
+    let site = Site::open(Setup::default(), "--hosted --trap --field first_name").await?;
+    let link = site.sign_up("ann").await?;
+    site.run("customer unsubscribe email=ann@example.org").await?;
+
+    // The link's page is three directories below the public URL.
+    let form = site.url.replace(PUBLIC_URL, "../../..");
+    ensure!(link.matches('/').count() == PUBLIC_URL.matches('/').count() + 4, "{link}");
+    let page = site.browse("GET", &link, "").await?.with_status(409)?;
+    ensure_contains(&page.body, &format!(r#"<a href="{form}">Sign up again</a>"#))?;
+    ensure_contains(&page.body, r#"<a href="mailto:"#)?;
+
+    // Signing up again would not help a blocked address.
+    let link = site.sign_up("bo").await?;
+    site.run("suppression add bo@example.org").await?;
+    let page = site.browse("GET", &link, "").await?.with_status(409)?;
+    ensure!(page.body.contains("mailto:") && !page.body.contains("Sign up again"));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hosted_form_sends_a_personalised_welcome_only_after_confirmation() -> Result<()> {
     let subject = "{{1}}{%endraw%}\"*|X|*";
     let flags =

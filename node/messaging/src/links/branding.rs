@@ -14,6 +14,7 @@ pub struct Branding {
     name: String,
     logo: Option<String>,
     privacy_url: Option<String>,
+    contact_address: Option<String>,
     /// A CSS rule that sets the variables of a page's style sheet.
     pub variables: String,
 }
@@ -37,6 +38,7 @@ impl Branding {
             name: name.unwrap_or_default(),
             logo: brand.logo,
             privacy_url: library.privacy_url().map(str::to_owned),
+            contact_address: contact_address(api, workspace),
             variables: format!(
                 ":root {{ --background: {background}; --font: {font}; --button: {button}; --label: {label}; --brand: {colour} }}"
             ),
@@ -53,6 +55,12 @@ impl Branding {
         ))
     }
 
+    /// A paragraph with the sender's address, for a page that asks the reader to get in touch.
+    pub fn contact_link_html(&self) -> Option<String> {
+        let address = escape_html(self.contact_address.as_deref()?);
+        Some(format!(r#"<p><a href="mailto:{address}">{address}</a></p>"#))
+    }
+
     /// The logo or name, for a page that is `depth` directories below the public URL.
     pub fn logo_or_name_html(&self, depth: usize) -> String {
         let name = escape_html(&self.name);
@@ -63,4 +71,17 @@ impl Branding {
         };
         format!("<img src=\"{}\" alt=\"{name}\">", escape_html(&url))
     }
+}
+
+/// The company's email address, or else the one that a reply to its emails would go to.
+fn contact_address(api: &ApiContext, workspace: &str) -> Option<String> {
+    let state = api.catalog.state();
+    let settings = state.workspaces.get(workspace);
+    let company = settings.and_then(|settings| settings.company.clone()).unwrap_or_default();
+    let brand = settings.and_then(|settings| settings.brand.clone()).unwrap_or_default();
+
+    let own = [company.email, brand.reply_to, brand.sender_address];
+    own.into_iter()
+        .find(|address| !address.is_empty())
+        .or_else(|| Some(api.actions.relay_for(workspace)?.from().email.to_string()))
 }

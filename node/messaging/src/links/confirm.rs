@@ -75,7 +75,15 @@ fn render(
     let (status, heading) = match state {
         Some(SubscriptionState::Subscribed) if title.is_empty() => (StatusCode::OK, words.saved),
         Some(SubscriptionState::Subscribed) => (StatusCode::OK, words.joined_topic),
-        Some(SubscriptionState::Refused) => (StatusCode::CONFLICT, words.unchanged),
+        Some(SubscriptionState::Outdated)
+            if let Some(url) = offer.sign_up_url(&"../".repeat(page.depth)) =>
+        {
+            page.add_link(words.sign_up_again, &url);
+            (StatusCode::CONFLICT, words.outdated_link)
+        }
+        Some(SubscriptionState::Outdated | SubscriptionState::Refused) => {
+            (StatusCode::CONFLICT, words.unchanged)
+        }
         Some(SubscriptionState::Unconfirmed) => {
             // The visitor chose the topics, and may not have been this reader.
             if !offer.form.optional_topics.is_empty() && !offer.form.title.is_empty() {

@@ -70,6 +70,10 @@ impl<'a> Page<'a> {
         self.introduction += &format!("<p dir=\"auto\">{}</p>\n", escape_html(text));
     }
 
+    pub fn add_link(&mut self, label: &str, url: &str) {
+        self.introduction += &format!("<p><a href=\"{}\">{label}</a></p>\n", escape_html(url));
+    }
+
     /// Adds a button that posts these fields.
     pub fn add_button(&mut self, label: &str, fields: &[(String, String)]) {
         let inputs: String = fields.iter().map(|(name, value)| hidden_input(name, value)).collect();
@@ -134,6 +138,9 @@ impl<'a> Page<'a> {
         let footnote =
             if self.has_footnote { format!("<small>{required}</small>") } else { String::new() };
         let privacy = branding.privacy_link_html(language).unwrap_or_default();
+        // A reader who cannot make a change here needs another way to ask for it.
+        let is_refused = status == StatusCode::CONFLICT;
+        let contact = branding.contact_link_html().filter(|_| is_refused).unwrap_or_default();
         let heading = escape_html(heading);
         let introduction = &self.introduction;
         let forms = &self.forms;
@@ -141,7 +148,7 @@ impl<'a> Page<'a> {
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
              <title>{heading}</title><style>{variables}\n{STYLE}</style></head>\n\
-             <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{forms}{footnote}{privacy}</main></body></html>\n"
+             <body><main><header>{sender}</header><h1>{heading}</h1>\n{introduction}{contact}{forms}{footnote}{privacy}</main></body></html>\n"
         );
         (status, RESPONSE_HEADERS, Html(html)).into_response()
     }

@@ -25,19 +25,21 @@ use tonic::Status;
 pub(super) enum SubscriptionState {
     Unconfirmed,
     Subscribed,
-    /// The reader has opted out since they signed up, is blocked or erased, or is not the customer.
+    /// The reader has opted out since they signed up, has been erased or removed, or is not the
+    /// customer. Signing up again would work.
+    Outdated,
+    /// The reader's address is blocked, or the change did not take effect.
     Refused,
 }
 
 /// How much a reader's press of the button can change.
 enum PermittedChange {
-    Nothing,
+    /// The state is `Outdated` or `Refused`.
+    Nothing(SubscriptionState),
     /// The email did not go to the customer's current address, so it cannot speak for them overall.
     TopicsOnly,
     /// It is the customer's explicit consent, which lifts the opt-out with this time.
-    Consent {
-        opted_out_at: Option<i64>,
-    },
+    Consent { opted_out_at: Option<i64> },
 }
 
 /// The subscription that a link offers its reader.
@@ -73,7 +75,7 @@ impl<'a> SubscriptionOffer<'a> {
     /// Whether the button would work.
     pub async fn predict_state(&self) -> Result<SubscriptionState, Status> {
         Ok(match self.permitted_change().await? {
-            PermittedChange::Nothing => SubscriptionState::Refused,
+            PermittedChange::Nothing(state) => state,
             PermittedChange::TopicsOnly | PermittedChange::Consent { .. } => {
                 SubscriptionState::Unconfirmed
             }
@@ -84,7 +86,7 @@ impl<'a> SubscriptionOffer<'a> {
     pub async fn accept(&self, ip: Option<IpAddr>) -> Result<SubscriptionState, Status> {
         let visit = self.visit;
         match self.permitted_change().await? {
-            PermittedChange::Nothing => return Ok(SubscriptionState::Refused),
+            PermittedChange::Nothing(state) => return Ok(state),
             // Existing subscribers confirm too, so that a journey that waits for them continues.
             PermittedChange::TopicsOnly => visit.join_topics(&self.topic_names()).await?,
             PermittedChange::Consent { opted_out_at } => {
@@ -103,6 +105,22 @@ impl<'a> SubscriptionOffer<'a> {
         })
     }
 
+    /// Where the reader can sign up again: on the form's own page, or else on the website that
+    /// embeds it. `root` leads from the current page to the public URL.
+    pub fn sign_up_url(&self, root: &str) -> Option<String> {
+        let LinkVisit { api, link, .. } = self.visit;
+        let hooks = api.catalog.hooks();
+        let hook = hooks.get(&link.workspace, &link.sign_up()?.form)?;
+        if self.form.hosted {
+            return Some(format!("{root}forms/{}", hooks.url_token(hook, hook.generation)));
+        }
+
+        let state = api.catalog.state();
+        let website = &state.workspaces.get(&link.workspace)?.company.as_ref()?.website;
+        let is_web_address = website.starts_with("https://") || website.starts_with("http://");
+        is_web_address.then(|| website.clone())
+    }
+
     fn topic_names(&self) -> Vec<String> {
         self.topics.iter().map(|topic| topic.topic.clone()).collect()
     }
@@ -112,18 +130,15 @@ impl<'a> SubscriptionOffer<'a> {
         if !visit.is_complete {
             return Err(Status::unavailable("the customer could not be looked up"));
         }
-        let Some(customer) = visit.customer() else { return Ok(PermittedChange::Nothing) };
+        let outdated = PermittedChange::Nothing(SubscriptionState::Outdated);
+        let Some(customer) = visit.customer() else { return Ok(outdated) };
 
         let speaks_for_customer = is_current_address(&visit.link.metadata_text("to"), customer);
         if !speaks_for_customer {
             let is_refused = self.topics.is_empty()
                 || visit.link.sign_up().is_some()
                 || visit.consent(Some(customer)).await?.is_unsubscribed;
-            return Ok(if is_refused {
-                PermittedChange::Nothing
-            } else {
-                PermittedChange::TopicsOnly
-            });
+            return Ok(if is_refused { outdated } else { PermittedChange::TopicsOnly });
         }
 
         let who = Subscriber::from_customer(customer);
@@ -137,8 +152,10 @@ impl<'a> SubscriptionOffer<'a> {
         let opted_out_at = refused_all_messages_at(customer, &listing);
         let submitted_at = self.sign_up.map(|sign_up| sign_up.submitted_at.0);
         let is_outdated = opted_out_at.is_some() && submitted_at <= opted_out_at;
-        Ok(if is_blocked || is_outdated {
-            PermittedChange::Nothing
+        Ok(if is_blocked {
+            PermittedChange::Nothing(SubscriptionState::Refused)
+        } else if is_outdated {
+            outdated
         } else {
             PermittedChange::Consent { opted_out_at }
         })

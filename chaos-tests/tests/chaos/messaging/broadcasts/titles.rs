@@ -17,7 +17,7 @@ async fn a_title_is_in_any_script_and_can_change_without_sending_again() -> Resu
     ensure!(recipients(&shop.relay).len() == 2);
 
     run(&cli, 0, "broadcast duplicate news later").await?;
-    run(&cli, 0, "broadcast draft save later --title 春のお知らせ").await?;
+    run(&cli, 0, "broadcast draft put later --title 春のお知らせ").await?;
     ensure_contains(&run(&cli, 0, "broadcast draft show later").await?, "春のお知らせ")?;
 
     for title in [" ".to_owned(), "two\nlines".to_owned(), "я".repeat(201)] {

@@ -77,6 +77,9 @@ impl<'a> FormPage<'a> {
 
         let mut paragraphs = vec![format!("<p>{text}</p>")];
         paragraphs.extend(note.map(|note| format!("<p><small>{note}</small></p>")));
+        if note == Some(texts.returning_contact) {
+            paragraphs.extend(self.markup.branding.contact_link_html());
+        }
         paragraphs.extend(self.markup.privacy_link());
         self.respond(StatusCode::OK, THANKS_PAGE_URL_DEPTH, heading, &paragraphs.concat())
     }
