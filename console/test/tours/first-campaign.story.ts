@@ -156,7 +156,7 @@ test(
 
     await user.link("bo@example.com").click();
     const emails = page.getByRole("row", { name: /Spring is here.*Broadcast.*Sent/ });
-    await emails.filter({ hasText: "Spring resend" }).waitFor();
+    await emails.filter({ hasText: "Spring (resend)" }).waitFor();
     expect(await emails.count()).toBe(2);
     expect(relay.received).toMatchObject([{ to: "bo@example.com", text: expect.stringContaining(source) }]);
     expect(user.errors).toEqual([]);
