@@ -331,6 +331,11 @@ impl ActionRunner for ActionContext {
             SendStatus::Wanted if self.is_at_broadcast_limit(workspace, &who.1.journey) => {
                 SendStatus::Paused(email::broadcast::DAILY_LIMIT_REASON)
             }
+            SendStatus::Wanted
+                if email::missing_relay::is_waiting(self, (view, workspace), who, owed) =>
+            {
+                SendStatus::Paused(email::missing_relay::NO_RELAY_REASON)
+            }
             status => status,
         }
     }

@@ -12,6 +12,7 @@ mod extras;
 mod headers;
 mod inbox;
 pub mod links;
+pub(super) mod missing_relay;
 pub mod notice;
 pub mod preview;
 mod private;
@@ -57,7 +58,6 @@ use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::member_email::reporting_journey;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::customers::transactional::template_of_journey;
-use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::decide::AttemptResult;
@@ -142,9 +142,8 @@ pub(super) async fn run(
                 .unwrap_or_default(),
         )
     };
-    let skipped = || AttemptResult::Skipped { reason: SkipReason::no_relay() };
     if current_relay().is_none() {
-        return skipped();
+        return missing_relay::attempt_result(context, attempt);
     }
 
     // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is
@@ -173,7 +172,7 @@ pub(super) async fn run(
     let Some((relay, mut turn)) =
         relay::wait_for_send_permit(current_relay, &key, attempt.priority).await
     else {
-        return skipped();
+        return missing_relay::attempt_result(context, attempt);
     };
 
     turn.set_log_context(attempt);

@@ -24,6 +24,7 @@ use crate::messages::recipients;
 use futures::future::BoxFuture;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::contact::addressed::is_addressed_to_customer;
 use sojourn_journey::customers::contact::message::SendStatus;
 use sojourn_journey::customers::contact::permission::{ConsentRules, MessageOrigin};
 use sojourn_journey::customers::contact::reader::{EmailReader, is_own_address};
@@ -137,6 +138,12 @@ pub fn screen_pending_action(
         is_channel: &|action| {
             state.is_contact_channel(workspace, &action.to)
                 || recipients::declared_recipient(view, workspace, action).is_some()
+                || is_addressed_to_customer(
+                    catalog,
+                    (customer, execution),
+                    action,
+                    state.cluster.level,
+                )
         },
         is_swept: &|| is_swept(catalog.audiences.fingerprint()),
         template_text: &|name| request::template_text(context, workspace, execution, name),

@@ -9,6 +9,7 @@ use crate::shard::decision::delivery::Delivery;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::replica::customer::CustomerState;
 use serde::{Deserialize, Serialize};
+use sojourn_journey::customers::contact::addressed::is_addressed_to_customer;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
@@ -54,7 +55,17 @@ pub(crate) fn json_to_store(
     if owed.action.is_email_to_members() {
         return serde_json::to_string(&ChannelDelivery::default()).ok();
     }
-    if is_on_channel(shard, &record.workspace, &owed.action) {
+    let is_addressed = || {
+        let view = shard.view();
+        let catalog = view.workspace_or_empty(&record.workspace);
+        is_addressed_to_customer(
+            catalog,
+            (&record.customer, execution),
+            &owed.action,
+            shard.level(),
+        )
+    };
+    if is_on_channel(shard, &record.workspace, &owed.action) || is_addressed() {
         let provider_id = match result {
             AttemptResult::Completed { result, .. } => {
                 provider_id::find_in_result(result).unwrap_or_default()

@@ -6,13 +6,14 @@ use crate::catalog::address::{Recipients, normalize};
 use crate::catalog::consent::addresses_of;
 use sojourn_email::address::parse_mailbox;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::contact::addressed::{LOCAL_DIGITS, rendered_recipients};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::Destination;
 use std::collections::BTreeSet;
 
-/// The fields that hold the recipient of a plain webhook or call, in lower case and without
-/// punctuation.
+/// The fields that may hold the recipient of a webhook or call that is known to be a message, in
+/// lower case and without punctuation.
 const RECIPIENT_FIELDS: [&str; 9] = [
     "to",
     "recipient",
@@ -28,10 +29,6 @@ const RECIPIENT_FIELDS: [&str; 9] = [
 /// The error for a recipient that looks like a phone number but cannot be parsed.
 pub(crate) const UNREADABLE_PHONE_ERROR: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
                                      suppression list; write it like +15005550101";
-
-/// How many trailing digits of a phone number stay the same, with or without area codes and
-/// prefixes.
-const LOCAL_DIGITS: usize = 7;
 
 /// The action's recipient, if it calls an endpoint operation whose definition declares a
 /// `recipient`.
@@ -97,10 +94,9 @@ pub fn addresses_in_body(action: &Action) -> BTreeSet<String> {
         let name = name.to_ascii_lowercase().replace(['_', '-'], "");
         RECIPIENT_FIELDS.contains(&name.as_str())
     };
-    body.iter()
-        .filter(|(name, _)| is_recipient(name))
-        .flat_map(|(_, value)| Recipients::read(&value.to_string()).addresses)
-        .collect()
+    let fields = body.iter().filter(|(name, _)| is_recipient(name));
+    let texts = fields.map(|(_, value)| value.to_string()).chain(rendered_recipients(action));
+    texts.flat_map(|text| Recipients::read(&text).addresses).collect()
 }
 
 /// The bare address that an email is sent to, if it has a valid one.

@@ -1,5 +1,6 @@
 //! The rules for contacting customers. This file has a workspace's frequency caps and quiet hours.
 
+pub mod addressed;
 pub mod basis;
 pub mod broken_links;
 pub mod class;

@@ -219,7 +219,7 @@ impl ActionKind {
     }
 
     /// Whether the action can count as a message to the customer. A webhook or call counts as one
-    /// if the contact policy lists its target as a channel.
+    /// if its recipient is the customer, or the contact policy lists its target as a channel.
     pub fn can_be_message(self) -> bool {
         match self {
             ActionKind::Email | ActionKind::Webhook | ActionKind::Call => true,

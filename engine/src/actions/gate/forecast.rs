@@ -19,6 +19,7 @@ use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_email::template::{Library, Recipient};
 use sojourn_journey::customers::broadcast::Exclusion;
+use sojourn_journey::customers::contact::addressed::is_message_to;
 use sojourn_journey::customers::contact::message::SendStatus;
 use sojourn_journey::customers::contact::permission::{
     MessageOrigin, MissingConsent, has_consented,
@@ -36,6 +37,7 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::preview_future_action;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{self, CompiledJourney};
 use sojourn_journey::language::expr::Scope;
@@ -230,11 +232,14 @@ impl Forecast<'_> {
         }
         let declared =
             |action| recipients::declared_recipient(&self.shard.view(), self.workspace, action);
+        let is_addressed = Feature::WebhookMessages.is_available_at(self.shard.level())
+            && is_message_to(self.customer, defined, action);
         defined.kind.can_be_message()
-            && (defined
-                .to
-                .iter()
-                .any(|to| self.context.is_contact_channel(self.workspace, &to.source))
+            && (is_addressed
+                || defined
+                    .to
+                    .iter()
+                    .any(|to| self.context.is_contact_channel(self.workspace, &to.source))
                 || action.and_then(declared).is_some())
     }
 

@@ -1,6 +1,7 @@
 //! Examines a customer's executions: starts due actions, releases held inputs and fires due timers.
 
 use super::{RETRY_DELAY, Scheduler, order, quota};
+use crate::actions::email::missing_relay;
 use crate::actions::work_board::WorkItem;
 use crate::quota::DailyQuota;
 use crate::request::{CustomerInput, CustomerKey, ExecutionKey};
@@ -266,6 +267,9 @@ impl Scheduler {
                         .filter_map(|o| screen::message_order_deadline(o, Some(resumed)))
                         .filter(|end| *end > now)
                         .for_each(&mut later);
+                }
+                (SendStatus::Paused(missing_relay::NO_RELAY_REASON), _) => {
+                    later(missing_relay::next_check(owed, now));
                 }
                 (SendStatus::Paused(why), _) if broadcast_of_journey(&ours.1.journey).is_some() => {
                     self.held.hold(&ours.0, (&execution.journey, why), view.position, now);

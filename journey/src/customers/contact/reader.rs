@@ -10,6 +10,8 @@ use crate::language::compiled::Action;
 
 /// Words in a field name that only mean "email address".
 const ADDRESS_WORDS: &str = "email emails mail e address addr";
+/// Parts of a field name that only mean "phone number", longest first.
+const PHONE_WORDS: &str = "phone_number mobile_number phonenumber mobilenumber telephone whatsapp msisdn mobile phone cell";
 /// Words in a field name that are consistent with the customer's own address, as in `work_email`
 /// and `Shop.Order.email`.
 const OWN_ADDRESS_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
@@ -110,6 +112,16 @@ pub(crate) fn names_own_address(path: &str) -> bool {
     field.starts_with(['.', '['])
         && field.to_lowercase().contains("mail")
         && AddressOwnerHint::of_path(path) == AddressOwnerHint::Own
+}
+
+/// Whether a recipient's template reads a value that is named like the customer's own email address
+/// or phone number, such as `customer.mobile` or `signal.data.phone`.
+pub(super) fn reads_own_address(source: &str) -> bool {
+    address_paths(source).any(|path| {
+        let words = PHONE_WORDS.split(' ');
+        let as_email = words.fold(path.to_lowercase(), |path, word| path.replace(word, "email"));
+        as_email.contains("mail") && AddressOwnerHint::of_path(&as_email) == AddressOwnerHint::Own
+    })
 }
 
 /// An address without its display name.

@@ -201,7 +201,7 @@ impl JourneyCompiler<'_> {
         if kind.has_destination(Destination::Relay) && self.known.without_relay {
             self.problems.warning(
                 &action.place,
-                "email is skipped: the server has no relay",
+                "email cannot be sent: the server has no relay",
                 "set one under `[email]` in every node's configuration",
             );
         }

@@ -1,12 +1,23 @@
 //! Compiles the `topic` key of journeys and messages.
 
 use super::JourneyCompiler;
+use crate::customers::contact::addressed::{Tree, are_fields_written_to_customer};
 use crate::customers::contact::message::{MessageOptions, subscribe_links};
 use crate::customers::contact::topic::check_name;
 use crate::language::action_kind::{ActionKind, Destination};
 use crate::language::definition::{Location, Slug};
 use crate::language::document::{Node, NodeKind};
 use std::collections::BTreeMap;
+
+/// Whether the keys of a webhook or call name the customer as its recipient.
+fn is_written_to_customer(kind: ActionKind, entries: &BTreeMap<&str, (&Node, Location)>) -> bool {
+    let fields = if kind.has_body_key() {
+        entries.get("body").map(|(body, _)| body.fields()).unwrap_or_default()
+    } else {
+        entries.iter().map(|(name, (node, _))| (*name, *node)).collect()
+    };
+    are_fields_written_to_customer(&fields)
+}
 
 impl JourneyCompiler<'_> {
     pub(super) fn set_journey_topic(&mut self, topic: Option<&Slug>) {
@@ -81,6 +92,7 @@ impl JourneyCompiler<'_> {
             self.problems.warning(at, "`topic` is ignored, because required and internal messages are sent despite opt-outs", "remove one of the two keys");
         } else if !is_email
             && !sends_messages
+            && !is_written_to_customer(kind, entries)
             && policy.is_some_and(|policy| !policy.names_channel(&to))
         {
             let what =

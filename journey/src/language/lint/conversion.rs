@@ -3,6 +3,7 @@
 
 use super::emails_at_once::stage_branches;
 use super::flow::reachable_stages;
+use crate::customers::contact::addressed::is_written_to_customer;
 use crate::executions::split::CONVERTED_OUTCOME;
 use crate::language::compile::CompileContext;
 use crate::language::compiled::{Action, CompiledJourney, Stage};
@@ -50,8 +51,9 @@ pub(crate) fn lint(
 
 /// The stages that a customer can enter at the moment of getting a message.
 fn messaged_arrivals(compiled: &CompiledJourney, is_channel: &dyn Fn(&str) -> bool) -> Vec<usize> {
-    let has_message =
-        |actions: &[Action]| actions.iter().any(|action| is_customer_message(action, is_channel));
+    let is_message =
+        |action: &Action| is_customer_message(action, is_channel) || is_written_to_customer(action);
+    let has_message = |actions: &[Action]| actions.iter().any(is_message);
     let mut arrivals = Vec::new();
     for (number, stage) in compiled.stages.iter().enumerate() {
         if has_message(&stage.enter) {

@@ -3,6 +3,7 @@
 
 use super::topics::{SimulatedSubscriptions, TopicChoices, topic_choice_of};
 use super::{Key, MAX_TIMERS_PER_INSTANT, SIMULATED_SKIP_REASON, Simulation};
+use crate::customers::contact::addressed::is_addressed_to_customer;
 use crate::customers::contact::message::SendStatus;
 use crate::customers::contact::permission::{ConsentRules, MessageOrigin};
 use crate::customers::contact::queue::QueuePosition;
@@ -107,7 +108,7 @@ enum Delivery {
 }
 
 impl Simulation<'_> {
-    /// From now on, emails and the actions for the policy's channels pass the checks that a server
+    /// From now on, emails and the other messages to customers pass the checks that a server
     /// makes before sending.
     pub fn use_outbox(&mut self, policy: ContactPolicy) {
         self.outbox.get_or_insert_default().policy = policy;
@@ -164,19 +165,21 @@ impl Simulation<'_> {
         self.outbox.as_ref().map_or(&[], |outbox| &outbox.messages)
     }
 
-    pub(super) fn is_for_outbox(&self, action: &Action) -> bool {
-        self.outbox.as_ref().is_some_and(|outbox| {
-            let is_channel =
-                action.kind.can_be_message() && outbox.policy.names_channel(&action.to);
-            is_channel || action.kind.has_destination(Destination::Relay)
-        })
+    pub(super) fn is_for_outbox(&self, execution: &Execution, action: &Action) -> bool {
+        let Some(outbox) = &self.outbox else { return false };
+        let is_addressed = |customer| {
+            is_addressed_to_customer(&self.journeys, (customer, execution), action, self.level)
+        };
+        action.kind.has_destination(Destination::Relay)
+            || (action.kind.can_be_message() && outbox.policy.names_channel(&action.to))
+            || self.customer(self.key_of(&execution.customer)).is_some_and(is_addressed)
     }
 
     /// Lists a message as withdrawn if this event skips it for lack of an address.
     pub(super) fn record_if_unaddressed(&mut self, execution: &Execution, event: &Event) {
         if let EventKind::Unrendered { action, error, context } = &event.what
             && context.lacks_address
-            && self.is_for_outbox(action)
+            && self.is_for_outbox(execution, action)
             && let Some(outbox) = &mut self.outbox
         {
             outbox.messages.push(Message {
@@ -285,13 +288,15 @@ impl Simulation<'_> {
                 catalog: &self.journeys,
                 customer: &record.customer,
                 execution,
-                is_channel: &|action| outbox.policy.names_channel(&action.to),
+                is_channel: &|action| self.is_for_outbox(execution, action),
                 is_swept: &|| true,
                 template_text: &|_| String::new(),
                 now,
                 resumed: None,
             };
-            for owed in ready_actions(execution).filter(|owed| self.is_for_outbox(&owed.action)) {
+            for owed in
+                ready_actions(execution).filter(|owed| self.is_for_outbox(execution, &owed.action))
+            {
                 let id = (Key::before_merges(execution), owed.number);
                 if outbox.unanswered.contains(&id) {
                     continue;

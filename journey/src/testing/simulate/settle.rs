@@ -179,7 +179,7 @@ impl Simulation<'_> {
         let waits = recorded.action.awaited.is_some()
             || recorded.action.kind.changes_tags()
             || recorded.action.recipient_group().is_some()
-            || self.is_for_outbox(&recorded.action);
+            || self.execution(key).is_some_and(|state| self.is_for_outbox(state, &recorded.action));
         (!waits).then(skipped)
     }
 }

@@ -3,6 +3,7 @@
 
 use super::TestRun;
 use super::form::Expect;
+use crate::customers::contact::addressed::is_written_to_customer;
 use crate::customers::contact::message::action_at;
 use crate::customers::contact::screen::RecipientKind;
 use crate::data::identifier::slot_hash;
@@ -130,7 +131,7 @@ impl TestRun<'_> {
     fn is_message(&self, action: &Action) -> bool {
         let is_channel =
             |name: &str| self.contact.as_ref().is_some_and(|policy| policy.names_channel(name));
-        is_customer_message(action, &is_channel)
+        is_customer_message(action, &is_channel) || is_written_to_customer(action)
     }
 
     /// Credits the groups whose customers have now reached a signal goal.

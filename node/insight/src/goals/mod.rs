@@ -16,6 +16,8 @@ use prost::Message as _;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::clock;
 use sojourn_engine::limits::MAX_GOAL_EMAIL_WINDOW;
+use sojourn_journey::customers::contact::addressed::is_written_to_customer;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::reports::goal::{SignalGoal, is_customer_message};
 use sojourn_node_journeys::journeys::find_published;
 use sojourn_node_journeys::lists::topics::contact_policy;
@@ -233,5 +235,14 @@ fn sends_messages(api: &ApiContext, space: &str, journey: &JourneyView) -> bool 
     };
     let versions = journey.versions.values().filter_map(|one| one.compiled.as_deref().ok());
     let mut actions = versions.flat_map(|compiled| compiled.actions());
-    actions.any(|action| is_customer_message(action, &is_channel))
+
+    // The requests that an older journey made before the upgrade were not recorded as messages, so
+    // its earlier conversions would seem to have preceded them.
+    let state = api.catalog.state();
+    let records_requests = Feature::WebhookMessages.is_available_at(state.cluster.level)
+        && state.upgraded_at < Some(first_publication(journey));
+    actions.any(|action| {
+        is_customer_message(action, &is_channel)
+            || (records_requests && is_written_to_customer(action))
+    })
 }
