@@ -108,7 +108,12 @@ pub const MAX_LIST_ITEM_TIMES_PER_CUSTOMER: usize = 512;
 /// How far back a journey may count facts that came before its entry.
 pub const MAX_LOOKBACK: Span = Span::from_seconds(86_400);
 
-/// The longest `reorder_within`.
+/// How long before its run a signal may have occurred and still count, in a journey without
+/// `reorder_within`. Nobody has vouched for its senders' clocks or time zones, and refusing an order
+/// would remind someone who has bought.
+pub const DEFAULT_STALE_AFTER: Span = Span::from_seconds(86_400);
+
+/// The default and the longest `reorder_within`.
 pub const MAX_REORDER_PERIOD: Span = Span::from_seconds(7 * 86_400);
 
 /// How long before the start of an execution a signal may have occurred without being stale.

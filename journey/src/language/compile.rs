@@ -35,6 +35,7 @@ use crate::language::lint;
 use crate::language::outline::JourneyMetadata;
 use crate::language::place::Part;
 use crate::language::template::Syntax;
+use crate::limits;
 use crate::problem::{Code, Problem, Severity};
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
@@ -346,6 +347,10 @@ impl<'k> JourneyCompiler<'k> {
             reentry: reentry?,
             lookback: lookback?,
             reorder_within,
+            stale_after: match definition.reorder_within {
+                Some(_) => limits::CLOCK_SKEW_TOLERANCE,
+                None => limits::DEFAULT_STALE_AFTER,
+            },
             catches_up_since,
             own_email_waits: Vec::new(),
             requires_consent: definition.require_consent == Some(true),

@@ -56,6 +56,8 @@ pub struct CompiledJourney {
     /// For how long after its arrival an execution can [catch up](crate::executions::catch_up) on a
     /// signal. If `None`, signals count only when they arrive.
     pub reorder_within: Option<Span>,
+    /// A signal that occurred longer than this before its run is stale, if the journey catches up.
+    pub stale_after: Span,
     /// When an upgrade made this version catch up. Signals that had arrived by then are not offered.
     pub catches_up_since: Option<Time>,
     /// The place and signal type of each rule that waits for a reaction to this journey's own emails.

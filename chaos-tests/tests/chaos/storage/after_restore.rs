@@ -93,7 +93,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     for (kind, who, minutes_ago) in [
         ("cart.filled", "late", 100),
         ("cart.declined", "late", 10),
-        // The journey has no `reorder_within`, but catches up during the hold.
+        // The journey catches up during the hold.
         ("cart.bought", "swapped", 90),
         ("cart.filled", "swapped", 100),
         ("cart.declined", "late-swapped", 10),

@@ -15,7 +15,6 @@ use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::notes;
 use crate::language::compiled::{CompiledJourney, Transition};
-use crate::limits;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the execution's history says about the signal that is being decided.
@@ -63,7 +62,7 @@ pub(super) fn predates_run(
     }
 
     let is_old = stated_time_unless_date_only(compiled, signal).is_some_and(|time| {
-        started.since(last_covered_instant(compiled, time)) > limits::CLOCK_SKEW_TOLERANCE
+        started.since(last_covered_instant(compiled, time)) > compiled.stale_after
     });
     // An invoice's payment counts whenever it occurred, unless an earlier run could have had it.
     // A run from before the upgrade did not note whether it was the first.

@@ -170,6 +170,7 @@ pub(super) fn generate_member_journey(
         reentry: Reentry::AfterExit { wait: Span(0) },
         lookback: Span(0),
         reorder_within: None,
+        stale_after: sender.stale_after,
         catches_up_since: None,
         own_email_waits: Vec::new(),
         requires_consent: sender.requires_consent,
