@@ -132,7 +132,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     ensure_contains(&run(&new.server, 0, "cluster release").await?, "not held")
 }
 
-const TRIAL_JOURNEY: &str = "
+const SILENT_JOURNEY: &str = "
 journey: trial
 entry: [{ on: trial.started }]
 stages:
@@ -145,7 +145,7 @@ async fn only_the_messages_that_fell_due_in_the_gap_wait_for_the_release() -> Re
     let mut lost = Shop::open(setup()).await?;
     let place = backup_location(&lost.server);
     publish(&lost.client, CART_JOURNEY).await?;
-    publish(&lost.client, TRIAL_JOURNEY).await?;
+    publish(&lost.client, SILENT_JOURNEY).await?;
     for who in ["buyer", "idler", "decliner"] {
         lost.send_with_address("cart.filled", who).await?;
     }
