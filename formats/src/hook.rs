@@ -142,13 +142,16 @@ impl Items {
 
     /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by
     /// another hook document. Also takes its merges and address changes, which determine whom the
-    /// opt-outs apply to.
+    /// opt-outs apply to, and its profiles, which carry consent.
     pub fn replace_opt_outs(&mut self, other: Items) {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
             item.opt_outs = other.opt_outs;
             match (&mut item.event, other.event) {
-                (Ok(event), Ok(newer)) => event.person = newer.person,
+                (Ok(event), Ok(newer)) => {
+                    event.person = newer.person;
+                    event.profile = newer.profile;
+                }
                 (Err(SkipReason::NoCustomer(_)), Ok(newer))
                     if newer.person.as_ref().is_some_and(Person::is_merge) =>
                 {

@@ -31,14 +31,18 @@ const BARE_PHONE_RULE: &str = r#"phone: >-
     (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
 /// The last alternative of `person.protect_addresses`, which integrations up to 0.4.0 lack.
 const PROTECTION_BY_DEFAULT: &str = "- true # The default for new integrations.";
+/// The start of the line that precedes [`PROTECTION_BY_DEFAULT`].
+const PROTECTION_SETTING_COMMENT: &str = "# If protect_addresses is set:";
+/// The start of the line with a key of `profile` that 0.6.0 would refuse.
+const EARLIEST_CONSENT_KEY: &str = "  earliest_consent:";
 /// The setting with which a built-in preset fills in its customers' attributes and consent.
 pub const PROFILES_SETTING: &str = "profiles";
 /// The setting with which a built-in preset treats its customers as teams rather than people. It
 /// names the field that has their account ID.
 pub const ACCOUNT_ID_KEY_SETTING: &str = "account_id_key";
-/// The default of [`PROFILES_SETTING`] in new integrations.
+/// The default of [`PROFILES_SETTING`].
 const PROFILES_ON_BY_DEFAULT: &str = r#"name: profiles, default: "true""#;
-/// Its default in integrations that were created before level 12.
+/// Its default at level 12, in integrations that were created before that level.
 const PROFILES_OFF_BY_DEFAULT: &str = r#"name: profiles, default: "false""#;
 /// The key with which the last section of a built-in hook starts, if it fills in profiles.
 const PROFILE_SECTION_START: &str = "\nprofile:\n";
@@ -153,13 +157,21 @@ impl Files {
     }
 
     /// Keeps the installed version's rule for identifying customers when a built-in preset is
-    /// updated, because existing executions are keyed by those identifiers. An integration that
-    /// can replace an account's address also keeps doing so, unless its settings say otherwise.
-    /// Likewise, one that does not fill in profiles does not start to.
-    pub fn keep_installed_behaviour(&mut self, installed: &Files) {
+    /// updated, because existing executions are keyed by those identifiers.
+    pub fn keep_installed_identifiers(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE_RULE) {
             self.hook = self.hook.replace(BARE_PHONE_RULE, PREFIXED_PHONE_RULE);
         }
+    }
+
+    /// Makes a built-in preset behave as it does in 0.6.0, until an upgrade is finished. That
+    /// release leaves address protection and profiles off in an integration that was `installed`
+    /// without them.
+    pub fn keep_level_12_behaviour(&mut self, installed: Option<&Files>) {
+        let lines = self.hook.split_inclusive('\n');
+        self.hook = lines.filter(|line| !line.starts_with(EARLIEST_CONSENT_KEY)).collect();
+
+        let Some(installed) = installed else { return };
         if !installed.hook.contains(PROTECTION_BY_DEFAULT) {
             self.hook = self.hook.replace(PROTECTION_BY_DEFAULT, "- false");
         }
@@ -168,8 +180,7 @@ impl Files {
         }
     }
 
-    /// Whether [`PROFILES_SETTING`] is on by default. It never is in an integration that was created
-    /// before level 12, however often that is saved again.
+    /// Whether [`PROFILES_SETTING`] is on by default in these files.
     pub fn fills_profiles_by_default(&self) -> bool {
         self.preset.contains(PROFILES_ON_BY_DEFAULT)
     }
@@ -180,12 +191,15 @@ impl Files {
         self.hook.contains(PROFILE_SECTION_START)
     }
 
-    /// Removes `profile` and the keys after it from a built-in hook, for comparing it with one that
-    /// was saved before level 12.
-    pub fn remove_profile_rules(&mut self) {
-        if let Some((before, _)) = self.hook.split_once(PROFILE_SECTION_START) {
-            self.hook = format!("{before}\n");
-        }
+    /// A built-in hook without its profile and its default for protecting addresses. Those come
+    /// from the running release, so they make no stored integration outdated.
+    pub fn hook_without_defaults(&self) -> String {
+        let rules = self.hook.split(PROFILE_SECTION_START).next().unwrap_or_default();
+        let mut is_default = false;
+        let kept = rules.split_inclusive('\n').filter(|line| {
+            !std::mem::replace(&mut is_default, line.contains(PROTECTION_SETTING_COMMENT))
+        });
+        kept.collect()
     }
 
     /// Removes `means` from a built-in preset before it is stored, because its meanings are always
@@ -449,21 +463,25 @@ mod tests {
     }
 
     #[test]
-    fn removing_a_presets_profile_rules_keeps_its_other_rules() {
-        for (name, mut files) in Files::built_in() {
+    fn a_hook_without_its_defaults_keeps_its_other_rules() {
+        for (name, files) in Files::built_in() {
             assert_eq!(files.has_profile_rules(), files.fills_profiles_by_default(), "{name}");
 
             let is_key = |line: &&str| line.starts_with(|c: char| c.is_ascii_lowercase());
             let keys = |hook: &str| Vec::from_iter(hook.lines().filter(is_key).map(str::to_owned));
             let mut expected = keys(&files.hook);
             expected.retain(|key| !key.starts_with("profile:") && !key.starts_with("unescape:"));
-            files.remove_profile_rules();
-            assert_eq!(keys(&files.hook), expected, "{name}");
+            assert_eq!(keys(&files.hook_without_defaults()), expected, "{name}");
+
+            let mut older = files.clone();
+            older.keep_level_12_behaviour(Some(&Files::default()));
+            assert!(!older.hook.contains("earliest_consent"), "{name}");
+            assert_eq!(older.hook_without_defaults(), files.hook_without_defaults(), "{name}");
         }
     }
 
     #[test]
-    fn updating_an_integration_keeps_its_protect_addresses_default_unless_overridden() {
+    fn at_level_12_an_integration_keeps_its_protect_addresses_default_unless_overridden() {
         use crate::hook::{Definition, Request, preview};
 
         let new = built_in("hubspot").files;
@@ -475,7 +493,7 @@ mod tests {
             [(&new, "", true), (&new, "false", false), (&old, "", false), (&old, "true", true)]
         {
             let mut preset = built_in("hubspot");
-            preset.files.keep_installed_behaviour(installed);
+            preset.files.keep_level_12_behaviour(Some(installed));
             let given = BTreeMap::from([("protect_addresses".to_owned(), setting.to_owned())]);
             let text =
                 preset.values(&given, "").unwrap().fill_placeholders(&preset.files.hook).unwrap();
@@ -563,9 +581,9 @@ mod tests {
     #[test]
     fn only_existing_twilio_integrations_keep_phone_number_prefixes() {
         let mut files = built_in("twilio").files;
-        files.keep_installed_behaviour(&Files::default());
+        files.keep_installed_identifiers(&Files::default());
         assert!(files.hook.contains(BARE_PHONE_RULE));
-        files.keep_installed_behaviour(&Files {
+        files.keep_installed_identifiers(&Files {
             hook: format!("customer:\n  {PREFIXED_PHONE_RULE}\n"),
             ..Files::default()
         });

@@ -238,11 +238,29 @@ fn a_shopify_order_does_not_make_undated_consent_look_new() {
 }
 
 #[test]
-fn profiles_stay_off_in_an_integration_that_was_created_without_them() {
+fn a_tick_in_a_shopify_order_may_be_old_unless_the_order_shows_no_earlier_consent() {
+    let shop = Application::connect("shopify");
+    for (state, earliest) in [(None, Some(1_577_836_800_000_000)), (Some("not_subscribed"), None)] {
+        let mut order = json!({
+            "id": 1, "email": "ann@example.org", "buyer_accepts_marketing": true,
+            "customer": { "id": 7, "email": "ann@example.org", "created_at": "2020-01-01T00:00:00Z" },
+        });
+        if let Some(state) = state {
+            order["customer"]["email_marketing_consent"] = json!({ "state": state });
+        }
+
+        let profile = shop.receive("orders/create", &order).event.unwrap().profile.unwrap();
+        assert!(profile.consent.is_some());
+        assert_eq!(profile.earliest_consent, earliest, "{state:?}");
+    }
+}
+
+#[test]
+fn at_level_12_profiles_stay_off_in_an_integration_that_was_created_without_them() {
     let (_, new) = Files::built_in().find(|(name, _)| *name == "calendly").unwrap();
     let old = Files { preset: "title: Calendly".to_owned(), ..Files::default() };
     let mut saved_again = new.clone();
-    saved_again.keep_installed_behaviour(&old);
+    saved_again.keep_level_12_behaviour(Some(&old));
     let booking = json!({ "event": "invitee.created", "payload": { "email": "ann@example.org" } });
 
     for (installed, setting, is_on) in [
@@ -253,7 +271,7 @@ fn profiles_stay_off_in_an_integration_that_was_created_without_them() {
         (&old, Some("true"), true),
     ] {
         let mut files = new.clone();
-        files.keep_installed_behaviour(installed);
+        files.keep_level_12_behaviour(Some(installed));
         let preset = Preset::parse(files).unwrap();
         let given = setting.iter().map(|value| ("profiles".to_owned(), (*value).to_owned()));
         let values = preset.values(&given.collect(), "").unwrap();

@@ -26,6 +26,7 @@ pub mod statement;
 pub mod topic;
 pub mod tracking;
 pub mod unconfirmed;
+pub mod unmatched;
 
 use crate::customers::customer::{Customer, CustomerChange};
 use crate::data::reading;

@@ -66,8 +66,6 @@ pub struct ApiContext {
     pub listings: crate::audit::downloads::RecentListings,
     /// The floods and refusals that public forms have recently had on this node.
     pub form_problems: crate::form_problems::RecentFormProblems,
-    /// The opt-outs for which hooks on this node have recently found no address.
-    pub unmatched_opt_outs: crate::unmatched_opt_outs::UnmatchedOptOuts,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::CatchUpState,
     /// Cancelled when the listeners close. Streams then stop reading, send their remaining

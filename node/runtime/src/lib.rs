@@ -46,5 +46,4 @@ pub mod signals;
 pub mod subscriptions;
 pub mod tonic_traits;
 mod traces;
-pub mod unmatched_opt_outs;
 pub mod workspaces;

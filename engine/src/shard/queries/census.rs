@@ -1,4 +1,4 @@
-//! Counts a shard's stalled executions and unfinished actions, for alerts.
+//! Counts a shard's stalled executions, unfinished actions and unmatched opt-outs, for alerts.
 //!
 //! The census is derived from the state and is neither replicated nor stored. The first
 //! [`count_findings`] scans the customers, and apply then keeps the counts current, so later calls
@@ -12,7 +12,7 @@ use prost::Message;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Status;
 use sojourn_journey::language::action_kind::Destination as D;
-use sojourn_proto::stored;
+use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Bound;
@@ -33,6 +33,8 @@ pub enum Finding {
     Failing(ActionTarget),
     /// Any other action that the server has yet to deliver.
     Waiting(ActionTarget),
+    /// A customer who opted out through this hook, and for whom no address is known.
+    UnmatchedOptOut { hook: String },
 }
 
 /// Where an action goes.
@@ -94,11 +96,15 @@ impl Census {
     }
 }
 
-/// One key for each stalled execution and each failing or waiting action in a bucket.
+/// One key for each [`Finding`] in a bucket.
 pub(crate) fn findings(bucket: &Bucket) -> Vec<WorkspaceFinding> {
     let mut found = Vec::new();
     for customer in bucket {
         let mut add = |finding| found.push((customer.workspace.clone(), finding));
+        if let Some(hook) = customer.customer.hook_with_unmatched_opt_out() {
+            add(Finding::UnmatchedOptOut { hook: hook.to_owned() });
+        }
+
         for execution in &customer.executions {
             if execution.stalled && execution.status == Status::Active {
                 add(Finding::Stalled {
@@ -181,6 +187,10 @@ fn may_have_findings(slot: &Slot) -> bool {
         let Ok(customer) = stored::CustomerFlags::decode_length_delimited(&mut rest) else {
             return true;
         };
+        let consent = customer.consent.and_then(|consent| consent.overall);
+        if consent.is_some_and(|evidence| evidence.state() == v1::ConsentState::OptedOut) {
+            return true;
+        }
         let mut executions = customer.executions.iter();
         if executions.any(|e| e.stalled || !e.owed.is_empty() || !e.failed.is_empty()) {
             return true;

@@ -1,5 +1,7 @@
-//! Collects the counts of stalled customers, failing actions and overrides from the shards' owners.
+//! Collects the counts of stalled customers, failing actions, unmatched opt-outs and overrides from
+//! the shards' owners.
 
+use super::hooks::HOOK_GROUP;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::census::{self, ActionTarget, Finding};
 use sojourn_journey::customers::contact::class::MessageClass;
@@ -86,6 +88,12 @@ async fn count_in_shard(
             Finding::Waiting(target) => {
                 let health = destination_health(api, &workspace, &target);
                 (AlertKind::Failures, target_subject_name(&target), Some(health))
+            }
+            Finding::UnmatchedOptOut { hook } => {
+                if api.catalog.state().hooks.get(&workspace, &hook).is_none() {
+                    continue;
+                }
+                (AlertKind::Failures, format!("{HOOK_GROUP}/{hook}"), None)
             }
         };
         let is_counted = health.is_none_or(|health| health == DestinationHealth::Failing);

@@ -1,5 +1,5 @@
-//! Collects the problems of public forms and other hooks. Each node observes its own, except for
-//! full records, which are in the catalog.
+//! Collects the problems of public forms, which each node observes for itself, and the full records
+//! of hooks, which are in the catalog.
 
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
@@ -7,36 +7,17 @@ use sojourn_formats::hook::Definition;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_node::{self, PeerSelection};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest, Hook};
 use std::time::Duration;
 
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The counts of this node, for the forms and hooks that still exist.
+/// An alert's subject is this word, a slash and the hook's name.
+pub(super) const HOOK_GROUP: &str = "hook";
+
+/// The counts of this node, for the forms that still exist.
 pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
-    let mut counts = count_form_problems(api);
-    counts.extend(count_unmatched_opt_outs(api));
-    counts
-}
-
-fn count_unmatched_opt_outs(api: &ApiContext) -> Vec<AlertCount> {
-    let state = api.catalog.state();
-    let hooks = api.unmatched_opt_outs.current().into_iter();
-    hooks
-        .filter(|((workspace, hook), _)| state.hooks.get(workspace, hook).is_some())
-        .map(|((workspace, hook), count)| AlertCount {
-            kind: AlertKind::Failures.into(),
-            subject: format!("{ALERT_GROUP}/{hook}"),
-            workspace,
-            count,
-            unverified: false,
-        })
-        .collect()
-}
-
-fn count_form_problems(api: &ApiContext) -> Vec<AlertCount> {
     let state = api.catalog.state();
     let problems = api.form_problems.current().into_iter();
     problems
@@ -78,7 +59,7 @@ pub(super) fn count_full_records(api: &ApiContext) -> Vec<AlertCount> {
         .filter(|(workspace, hook, _)| still_shares_records(&state, workspace, hook))
         .map(|(workspace, hook, data)| AlertCount {
             kind: AlertKind::Ceiling.into(),
-            subject: format!("{ALERT_GROUP}/{hook}"),
+            subject: format!("{HOOK_GROUP}/{hook}"),
             workspace: workspace.to_owned(),
             count: data.full_record_count() as u64,
             unverified: false,

@@ -1,5 +1,6 @@
 //! Puts alerts into words.
 
+use super::hooks::HOOK_GROUP;
 use super::seconds_to_micros;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::{REACHED_NOBODY_NOTE, given_title};
@@ -10,7 +11,6 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_node_runtime::health;
-use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
 use sojourn_proto::v1::{Alert, AlertKind, BroadcastState};
 
 /// The kind's name in commands, metrics and notifications.
@@ -23,9 +23,8 @@ fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
     let people = if count == 1 { "1 person".to_owned() } else { format!("{count} people") };
     let description = format!(
         "{people} opted out there, but no customer has both their ID and an address, so they may \
-         still get messages. Import the application's contacts with their IDs and addresses. The \
-         hook's recent deliveries show who opted out. This alert ends after a day or a restart, \
-         even if they still have no address."
+         still get messages. Link the application's ID, and import its contacts with their IDs and \
+         addresses. This alert ends when each of these people has an address or has been erased."
     );
     (format!("Opt-outs from {hook} have no address"), description)
 }

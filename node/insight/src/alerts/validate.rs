@@ -1,6 +1,7 @@
 //! Validates alert settings. A rule or recipient that is already saved stays valid when what it
 //! names is deleted.
 
+use super::hooks::HOOK_GROUP;
 use crate::alerts::deliver::NotificationContent;
 use crate::alerts::rules::OVERRIDES_PERIOD_MAX_SECONDS;
 use crate::limits;
@@ -11,7 +12,6 @@ use sojourn_journey::language::action_kind::ActionKind;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_node_runtime::form_problems::FormProblem;
-use sojourn_node_runtime::unmatched_opt_outs::ALERT_GROUP as HOOK_GROUP;
 use sojourn_proto::v1::{AlertKind, AlertRecipient, AlertRule, AlertSettings};
 use tonic::Status;
 

@@ -3,7 +3,7 @@
 
 use crate::integrations::outdated;
 use parking_lot::Mutex;
-use sojourn_engine::catalog::Hooks;
+use sojourn_engine::catalog::{Hooks, TextKind};
 use sojourn_formats::hook::inbound::InboundFormat;
 use sojourn_formats::hook::{Definition, Items, Scope, UnreadableRequest};
 use sojourn_journey::language::expr::allowance;
@@ -92,10 +92,10 @@ pub fn counts_to_proto(counts: &OutcomeCounts) -> Vec<HookCount> {
 
 /// A hook's parsed document.
 pub struct ParsedDocuments {
-    /// The stored one.
+    /// The stored one, or the current version of its preset if that gives the same signals.
     pub own: Definition,
-    /// The current version of the preset that it came from, if that differs. It decides which
-    /// events are opt-outs.
+    /// The current version of the preset that it came from, if that differs. It decides
+    /// which events are opt-outs, and what they say about their customers.
     pub newer: Option<Definition>,
     /// How the hook's sender reports incoming email, if it is an email provider. Such a request
     /// belongs to another hook, and must not be kept.
@@ -126,6 +126,24 @@ impl ParsedDocuments {
     }
 }
 
+/// What decides how an integration's hook is read, besides its stored document.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct PresetInputs {
+    integration_revision: Option<u64>,
+    level: u32,
+}
+
+impl PresetInputs {
+    fn current(api: &ApiContext, hook: &CatalogHook) -> PresetInputs {
+        let state = api.catalog.state();
+        let integration = state.texts(TextKind::Integration).get(&hook.workspace, &hook.name);
+        PresetInputs {
+            integration_revision: integration.map(|saved| saved.revision),
+            level: api.catalog.level().get(),
+        }
+    }
+}
+
 #[derive(Default)]
 struct HookState {
     recent: VecDeque<Delivery>,
@@ -133,7 +151,7 @@ struct HookState {
     counts: OutcomeCounts,
     /// The signals that have not yet drained at the hook's rate, and when that was computed.
     backlog: Option<(f64, Instant)>,
-    parsed: Option<(String, Arc<ParsedDocuments>)>,
+    parsed: Option<(String, PresetInputs, Arc<ParsedDocuments>)>,
 }
 
 impl HookState {
@@ -212,12 +230,14 @@ impl Deliveries {
     /// The hook's parsed document, unless it has changed since it was last parsed.
     pub fn cached_documents(
         &self,
+        api: &ApiContext,
         hook: &CatalogHook,
         document: &str,
     ) -> Option<Arc<ParsedDocuments>> {
+        let current = PresetInputs::current(api, hook);
         self.with_hook_state(hook, |state| {
-            let parsed = state.parsed.as_ref().filter(|(text, _)| text == document);
-            parsed.map(|(_, definition)| definition.clone())
+            let (text, inputs, definition) = state.parsed.as_ref()?;
+            (text == document && *inputs == current).then(|| definition.clone())
         })
     }
 
@@ -231,18 +251,21 @@ impl Deliveries {
         hook: &CatalogHook,
         document: &str,
     ) -> Result<Arc<ParsedDocuments>, String> {
-        if let Some(definition) = self.cached_documents(hook, document) {
+        if let Some(definition) = self.cached_documents(api, hook, document) {
             return Ok(definition);
         }
 
-        let newer = outdated::newer_document(api, hook, document);
+        let inputs = PresetInputs::current(api, hook);
+        let mut newer = outdated::newer_document(api, hook, document);
+        let replacement = newer.take_if(|newer| newer.has_same_signals);
+        let own = replacement.as_ref().map_or(document, |newer| &newer.text);
         let preset = outdated::unedited_preset_name(api, hook, document);
         let definition = Arc::new(ParsedDocuments {
-            own: allowance::without_limits(|| Definition::parse(document))?,
-            newer: newer.as_deref().map(Definition::parse).transpose()?,
+            own: allowance::without_limits(|| Definition::parse(own))?,
+            newer: newer.map(|newer| Definition::parse(&newer.text)).transpose()?,
             misdirected_email: preset.as_deref().and_then(InboundFormat::from_name),
         });
-        let parsed = Some((document.to_owned(), definition.clone()));
+        let parsed = Some((document.to_owned(), inputs, definition.clone()));
         self.with_hook_state(hook, |state| state.parsed = parsed);
         Ok(definition)
     }

@@ -83,11 +83,6 @@ fn identifies_person(identifier: &v1::Identifier) -> bool {
     !sojourn_journey::customers::address::ADDRESS_NAMES.contains(&identifier.name.as_str())
 }
 
-/// Stands for a person in the count of opt-outs without an address, which holds no personal data.
-fn person_hash(identifier: &v1::Identifier) -> u64 {
-    xxh3_64(format!("{}={}", identifier.name, identifier.value).as_bytes())
-}
-
 /// Removes the opt-outs from a request. One without an address gets any that another event gives
 /// for its customer.
 pub(super) fn extract_opt_outs(
@@ -256,12 +251,6 @@ impl<'a> OptOutRecorder<'a> {
     fn add_missing_address_note(&mut self, (index, opt_out): &IndexedOptOut) {
         let note = format!("no address was suppressed, because none was found for {opt_out}");
         self.notes.push((*index, note));
-
-        let person = opt_out.identifiers.iter().find(|one| identifies_person(one));
-        if let Some(person) = person.filter(|_| opt_out.reason != Reason::HardBounce) {
-            let unmatched = &self.api.unmatched_opt_outs;
-            unmatched.record(&self.hook.workspace, &self.hook.name, person_hash(person));
-        }
     }
 
     /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran

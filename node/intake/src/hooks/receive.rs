@@ -148,7 +148,9 @@ async fn ready_documents(intake: &HookIntake) -> Result<Option<Arc<ParsedDocumen
     if document.is_empty() {
         return Ok(None);
     }
-    if let Some(cached) = intake.api.deliveries.cached_documents(&intake.hook, document) {
+    if let Some(cached) =
+        intake.api.deliveries.cached_documents(&intake.api, &intake.hook, document)
+    {
         return Ok(Some(cached));
     }
 

@@ -321,14 +321,12 @@ impl IntegrationsService {
         let Some(record) = record.filter(|record| !record.custom) else { return Ok(false) };
         let found = Files::built_in().find(|(preset, _)| *preset == record.preset);
         let Some((_, mut current)) = found else { return Ok(false) };
-        outdated::adapt_preset(&mut current, Some(&record));
+        outdated::adapt_preset(&mut current, Some(&record), self.api.catalog.level().get());
 
         let hook = self.hook(space, name);
         run_blocking(move || {
-            let default = default_of_profiles(record.files.clone());
-            let value = record.settings.get(PROFILES_SETTING).or(default.as_ref());
-            value.is_none_or(|value| value != "true")
-                && default_of_profiles(current).is_some()
+            let Some(default) = default_of_profiles(current) else { return false };
+            record.settings.get(PROFILES_SETTING).unwrap_or(&default) != "true"
                 && overrides::find(&record, hook, None).hook.is_none()
         })
         .await

@@ -1,12 +1,13 @@
 //! Integrations whose built-in preset has changed since they were saved.
 //!
 //! Their signals stay as they are until someone saves them again, because running journeys depend
-//! on them. Opt-outs cannot wait for that, so they are read with the current preset, as are merges
-//! and changes of address.
+//! on them. Opt-outs cannot wait for that, so they are read with the current preset, as are merges,
+//! changes of address and profiles.
 
 use super::IntegrationRecord;
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::presets::{Files, Preset, has_same_rules};
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogHook;
 
@@ -15,39 +16,43 @@ fn without_common_signals(document: &str) -> &str {
     document.split_once("# If common_signals is set").map_or(document, |(before, _)| before)
 }
 
-/// Adapts a built-in preset to the integration that it updates.
-pub(super) fn adapt_preset(files: &mut Files, installed: Option<&IntegrationRecord>) {
+/// Adapts a built-in preset to the integration that it updates, and to the cluster's level.
+pub(super) fn adapt_preset(files: &mut Files, installed: Option<&IntegrationRecord>, level: u32) {
     files.remove_meanings();
-    if let Some(installed) = installed.filter(|record| record.incoming) {
-        files.keep_installed_behaviour(&installed.files);
+    let installed = installed.filter(|record| record.incoming).map(|record| &record.files);
+    if let Some(installed) = installed {
+        files.keep_installed_identifiers(installed);
     }
+    if !Feature::IntegrationDefaults.is_available_at(level) {
+        files.keep_level_12_behaviour(installed);
+    }
+}
+
+/// The current version of the preset that a hook's document came from.
+pub(crate) struct NewerDocument {
+    pub text: String,
+    /// Whether it gives the same signals as the stored one, which is then not needed.
+    pub has_same_signals: bool,
 }
 
 impl IntegrationRecord {
     /// Whether its preset has rules that it lacks until it is saved again.
     pub(super) fn is_outdated(&self) -> bool {
-        self.newer_preset_files().is_some()
-    }
+        let Some(mut files) = self.built_in_files() else { return false };
+        files.keep_installed_identifiers(&self.files);
 
-    fn differs_from(&self, files: &Files) -> bool {
         let has_same_hook = has_same_rules(
-            without_common_signals(&files.hook),
-            without_common_signals(&self.files.hook),
+            without_common_signals(&files.hook_without_defaults()),
+            without_common_signals(&self.files.hook_without_defaults()),
         );
         let has_same_endpoint = has_same_rules(&files.endpoint, &self.files.endpoint);
         (self.incoming && !has_same_hook) || (self.outgoing && !has_same_endpoint)
     }
 
-    /// The current files of its preset, if they differ in a part that it uses.
-    fn newer_preset_files(&self) -> Option<Files> {
-        let (_, mut files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
-        files.keep_installed_behaviour(&self.files);
-        // Integrations saved before level 12 have no profile rules. Profiles stay off until someone
-        // turns them on, so their absence makes nothing outdated.
-        if !self.files.has_profile_rules() {
-            files.remove_profile_rules();
-        }
-        (!self.custom && self.differs_from(&files)).then_some(files)
+    /// The current files of its preset, unless that is the user's own.
+    fn built_in_files(&self) -> Option<Files> {
+        let (_, files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
+        (!self.custom).then_some(files)
     }
 
     fn for_hook(api: &ApiContext, hook: &CatalogHook) -> Option<IntegrationRecord> {
@@ -64,10 +69,20 @@ impl IntegrationRecord {
 }
 
 /// The current preset's document, if the hook has an older one that nobody has edited.
-pub(crate) fn newer_document(api: &ApiContext, hook: &CatalogHook, stored: &str) -> Option<String> {
+pub(crate) fn newer_document(
+    api: &ApiContext,
+    hook: &CatalogHook,
+    stored: &str,
+) -> Option<NewerDocument> {
     let record = IntegrationRecord::for_hook(api, hook)?;
-    let newer = record.document(record.newer_preset_files()?)?;
-    (record.document(record.files.clone())? == stored).then_some(newer)
+    let mut files = record.built_in_files()?;
+    adapt_preset(&mut files, Some(&record), api.catalog.level().get());
+
+    let has_same_signals = record.files.has_profile_rules() == files.has_profile_rules()
+        && has_same_rules(&files.hook_without_defaults(), &record.files.hook_without_defaults());
+    let text = record.document(files)?;
+    let is_unedited = record.document(record.files.clone())? == stored;
+    (is_unedited && text != stored).then_some(NewerDocument { text, has_same_signals })
 }
 
 /// The name of the built-in preset that a hook's document comes from, unless it has been edited.

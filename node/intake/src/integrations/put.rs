@@ -243,7 +243,11 @@ impl IntegrationsService {
         if !record.custom {
             validate_profiles_setting(&record)?;
             self.refuse_second_account(space, name, &record)?;
-            super::outdated::adapt_preset(&mut record.files, before.as_ref());
+            super::outdated::adapt_preset(
+                &mut record.files,
+                before.as_ref(),
+                self.api.catalog.level().get(),
+            );
         }
         let before = before.unwrap_or_default();
 

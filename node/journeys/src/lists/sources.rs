@@ -3,6 +3,7 @@
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::exports::Exports;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::ImportSource;
 
@@ -17,7 +18,8 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
         let identifier = exports.customers.identifier.clone();
         let orders = exports.orders.as_ref();
         Some(ImportSource {
-            links_on_request: is_from_before_level_12(api, workspace, &source.name),
+            links_on_request: !api.catalog.level().has(Feature::IntegrationDefaults)
+                && is_from_before_level_12(api, workspace, &source.name),
             name: source.name,
             preset: source.preset,
             title: source.title,
@@ -29,7 +31,7 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
     sources.collect()
 }
 
-/// Scripts that import beside such an integration expect their customers to keep their keys.
+/// 0.6.0 links such an integration's IDs only on request.
 fn is_from_before_level_12(api: &ApiContext, workspace: &str, name: &str) -> bool {
     let integrations = api.catalog.texts(TextKind::Integration);
     let saved = integrations.get(workspace, name);

@@ -546,7 +546,6 @@ impl<'a> Startup<'a> {
             audit: Default::default(),
             listings: Default::default(),
             form_problems: Default::default(),
-            unmatched_opt_outs: Default::default(),
             secrets_dir: self.config.secrets.absolute_dir(),
             arrival: Default::default(),
             closing: closing.clone(),

@@ -1,8 +1,6 @@
 //! Applies an opt-out to the records of its customer, and finds their addresses.
 
-use super::{
-    EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, person_hash, searched,
-};
+use super::{EMAIL, IncomingAddress, IndexedOptOut, OptOutRecorder, identifies_person, searched};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
 use sojourn_engine::convert::reason::conflict_reason_from_api;
@@ -13,6 +11,9 @@ use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
 use sojourn_journey::customers::contact::state::{ConsentEvidence, ConsentSource};
+use sojourn_journey::customers::contact::unmatched::{
+    HOOK_SOURCE_PREFIX, MATCHED_ATTRIBUTE, MATCHED_SIGNAL,
+};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_journeys::linking::commands::resolve;
@@ -147,6 +148,21 @@ impl OptOutRecorder<'_> {
         self.send_signal(identifiers, kind, opt_out.time, &data, &attributes).await
     }
 
+    /// Notes on an opted-out record without an address that one has been suppressed for it, so that
+    /// no alert reports it.
+    async fn mark_as_matched(&self, key: &v1::Identifier, record: &Record) -> Result<(), Status> {
+        let Some(since) = attribute_true_since(record, UNSUBSCRIBED) else { return Ok(()) };
+        if attribute_true_since(record, MATCHED_ATTRIBUTE).is_some()
+            || !covered_addresses(record, &OptOut::default()).is_empty()
+        {
+            return Ok(());
+        }
+
+        let attributes = json!({ MATCHED_ATTRIBUTE: true });
+        let key = std::slice::from_ref(key);
+        self.send_signal(key, MATCHED_SIGNAL, Some(since), &json!({}), &attributes).await
+    }
+
     /// Sends a signal that counts once for its type and time.
     pub(super) async fn send_signal(
         &self,
@@ -160,7 +176,7 @@ impl OptOutRecorder<'_> {
         identifiers.retain(|i| Identifier::new(&i.name, &i.value).is_ok());
         let signal = v1::Signal {
             id: format!("{kind}@{}", time.unwrap_or_default()),
-            source: format!("hook-{}", self.hook.name),
+            source: format!("{HOOK_SOURCE_PREFIX}{}", self.hook.name),
             r#type: kind.to_owned(),
             time: time.filter(|time| *time > 0),
             identifiers,
@@ -192,12 +208,14 @@ impl OptOutRecorder<'_> {
     /// that an application can still report their consent. Unless the owner's ID is linked, the
     /// address may belong to another record, which only the list would protect.
     fn awaits_consent(&self, owner: &v1::Identifier, answer: &ConsentEvidence) -> bool {
+        let is_from_application = answer.source == ConsentSource::Signal;
+        (self.has_profiles || is_from_application) && self.is_linked(owner)
+    }
+
+    fn is_linked(&self, identifier: &v1::Identifier) -> bool {
         let view = self.api.catalog.newest_view();
         let identity = view.identity(&self.hook.workspace);
-        let is_linked = identity.is_some_and(|linked| linked.rank(&owner.name).is_some());
-        let is_from_application = answer.source == ConsentSource::Signal;
-
-        (self.has_profiles || is_from_application) && is_linked
+        identity.is_some_and(|linked| linked.rank(&identifier.name).is_some())
     }
 
     /// Applies an opt-out to the existing customers with these keys, and to the other accounts of
@@ -236,7 +254,11 @@ impl OptOutRecorder<'_> {
                 record = self.get(key).await?.unwrap_or(record);
             }
 
-            for address in addresses_to_suppress(&record, opt_out, &key.name) {
+            let addresses = addresses_to_suppress(&record, opt_out, &key.name);
+            if unsubscribes && (opt_out.address.is_some() || !addresses.is_empty()) {
+                self.mark_as_matched(key, &record).await?;
+            }
+            for address in addresses {
                 found.get_or_insert_default().push(address);
             }
             if opt_out.reason != Reason::HardBounce {
@@ -325,6 +347,14 @@ impl OptOutRecorder<'_> {
             }
         }
 
+        if !addresses.is_empty() && opt_out.channel == Some(EMAIL) {
+            for key in &opt_out.identifiers {
+                if let Some(record) = self.get(key).await? {
+                    self.mark_as_matched(key, &record).await?;
+                }
+            }
+        }
+
         let key = searched::key(self.hook, opt_out);
         self.search_cache.store_result(key, erasures, found);
         Ok(Some(addresses))
@@ -338,12 +368,15 @@ impl OptOutRecorder<'_> {
         let Some(record) = self.get(&arrival.owner).await? else {
             return Ok(Vec::new());
         };
-        let person = person_hash(&arrival.owner);
-        self.api.unmatched_opt_outs.resolve(&self.hook.workspace, &self.hook.name, person);
 
         let missing_answer = self.missing_answer(&arrival.owner, &record).await?;
         let is_open = missing_answer.is_some_and(|one| self.awaits_consent(&arrival.owner, &one));
         let opted_out = attribute_true_since(&record, UNSUBSCRIBED).filter(|_| !is_open);
+        // Otherwise the event itself gives this record the address.
+        if opted_out.is_some() && !arrival.is_key && !self.is_linked(&arrival.owner) {
+            self.mark_as_matched(&arrival.owner, &record).await?;
+        }
+
         let bounced =
             attribute_true_since(&record, BOUNCED_ATTRIBUTE).filter(|time| *time >= arrival.time);
         let marks = [(Reason::Unsubscribed, opted_out), (Reason::HardBounce, bounced)];
