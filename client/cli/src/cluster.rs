@@ -342,6 +342,11 @@ async fn create_cluster(
             "created cluster {} with {} shards; the other nodes are joining it",
             created.cluster, created.shards
         ));
+        if created.guarded {
+            output.talk(
+                "it requires a login; the node's log says how to create the first administrator",
+            );
+        }
     }
     Ok(())
 }
