@@ -5,6 +5,8 @@ mod gather;
 mod survey;
 
 use super::consent::{FileConsent, OptOutMark};
+use super::currencies::{CURRENCY_FIELD, split_symbol};
+use super::data_fields::with_text_field;
 use super::header::{
     CellType, Field, Header, ResolvedColumns, strip_id_type_suffixes, unreadable_error,
 };
@@ -49,6 +51,8 @@ pub(super) struct CsvRows {
     is_workbook: bool,
     /// The column of order numbers, if the mapping has no ID.
     orders: Option<(usize, RepeatedOrderDetector)>,
+    /// The number columns whose symbols give a row's currency, because no column names it.
+    symbol_columns: Vec<usize>,
     /// Set once the rows have been gathered into orders.
     gathered: Option<Box<gather::GatheredTable>>,
 }
@@ -123,6 +127,7 @@ impl CsvRows {
             number: 0,
             events: VecDeque::new(),
             event_number: 0,
+            symbol_columns: Vec::new(),
             gathered: None,
             notes,
         })
@@ -368,6 +373,9 @@ impl CsvRows {
         if let Some(data) = self.json_object(&self.columns.data)? {
             signal = signal.data_bytes(data);
         }
+        if let Some(currency) = self.symbol_currency(self.symbol_columns.iter().copied()) {
+            signal = with_text_field(signal, CURRENCY_FIELD, currency);
+        }
         if let Some(attributes) = self.json_object(&self.columns.attributes)? {
             signal.wire.attributes = attributes.into();
         }
@@ -451,7 +459,9 @@ impl CsvRows {
             let value = match field.decimal_comma {
                 // Detection has checked the column, so this fails only for placeholders such as
                 // n/a.
-                Some(comma) => numbers::to_json(&text, Some(comma), semicolons).ok(),
+                Some(comma) => {
+                    numbers::to_json(&split_symbol(&text).0, Some(comma), semicolons).ok()
+                }
                 None => values::to_json(&self.mapping, name, &text, field.form, semicolons)?,
             };
             let Some(value) = value else {

@@ -14,6 +14,8 @@ mod cloudevents;
 mod consent;
 mod course;
 mod csv;
+mod currencies;
+mod data_fields;
 mod dates;
 mod days;
 mod encoding;
@@ -63,7 +65,7 @@ pub use consent::{ConsentAnswers, ImportConsentReader};
 pub use course::RowOrderStats;
 pub use encoding::{EncodingError, FileError};
 pub use hook::hook_signal;
-pub use import_definition::import_definition;
+pub use import_definition::{ImportDefinition, LogScope};
 pub use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
 pub use memberships::{MatchedDepartures, MembershipColumns};
@@ -78,9 +80,10 @@ pub use settings::ReadSettings;
 pub use spool::{Spool, SpooledRow, SpooledRows};
 #[doc(hidden)]
 pub use unpack::{ReadTimeout, read_until};
-pub use upload::LogUpload;
+pub use upload::{LogUpload, UploadOutline};
 pub use values::{fold, squash};
 
+use sojourn_paths::definition::IMPORT_LOG_FIELD;
 use sojourn_types::Signal;
 use std::path::Path;
 use std::sync::Arc;
@@ -142,6 +145,7 @@ pub struct Reader {
     placeholders: placeholders::PlaceholderIdFilter,
     text_dates: days::TextDateDetector,
     consent: Option<ImportConsentReader>,
+    log: Option<String>,
 }
 
 enum FormatReader {
@@ -252,6 +256,7 @@ impl Reader {
             placeholders,
             text_dates: days::TextDateDetector::new(&settings.attributes),
             consent: settings.consent.clone(),
+            log: settings.log.clone(),
         })
     }
 
@@ -297,12 +302,15 @@ impl Reader {
             self.text_dates.observe(&signal.wire.attributes, &self.notes);
         }
 
-        Ok(row.map(|row| Row {
-            signal: row
-                .signal
-                .and_then(|signal| self.placeholders.drop_missing_identifiers(signal)),
-            ..row
-        }))
+        Ok(row.map(|row| Row { signal: row.signal.and_then(|one| self.finish_signal(one)), ..row }))
+    }
+
+    fn finish_signal(&mut self, signal: Signal) -> Result<Signal, RowError> {
+        let signal = self.placeholders.drop_missing_identifiers(signal)?;
+        Ok(match &self.log {
+            Some(log) => data_fields::with_text_field(signal, IMPORT_LOG_FIELD, log),
+            None => signal,
+        })
     }
 
     /// Skips up to `count` rows, and returns how many were skipped.

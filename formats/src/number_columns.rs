@@ -2,6 +2,7 @@
 //! column's own values must leave no doubt about their format.
 
 use crate::audience::snake_case;
+use crate::currencies::split_symbol;
 use crate::header::Field;
 use crate::numbers;
 use crate::values::{excerpt_for_error, is_missing_number_placeholder};
@@ -73,6 +74,8 @@ pub(crate) struct NumberColumns {
     pub columns: Vec<(usize, bool)>,
     /// Their names as a list in a sentence, if there are any.
     pub names: Option<String>,
+    /// Those of the columns that have currency symbols.
+    pub with_symbols: Vec<usize>,
     pub notes: Vec<String>,
 }
 
@@ -109,6 +112,9 @@ pub(crate) struct CandidateColumn {
     /// The first value whose meaning depends on the decimal separator, such as `1,250`.
     ambiguous: Option<ExampleCell>,
     has_separators: bool,
+    has_symbols: bool,
+    /// The first value whose currency differs from that of another amount in its row.
+    other_currency: Option<ExampleCell>,
 }
 
 /// A line and its value.
@@ -134,16 +140,20 @@ impl CandidateColumn {
             misfits: [None, None],
             ambiguous: None,
             has_separators: false,
+            has_symbols: false,
+            other_currency: None,
         })
     }
 
-    pub fn observe(&mut self, cell: &str, line: u64) {
+    /// `row_currency` is the first currency among the row's amounts so far.
+    pub fn observe(&mut self, cell: &str, line: u64, row_currency: &mut Option<&'static str>) {
         if cell.is_empty() || is_missing_number_placeholder(cell) {
             return;
         }
         self.values += 1;
 
-        let bare = cell.trim_matches(['$', '€', '£', '¥', '₹', ' ', '\u{a0}']);
+        let (bare, currency) = split_symbol(cell);
+        let bare = &*bare;
         let is_code = matches!(bare.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
             || !bare.ends_with(|c: char| c.is_ascii_digit())
             || (bare.contains(['e', 'E']) && !bare.contains(['.', ',', '-']))
@@ -161,12 +171,18 @@ impl CandidateColumn {
         self.numeric += u64::from(fits.contains(&true));
         let example = || (line, excerpt_for_error(cell));
         for (misfit, fits) in self.misfits.iter_mut().zip(fits) {
-            if !fits || bare != cell {
+            if !fits {
                 misfit.get_or_insert_with(example);
             }
         }
         if fits == [true, true] && bare.contains(['.', ',']) {
             self.ambiguous.get_or_insert_with(example);
+        }
+        if let Some(currency) = currency.filter(|_| self.is_measure) {
+            self.has_symbols = true;
+            if *row_currency.get_or_insert(currency) != currency {
+                self.other_currency.get_or_insert_with(example);
+            }
         }
         // pandas ends whole numbers with .0.
         self.has_separators |= bare.contains(['.', ',']) && !bare.ends_with(".0");
@@ -208,8 +224,12 @@ pub(crate) fn choose_number_columns(
     for column in candidates {
         let name = &column.name;
         let why = match column.uses_decimal_comma(decimal_comma, is_workbook) {
+            Ok(_) if let Some((line, value)) = &column.other_currency => {
+                format!("{value} on line {line} is not in the currency of the row's first amount")
+            }
             Ok(comma) if column.is_amount() => {
                 found.columns.push((column.index, comma));
+                found.with_symbols.extend(column.has_symbols.then_some(column.index));
                 names.push(name.clone());
                 continue;
             }

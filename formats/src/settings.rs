@@ -72,6 +72,9 @@ pub struct ReadSettings {
     /// Whether gathered orders are backfilled history, which starts no journey.
     #[doc(hidden)]
     pub backfills_orders: bool,
+    /// The imported log that the signals belong to. It is added to their data.
+    #[doc(hidden)]
+    pub log: Option<String>,
     /// Set by [`ReadSettings::read_orders_of`].
     pub(crate) shop: Option<Shop>,
     pub(crate) detected: DetectionCache,

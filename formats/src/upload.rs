@@ -3,8 +3,11 @@
 
 mod activity;
 mod columns;
+mod earlier;
 mod orders;
 mod propose;
+
+pub use earlier::UploadOutline;
 
 use super::encoding::{FileError, check_encoding};
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
@@ -29,12 +32,20 @@ pub struct LogUpload {
     /// The connected applications whose export the file may be.
     sources: Vec<ImportSource>,
     proposes_orders: bool,
+    /// The log that the signals belong to.
+    log: Option<String>,
 }
 
 impl LogUpload {
     /// A file whose name has no known extension is read as CSV.
     pub fn new(name: &str, bytes: Bytes) -> LogUpload {
-        LogUpload { name: name.to_owned(), bytes, sources: Vec::new(), proposes_orders: false }
+        let name = name.to_owned();
+        LogUpload { name, bytes, sources: Vec::new(), proposes_orders: false, log: None }
+    }
+
+    /// Makes the signals belong to a log, unless the file is a connected shop's export.
+    pub fn with_log(self, log: Option<&str>) -> LogUpload {
+        LogUpload { log: log.map(str::to_owned), ..self }
     }
 
     /// Allows the file to be an export of orders from one of these applications. With `propose`, a
@@ -138,6 +149,7 @@ impl LogUpload {
         consent.check_answers()?;
 
         settings.detect_numbers = true;
+        settings.log.clone_from(&self.log);
         settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
         let mut reader = open(&settings).map_err(|error| error.to_string())?;

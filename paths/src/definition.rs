@@ -9,8 +9,11 @@ use sojourn_journey::language::yaml;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+mod imports;
 mod merge;
 mod view;
+
+pub use imports::{IMPORT_LOG_FIELD, LastUpload, LogSelection};
 
 /// The maximum size of a definition, in bytes.
 pub const MAX_DEFINITION_BYTES: usize = 1 << 20;
@@ -53,6 +56,13 @@ pub struct Definition {
     /// How to treat consecutive events of the same stage or touchpoint.
     #[serde(default)]
     pub repeats: Repeats,
+    /// The imported logs whose signals count. Whoever builds the log from recorded signals applies
+    /// it.
+    #[serde(default)]
+    pub logs: LogSelection,
+    /// Written by uploads. It does not affect the paths.
+    #[serde(default)]
+    pub last_upload: Option<LastUpload>,
 }
 
 /// Where the value of a variable comes from.

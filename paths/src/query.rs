@@ -158,6 +158,9 @@ pub struct Query {
     /// Whether `ends` are those of a journey, which count only for executions that have ended.
     #[serde(skip)]
     pub ends_of_journey: bool,
+    /// Whether `all` leaves out the reports that name customers.
+    #[serde(skip)]
+    pub omits_customer_lists: bool,
     /// Accepted for compatibility with other tools, and ignored.
     pub inductive: serde::de::IgnoredAny,
     /// Accepted for compatibility with other tools, and ignored.

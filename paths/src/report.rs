@@ -110,6 +110,9 @@ pub const REPORT_NAMES: [&str; 37] = [
     "all",
 ];
 
+/// The reports that name individual customers.
+pub const CUSTOMER_LIST_REPORTS: [&str; 2] = [key::CASES.name(), key::JOURNEYS.name()];
+
 /// Why a report could not be computed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReportError {
@@ -295,6 +298,7 @@ impl RequestedReports {
 fn is_included_in_all(name: &str, query: &Query) -> bool {
     match name {
         "cases" | "warnings" | "retention" | "goal_progress" => false,
+        _ if CUSTOMER_LIST_REPORTS.contains(&name) => !query.omits_customer_lists,
         "attribution" => query.attribution.is_some(),
         "volume" => query.volume.is_some(),
         "in_progress" => query.ends.is_some(),

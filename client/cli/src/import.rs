@@ -34,7 +34,7 @@ use plan::{FileBatch, RowOrder, plan_batches};
 use progress::Progress;
 use resume::ResumeFile;
 use rows::RowSender;
-use sojourn_formats::{ImportConsentReader, ReadSettings};
+use sojourn_formats::{ImportConsentReader, ImportDefinition, ReadSettings};
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::RowSource;
 use std::path::PathBuf;
@@ -179,6 +179,12 @@ async fn import_files(
 
     titles::assign_signal_types(&client.with_deadline(args.patience), &mut mapping, &args.files)
         .await?;
+    let definition = match &args.paths {
+        Some(name) => Some(paths::find_definition(&client, name).await?),
+        None => None,
+    };
+    mapping.log = definition.as_ref().and_then(ImportDefinition::log).map(str::to_owned);
+
     let mut total = Summary::default();
     let mut files = Vec::new();
     let mut exit = Exit::Done;
@@ -203,8 +209,8 @@ async fn import_files(
     let people = seen.linked.as_ref().map(|linked| &linked.people);
     let batches = plan_batches(args, &mapping, people, &mut titles, &mut seen.old, output)?;
     seen.old.warn_and_confirm(&client, output).await?;
-    if let Some(name) = &args.paths {
-        paths::publish_definition(&client, name, &args.files, &mapping, output).await?;
+    if let Some(definition) = &definition {
+        paths::publish_definition(&client, definition, &args.files, &mapping, output).await?;
     }
     titles.upload(&client, output).await;
 

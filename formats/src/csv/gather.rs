@@ -5,6 +5,7 @@
 
 use super::CsvRows;
 use crate::consent::OptOutMark;
+use crate::currencies::CURRENCY_FIELD;
 use crate::header::{Field, find_column_index};
 use crate::orders::amounts::{self, AmountReader};
 use crate::orders::columns::{AmountEvidence, ItemAmounts, OrderColumns, is_item_heading};
@@ -40,6 +41,8 @@ struct OrderContents {
     sum: f64,
     order_total: Option<f64>,
     earliest: Option<i64>,
+    /// From the currency column, or else from the symbols of the amounts that make up the total.
+    currency: Option<String>,
 }
 
 fn field_name(field: &Field) -> String {
@@ -65,6 +68,7 @@ impl CsvRows {
         // Orders get their IDs from their numbers.
         self.ids = None;
         self.orders = None;
+        self.symbol_columns.clear();
         let mut amounts = AmountReader::new(self.mapping.decimal_comma, self.rows.separator);
         let grouper = self.group_rows(number_column, &columns, &mut amounts)?;
 
@@ -137,7 +141,8 @@ impl CsvRows {
         for field in std::mem::take(&mut self.columns.data) {
             let column = field.column;
             let has_role = columns.numeric().chain(columns.name).any(|other| other == column);
-            let is_about_item = varies[column] || is_item_heading(&self.columns.names[column]);
+            let is_about_item = columns.currency != Some(column)
+                && (varies[column] || is_item_heading(&self.columns.names[column]));
             if total_column == Some(column) {
                 total_field = Some(field_name(&field));
             } else if is_about_item && !has_role && column != number_column {
@@ -236,8 +241,11 @@ impl CsvRows {
             data.insert("total".to_owned(), total);
         }
 
-        let currency = table.columns.currency.map(|column| self.text_in(&self.rows.record, column));
-        let currency = currency.unwrap_or_default();
+        let currency = contents.currency.unwrap_or_default();
+        if table.columns.currency.is_none() && !currency.is_empty() {
+            data.insert(CURRENCY_FIELD.to_owned(), currency.clone().into());
+        }
+
         let outline = OrderOutline { number: &number, total, currency: &currency, item_count };
         add_to_summary(&mut table.summary, &signal, &outline);
         Ok(signal.data_bytes(Value::Object(data).to_string()))
@@ -264,6 +272,7 @@ impl CsvRows {
             table.amounts.read(&self.cell_value(column)?).map_err(|why| error(column, why))
         };
 
+        self.add_currency(columns, contents)?;
         if let Some((column, total)) = columns.order_total.zip(read(columns.order_total)?) {
             let first = *contents.order_total.get_or_insert(total);
             if first != total {
@@ -304,6 +313,34 @@ impl CsvRows {
         }
         contents.items.push(Value::Object(item));
         Ok(())
+    }
+
+    /// Takes the current row's currency, which all rows of an order must share.
+    fn add_currency(
+        &self,
+        columns: &OrderColumns,
+        contents: &mut OrderContents,
+    ) -> Result<(), RowError> {
+        let amount = columns.order_total.or(columns.item_total).or(columns.price);
+        let Some(column) = columns.currency.or(amount) else { return Ok(()) };
+        let currency = match columns.currency {
+            Some(_) => self.text_in(&self.rows.record, column),
+            None => self.symbol_currency(amount).unwrap_or_default().to_owned(),
+        };
+        if currency.is_empty() {
+            return Ok(());
+        }
+
+        let first = contents.currency.get_or_insert_with(|| currency.clone());
+        if first.eq_ignore_ascii_case(&currency) {
+            return Ok(());
+        }
+        let why = format!(
+            "the order has amounts in both {} and {}, expected one currency",
+            excerpt_for_error(first),
+            excerpt_for_error(&currency)
+        );
+        Err(RowError::new(&self.columns.names[column], why))
     }
 
     fn order_total(

@@ -1,9 +1,11 @@
 //! What a table's rows reveal about its columns: amounts and order numbers.
 
 use super::CsvRows;
+use crate::currencies::split_symbol;
 use crate::header::{CellType, Field, ResolvedColumns};
 use crate::number_columns::{CandidateColumn, NumberColumns, choose_number_columns};
 use crate::order_items::{RepeatedOrderDetector, order_column};
+use crate::orders::columns::currency_column;
 use sojourn_types::Signal;
 
 /// The column of order numbers, unless the mapping has an ID or uses that column for something
@@ -48,9 +50,10 @@ impl CsvRows {
             if self.check_width().is_err() {
                 continue;
             }
+            let mut currency = None;
             for candidate in &mut candidates {
                 if let Ok(text) = self.cell_value(candidate.index) {
-                    candidate.observe(&text, self.line());
+                    candidate.observe(&text, self.line(), &mut currency);
                 }
             }
         }
@@ -62,10 +65,21 @@ impl CsvRows {
             let column = found.columns.iter().find(|(index, _)| *index == field.column);
             field.decimal_comma = column.map(|(_, comma)| *comma);
         }
+        if currency_column(&self.columns.names).is_none() {
+            self.symbol_columns.clone_from(&found.with_symbols);
+        }
         if let Some(names) = &found.names {
             self.notes.add_routine("these columns are read as numbers", names.clone());
         }
         found.notes.iter().for_each(|note| self.notes.add(note));
+    }
+
+    /// The currency of the first symbol in these columns of the current row.
+    pub(super) fn symbol_currency(
+        &self,
+        columns: impl IntoIterator<Item = usize>,
+    ) -> Option<&'static str> {
+        columns.into_iter().find_map(|column| split_symbol(&self.cell_value(column).ok()?).1)
     }
 
     /// Whether [`CsvRows::apply_number_columns`] made the column with this heading a number column.

@@ -1,10 +1,10 @@
 //! Reads prices and quantities, with the decimal separator that a file's own values reveal.
 
+use crate::currencies::split_symbol;
 use crate::numbers;
 use crate::values::{excerpt_for_error, is_missing_number_placeholder};
 use serde_json::Value;
 
-const CURRENCY_SYMBOLS: [char; 5] = ['$', '€', '£', '¥', '₹'];
 /// Larger numbers are IDs rather than amounts, and their sums could overflow.
 const MAX_AMOUNT: f64 = 1e15;
 
@@ -33,7 +33,7 @@ impl AmountReader {
         if !cell.contains(['.', ',']) {
             return;
         }
-        let number = cell.replace(CURRENCY_SYMBOLS, "");
+        let (number, _) = split_symbol(cell);
         let fits = |comma: bool| numbers::to_json(&number, Some(comma), false).is_ok();
         let fits_point = fits(false);
         let fits_comma = fits(true);
@@ -48,7 +48,7 @@ impl AmountReader {
         }
 
         let detected = (self.needs_comma != self.needs_point).then_some(self.needs_comma);
-        let number = cell.replace(CURRENCY_SYMBOLS, "");
+        let (number, _) = split_symbol(cell);
         let json = numbers::to_json(&number, self.given.or(detected), self.semicolons);
         let amount = json.ok().and_then(|json| json.parse::<f64>().ok());
         match amount.filter(|amount| amount.abs() < MAX_AMOUNT) {
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_currency_symbol_is_ignored_but_brackets_are_not() {
+    fn a_currency_symbol_is_accepted_but_brackets_are_not() {
         assert_eq!(read_first(&["-$1,250.50"]), Some(-1250.5));
         assert_eq!(read_first(&["12,50 €"]), Some(12.5));
         assert_eq!(read_first(&["(5.00)"]), None);

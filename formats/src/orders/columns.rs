@@ -60,6 +60,12 @@ pub(crate) struct OrderColumns {
     unclear_amount: Option<usize>,
 }
 
+/// The column that names each row's currency.
+pub(crate) fn currency_column(headings: &[String]) -> Option<usize> {
+    let names = Vec::from_iter(headings.iter().map(|heading| comparable_heading(heading)));
+    CURRENCY_HEADINGS.iter().find_map(|wanted| names.iter().position(|name| name == wanted))
+}
+
 /// What the orders with several rows show about the unclear amount.
 #[derive(Default)]
 pub(crate) struct AmountEvidence {
@@ -115,7 +121,7 @@ impl OrderColumns {
             price: price.or_else(|| detect(&PRICE_HEADINGS)),
             quantity: quantity.or_else(|| detect(&QUANTITY_HEADINGS)),
             name: detect(&NAME_HEADINGS),
-            currency: detect(&CURRENCY_HEADINGS),
+            currency: currency_column(headings),
             unclear_amount: None,
         };
         if price.is_none() {

@@ -97,6 +97,26 @@ fn one_column_does_not_decide_the_decimal_separator_of_another() {
 }
 
 #[test]
+fn prices_with_a_symbol_are_numbers_with_a_currency() {
+    let (found, notes) = upload("price", &["$2.20", "-€9.00", "¥1500", "6.00"]);
+    let expected = [
+        r#"a {"price":2.20,"currency":"USD"}"#,
+        r#"a {"price":-9.00,"currency":"EUR"}"#,
+        r#"a {"price":1500,"currency":"JPY"}"#,
+        r#"a {"price":6.00}"#,
+    ];
+    assert_eq!(found, expected);
+    assert!(!notes.contains("read as text"), "{notes}");
+
+    let (found, _) = upload("price,Currency", &["$2.20,CAD"]);
+    assert_eq!(found, [r#"a {"price":2.20,"Currency":"CAD"}"#]);
+
+    let (found, notes) = upload("price,fee", &["$2.20,€0.30"]);
+    assert_eq!(found, [r#"a {"price":2.20,"fee":"€0.30","currency":"USD"}"#]);
+    assert!(notes.contains("not in the currency of the row's first amount"), "{notes}");
+}
+
+#[test]
 fn codes_and_ambiguous_amounts_stay_text() {
     for (heading, values, note) in [
         ("storeid", ["1001", "1002"], ""),
@@ -117,7 +137,7 @@ fn codes_and_ambiguous_amounts_stay_text() {
         ("amount", ["20", "1,250"], "\"1,250\" on line 3"),
         ("amount", ["1.250", "20"], "\"1.250\" on line 2"),
         ("amount", ["1.50", "2,50"], "\"2,50\" on line 3"),
-        ("amount", ["$5.00", "6.00"], "\"$5.00\" on line 2"),
+        ("amount", ["$1,250", "$6"], "\"$1,250\" on line 2"),
     ] {
         let quoted = values.map(|value| format!("\"{value}\""));
         let (found, notes) = upload(heading, &[&quoted[0], &quoted[1]]);

@@ -311,3 +311,24 @@ order_id,order_number,order_date,status,order_total,order_currency,customer_id,b
         assert_eq!(data["line_items"], items);
     }
 }
+
+#[test]
+fn orders_are_summed_by_currency_and_an_order_in_two_currencies_is_refused() {
+    let with_symbols = ["$4.00", "$6.00", "$5.00", "¥1500", "€9.00", "$1.00", "€1.00"];
+    let with_column = ["4,USD", "6,USD", "5,USD", "1500,JPY", "9,EUR", "1,USD", "1,EUR"];
+    for (headings, cells) in [("Line total", with_symbols), ("Line total,currency", with_column)] {
+        let rows = [1, 1, 2, 3, 4, 5, 5].iter().zip(cells);
+        let rows = rows.map(|(order, cell)| format!("a@example.org,2026-03-01,{order},{cell}\n"));
+        let text = format!("email,date,order,{headings}\n{}", String::from_iter(rows));
+        let mut reader = open(&text, GATHER).unwrap();
+
+        let orders = read_rows(&mut reader);
+        let currencies = orders.iter().flatten().map(|order| data(order)["currency"].clone());
+        assert_eq!(Vec::from_iter(currencies), ["USD", "USD", "JPY", "EUR"], "{headings}");
+        assert!(orders[4].as_ref().unwrap_err().contains("expected one currency"));
+
+        let totals = json!(reader.order_summary().unwrap().totals);
+        assert_eq!(totals, json!({ "USD": 15.0, "JPY": 1500.0, "EUR": 9.0 }));
+        assert!(!reader.notes().concat().contains("read as text"));
+    }
+}

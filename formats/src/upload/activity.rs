@@ -65,6 +65,12 @@ fn holds_activity_names(column: &Column) -> bool {
 
 /// An activity for the rows of a list. It has no date, so that each month's export gets the same.
 pub(super) fn activity_name_from_file_name(file_name: &str) -> String {
+    let name = file_name_words(file_name);
+    if name.is_empty() { "Event".to_owned() } else { name }
+}
+
+/// The words of a file's name that stay the same from one export to the next.
+pub(super) fn file_name_words(file_name: &str) -> String {
     let name = file_name.rsplit_once('.').map_or(file_name, |(name, _)| name);
     let stem = name.split('.').find(|part| part.contains(char::is_alphabetic));
     let words = stem.unwrap_or_default().split(|c: char| c.is_ascii() && !c.is_ascii_alphabetic());
@@ -74,6 +80,5 @@ pub(super) fn activity_name_from_file_name(file_name: &str) -> String {
             && !IGNORED_FILE_NAME_WORDS.split(' ').any(|known| word == known || word == known[..3])
     };
 
-    let name = Vec::from_iter(words.filter(describes_rows)).join(" ");
-    if name.is_empty() { "Event".to_owned() } else { name }
+    Vec::from_iter(words.filter(describes_rows)).join(" ")
 }

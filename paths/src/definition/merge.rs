@@ -18,6 +18,7 @@ impl Definition {
 
         let mut merged = first.clone();
         name.clone_into(&mut merged.paths);
+        merged.last_upload = None;
         for other in others {
             for stage in &other.stages {
                 match merged.stages.iter_mut().find(|one| one.stage == stage.stage) {
@@ -46,6 +47,7 @@ impl Definition {
             }
 
             extend_unique(&mut merged.touchpoints, &other.touchpoints);
+            merged.logs.extend(&other.logs);
             extend_unique(&mut merged.ends.at, &other.ends.at);
             // `None` means no timeout, so it wins over any duration.
             merged.ends.after = merged.ends.after.zip(other.ends.after).map(|(a, b)| a.max(b));
@@ -118,6 +120,12 @@ impl Definition {
         if self.repeats == Repeats::Keep {
             line("repeats: keep".to_owned());
         }
+        if !self.logs.is_all() {
+            line(format!("logs: {}", self.logs.to_yaml()));
+        }
+        if let Some(upload) = &self.last_upload {
+            line(format!("last_upload: {}", upload.to_yaml()));
+        }
         text
     }
 }
@@ -137,7 +145,7 @@ fn extend_unique(to: &mut Vec<String>, new: &[String]) {
 }
 
 /// Quotes text for YAML, which accepts JSON's string syntax.
-fn yaml_string(text: &str) -> String {
+pub(super) fn yaml_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 

@@ -77,10 +77,20 @@ impl Query {
         beside.into_iter().chain(usual).map(Property::Event).collect()
     }
 
+    /// The properties whose values become the names of rows, columns, channels or steps.
+    pub fn grouping_properties(&self) -> impl Iterator<Item = &Property> {
+        let channel = self.attribution.iter().flat_map(|options| &options.channel);
+        self.axis_properties().chain(channel).chain(&self.step_name)
+    }
+
+    fn axis_properties(&self) -> impl Iterator<Item = &Property> {
+        let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
+        self.pivot_axes().chain(split).filter_map(GroupBy::property)
+    }
+
     /// The properties that are mentioned outside `filter` and `compare`.
     pub(crate) fn reported_properties(&self) -> impl Iterator<Item = Property> {
-        let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
-        let axes = self.pivot_axes().chain(split).filter_map(GroupBy::property);
+        let axes = self.axis_properties();
         let steps = self.event_filters().flat_map(|step| step.where_.properties());
         let channel = self.attribution.iter().flat_map(|options| &options.channel);
         let same = self.funnel.iter().flat_map(|funnel| &funnel.same);

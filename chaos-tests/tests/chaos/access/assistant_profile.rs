@@ -36,7 +36,6 @@ const ADMITTED_RPCS: &[&str] = &[
     // Reads and dry runs.
     "Access/WhoAmI",
     "Dashboards/Run",
-    "Downloads/StartPaths",
     "Endpoints/Preview",
     "Journeys/PlanPublish",
     "Journeys/Report",

@@ -41,13 +41,13 @@ async fn downloads_are_audited_and_can_be_restricted() -> Result<()> {
     std::fs::write(&list, addresses.collect::<String>())?;
     guarded.expect_exit(root, 0, &["suppression", "import", &list]).await?;
     let viewer = guarded.token("default", "viewer").await?;
-    let developer = guarded.token("default", "developer").await?;
+    let analyst = guarded.token_with("default", &["paths.read", "executions.read"]).await?;
     let downloads: [(&str, &[&str]); 5] = [
         (&viewer, &["suppression", "export"]),
         (&viewer, &["customer", "list", "--limit", "0"]),
         (&viewer, &["execution", "list", "--limit", "0"]),
         (&viewer, &["export", "signals", "--output", &table]),
-        (&developer, &["path", "customers"]),
+        (&analyst, &["path", "customers"]),
     ];
 
     for (token, command) in downloads {

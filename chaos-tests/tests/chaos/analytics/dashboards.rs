@@ -1,6 +1,7 @@
 //! Dashboards: their files, the numbers on their cards, and their email reports.
 
 mod calculations;
+mod disclosure;
 mod first_times;
 mod lower_bounds;
 mod properties;

@@ -146,6 +146,27 @@ stages: [{ stage: sent, end: neutral }]
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_execution_that_a_test_payment_has_ended_is_not_still_open() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let journey = "
+journey: invoice
+goal: { on: invoice.paid, where: signal.data.livemode, within: 7d }
+entry: [{ on: invoice.sent }]
+stages:
+  - { stage: sent, transitions: [{ to: paid, on: invoice.paid }] }
+  - { stage: paid, end: converted }
+";
+    publish(&shop.client, journey).await?;
+    for (kind, who) in [("invoice.sent", "ann"), ("invoice.sent", "bo"), ("invoice.paid", "ann")] {
+        send(&shop.client, event(kind, who, &json!({ "livemode": false }))?).await?;
+    }
+
+    let found = shop.client.goal("invoice", None).await?;
+    ensure!((found.executions, found.reached, found.pending) == (2, 0, 1), "{found:?}");
+    Ok(())
+}
+
 fn experiment_journey(goal: &str) -> String {
     format!(
         "

@@ -155,9 +155,10 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
     );
     let out = space.run(IMPORT, &text).await?;
     ensure!(
-        out["unsubscribed"] == 3 && out["stay_unsubscribed"] == 1 && out["rejected_count"] == 1,
+        out["unsubscribed"] == 2 && out["stay_unsubscribed"] == 1 && out["rejected_count"] == 1,
         "{out}"
     );
+    ensure!(out["without_consent"] == 1, "only the new customer is pending: {out}");
     for (names, expected) in
         [(["leaves", "new", "left", "long"], true), (["blank", "pending", "back", "gone"], false)]
     {

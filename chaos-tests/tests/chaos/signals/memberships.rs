@@ -149,7 +149,7 @@ async fn commands_hooks_and_imports_change_the_same_memberships() -> Result<()> 
     let log = save(&server, "ids.csv", "id,user,event,team\n1,ada,added,initech\n")?;
     let plain = format!("signal import {log} --customer user_id=user --type event --id id");
     run(&cli, &format!("{plain} --paths teams")).await?;
-    let again = format!("{plain} --account team");
+    let again = format!("{plain} --paths teams --account team");
     let hint = cli.expect_exit(0, &Vec::from_iter(again.split_whitespace())).await?;
     ensure!(hint.contains("changed no membership") && !hint.contains("--id"), "{hint}");
 

@@ -3,43 +3,58 @@
 use crate::exit::CliError;
 use crate::skipped_events::SkippedEvents;
 use crate::{Output, show};
-use sojourn_formats::{ReadSettings, Reader, RowError, import_definition};
+use sojourn_formats::{ImportDefinition, LogScope, ReadSettings, Reader, RowError};
 use sojourn_journey::data::identifier::is_name;
+use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, Code};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+
+/// Looks up the definition `name`. A new one leaves out other imports' logs, but not live signals.
+pub(super) async fn find_definition(
+    client: &Client,
+    name: &str,
+) -> Result<ImportDefinition, CliError> {
+    let known = match client.path_definition(name).await {
+        Ok(known) if !known.active => {
+            return Err(CliError::failure(format!(
+                "the path definition {name} is not active: sojourn path activate {name}"
+            )));
+        }
+        Ok(known) => Some(known.text),
+        Err(error) if error.code() == Code::NotFound => None,
+        Err(error) => return Err(CliError::from_query(error)),
+    };
+
+    let scope = match client.require_feature(Feature::SeparateEventLogs).await {
+        Ok(()) => LogScope::OwnAndLive,
+        Err(error) if error.code() == Code::Unsupported => LogScope::All,
+        Err(error) => return Err(CliError::from_query(error)),
+    };
+    Ok(ImportDefinition::new(name, known, scope))
+}
 
 /// Publishes a path definition of the types in these files, or adds them to the one that an earlier
 /// import published.
 pub(super) async fn publish_definition(
     client: &Client,
-    name: &str,
+    definition: &ImportDefinition,
     files: &[PathBuf],
     mapping: &ReadSettings,
     output: &mut Output,
 ) -> Result<(), CliError> {
     let types = signal_types_in(files, mapping, output)?;
-    let known = match client.path_definition(name).await {
-        Ok(known) => Some(known),
-        Err(error) if error.code() == Code::NotFound => None,
-        Err(error) => return Err(CliError::from_query(error)),
-    };
-
-    let published = known.as_ref().map(|known| known.text.as_str());
-    let text = import_definition(name, published, &types).map_err(|why| match published {
+    let name = definition.name();
+    let published = definition.published();
+    let text = definition.text_covering(&types, None).map_err(|why| match published {
         Some(_) => CliError::failure(why),
         None => CliError::usage(why),
     })?;
-    if known.as_ref().is_some_and(|known| !known.active) {
-        return Err(CliError::failure(format!(
-            "the path definition {name} is not active: sojourn path activate {name}"
-        )));
-    }
 
     if let Some(text) = text {
         client.publish_paths(&text, "", "").await?;
         let count = types.len();
-        output.talk(match known {
+        output.talk(match published {
             Some(_) => format!(
                 "path definition {name} was updated to include the {count} types of this import"
             ),

@@ -203,7 +203,7 @@ impl Summary {
         if self.differ > self.ignored_memberships {
             text.push_str(&format!(
                 "\n{} duplicates have the id of an earlier signal but different content, and were ignored; check that \
-                 --id names a column that is unique to each row",
+                 --id names a column that is unique to each row, and that --paths is the same as before",
                 show::count(self.differ - self.ignored_memberships)
             ));
         }

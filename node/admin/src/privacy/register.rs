@@ -46,7 +46,7 @@ pub(crate) fn register(
         GetSettings => downloads::get_settings, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
         SetSettings => downloads::set_settings, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
         Start => downloads::start, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
-        StartPaths => downloads::start_paths_download, Receiver, PathsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        StartPaths => downloads::start_paths_download, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 
     registry.add_notices(Box::new(retention::paused_retention_notices));

@@ -100,7 +100,24 @@ impl DeliveryJob {
             return Ok(());
         };
 
-        let rendering = self.render_without_deadline(report.due_at);
+        let access = self.api.catalog.access();
+        let pending = report.deliveries.iter().filter(|one| one.progress == Progress::Pending);
+        let (viewers, others): (Vec<String>, Vec<String>) = pending
+            .map(|one| one.to.clone())
+            .partition(|to| recipients::may_get_customers(&access, &self.workspace, to));
+        drop(access);
+
+        for (pending, may_view_customers) in [(viewers, true), (others, false)] {
+            if !pending.is_empty() {
+                let api = self.api.for_readers(may_view_customers);
+                self.render_and_deliver(&api, &report, pending).await;
+            }
+        }
+        Ok(())
+    }
+
+    async fn render_and_deliver(&self, api: &PathsService, report: &Report, pending: Vec<String>) {
+        let rendering = self.render_without_deadline(api, report.due_at);
         let rendered = tokio::time::timeout(limits::MAX_SCHEDULED_REPORT_DURATION, rendering).await;
         let too_slow = |_| Err(Status::deadline_exceeded("computing the report took too long"));
         let message = match rendered.unwrap_or_else(too_slow) {
@@ -113,13 +130,6 @@ impl DeliveryJob {
             Err(status) => Err(status.message().to_owned()),
         };
 
-        let pending: Vec<String> = report
-            .deliveries
-            .iter()
-            .filter(|one| one.progress == Progress::Pending)
-            .map(|one| one.to.clone())
-            .collect();
-        let report = &report;
         let message = &message;
         let each = |to: String| async move {
             if let Err(status) = self.deliver(report, &to, message).await {
@@ -127,14 +137,17 @@ impl DeliveryJob {
             }
         };
         futures::stream::iter(pending).for_each_concurrent(MAX_CONCURRENT_DELIVERIES, each).await;
-        Ok(())
     }
 
     /// Renders the report, and starts again whenever an erasure interrupts that.
-    async fn render_without_deadline(&self, at: jiff::Timestamp) -> Result<RenderedEmail, Status> {
+    async fn render_without_deadline(
+        &self,
+        api: &PathsService,
+        at: jiff::Timestamp,
+    ) -> Result<RenderedEmail, Status> {
         let dashboard = (self.workspace.as_str(), self.name.as_str());
         loop {
-            let api = self.api.without_deadline(&self.workspace);
+            let api = api.without_deadline(&self.workspace);
             let call = CallContext::internal().with_timeout(limits::MAX_REQUEST_DEADLINE);
             match Box::pin(render(&api, &call, dashboard, RunOverrides::default(), at)).await {
                 Err(status) if errors::is_preparing(&status) => {

@@ -17,6 +17,8 @@ pub(super) struct LastResultKey {
     revision: u64,
     /// No result is used across an erasure.
     last_erasure: i64,
+    /// Whether the cards may be grouped by the customers' identifiers.
+    shows_customers: bool,
     /// The request, with the dashboard's name in place of its text.
     request: v1::RunDashboardRequest,
 }
@@ -27,12 +29,14 @@ impl LastResultKey {
         api: &ApiContext,
         request: &v1::RunDashboardRequest,
         name: &str,
+        shows_customers: bool,
     ) -> Option<LastResultKey> {
         let all = api.catalog.texts(TextKind::Dashboard);
         let saved = all.get(&request.workspace, name)?;
         (saved.text == request.text).then(|| LastResultKey {
             revision: saved.revision,
             last_erasure: last_erasure_time(api, &request.workspace),
+            shows_customers,
             request: v1::RunDashboardRequest {
                 name: name.to_owned(),
                 text: String::new(),

@@ -77,13 +77,28 @@ pub(crate) fn authorize(
 
 /// Whether an address belongs to a person who may view the workspace's dashboards.
 pub(super) fn can_read_dashboards(access: &AccessState, workspace: &str, address: &str) -> bool {
+    has_permissions(access, workspace, address, &READ_PERMISSIONS)
+}
+
+/// Whether a recipient's email may name customers. An administrator has approved every guest.
+pub(super) fn may_get_customers(access: &AccessState, workspace: &str, address: &str) -> bool {
+    !can_read_dashboards(access, workspace, address)
+        || has_permissions(access, workspace, address, &[Permission::ExecutionsRead])
+}
+
+fn has_permissions(
+    access: &AccessState,
+    workspace: &str,
+    address: &str,
+    needed: &[Permission],
+) -> bool {
     let person = access
         .principals()
         .filter(|one| one.account.is_none())
         .find(|person| is_same_address(&person.name, address));
     person.is_some_and(|person| {
         let held = access.permissions(person, None, workspace);
-        READ_PERMISSIONS.into_iter().all(|needed| held.contains(needed))
+        needed.iter().all(|permission| held.contains(*permission))
     })
 }
 

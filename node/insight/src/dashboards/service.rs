@@ -7,7 +7,7 @@ use crate::dashboards::schedule::{Schedule, Timing};
 use crate::dashboards::{self, RunOverrides, delivery, recipients, recording};
 use crate::limits;
 use crate::notify;
-use crate::paths::{PathsService, authorize_audience, run_resumable};
+use crate::paths::{PathsService, authorize_audience, may_view_customers, run_resumable};
 use futures::future::join_all;
 use prost::Message as _;
 use sojourn_engine::access::Permission;
@@ -180,7 +180,7 @@ impl DashboardsService {
             &request.audience,
         )?;
         if request.last_result {
-            return self.last_result(&request).await;
+            return self.last_result(&call, &request).await;
         }
 
         let service = self.clone();
@@ -192,10 +192,12 @@ impl DashboardsService {
 
     async fn last_result(
         &self,
+        call: &CallContext,
         request: &v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        let key = LastResultKey::new(&self.api, request, &dashboard.dashboard);
+        let shows_customers = may_view_customers(&self.paths, call, &request.workspace);
+        let key = LastResultKey::new(&self.api, request, &dashboard.dashboard, shows_customers);
         key.and_then(|key| self.last_results.get(&key)).ok_or_else(|| {
             let text = "this node has no earlier result of the dashboard; omit `last_result`";
             errors::with_reason(Code::NotFound, "no_last_result", text)
@@ -211,7 +213,8 @@ impl DashboardsService {
         request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        let key = LastResultKey::new(&self.api, &request, &dashboard.dashboard);
+        let shows_customers = may_view_customers(paths, call, &request.workspace);
+        let key = LastResultKey::new(&self.api, &request, &dashboard.dashboard, shows_customers);
         let overrides = RunOverrides {
             period: &request.period,
             time_zone: &request.time_zone,

@@ -11,9 +11,10 @@ use futures::stream::BoxStream;
 use prost::Message as _;
 use sojourn_engine::request::CustomerInput;
 use sojourn_formats::{
-    ImportConsentReader, LogUpload, Reader, Row, Spool, SpooledRows, TypeNames, import_definition,
-    read_until,
+    ImportConsentReader, ImportDefinition, LogScope, LogUpload, Reader, Row, Spool, SpooledRows,
+    TypeNames, UploadOutline, read_until,
 };
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::run_blocking_read;
 use sojourn_node_journeys::lists::sources::import_sources;
 use sojourn_node_runtime::errors;
@@ -46,8 +47,12 @@ struct ConversionJob {
     type_names: TypeNames,
     /// The connected applications whose orders can be imported.
     shops: Vec<v1::ImportSource>,
-    /// The text of the named definition, if it exists.
-    published: Option<String>,
+    titles: Vec<v1::TypeTitle>,
+    /// The definition that the request names.
+    definition: ImportDefinition,
+    /// The texts of all of the workspace's definitions.
+    definition_texts: Vec<String>,
+    has_separate_logs: bool,
     /// When reading the file stops.
     until: std::time::Instant,
     _turn: OwnedSemaphorePermit,
@@ -87,7 +92,7 @@ impl EventLogsService {
     async fn prepare_job(
         &self,
         call: &CallContext,
-        request: v1::EventLogRequest,
+        mut request: v1::EventLogRequest,
     ) -> Result<ConversionJob, Status> {
         let api = &self.api;
         let space = validate_workspace(&request.workspace)?;
@@ -96,14 +101,25 @@ impl EventLogsService {
             return Err(errors::invalid_field("file", text));
         }
         sync::pull_if_stale(&api.membership).await;
-        let titles =
-            sojourn_node_runtime::signal_types::titles::list(api, space).titles.into_iter();
+        let titles = sojourn_node_runtime::signal_types::titles::list(api, space).titles;
         let in_use = api.shards.signal_types.types(space).types.into_iter();
-        let type_names =
-            TypeNames::of_workspace(titles.map(|t| (t.r#type, t.title)), in_use.map(|t| t.r#type));
-        let published = definitions::get(api, space, &request.definition).ok();
+        let titled = titles.iter().map(|one| (one.r#type.clone(), one.title.clone()));
+        let type_names = TypeNames::of_workspace(titled, in_use.map(|one| one.r#type));
         let mut shops = import_sources(api, space);
         shops.retain(|source| !source.orders_help.is_empty());
+
+        let has_separate_logs = api.catalog.level().has(Feature::SeparateEventLogs);
+        let scope = if has_separate_logs { LogScope::Own } else { LogScope::All };
+        let published = definitions::get(api, space, &request.definition).ok();
+        let definition =
+            ImportDefinition::new(&request.definition, published.map(|one| one.text), scope);
+        let definition_texts = definitions::texts(api, space);
+
+        let zone = api.catalog.state().workspaces.get(space).map(|one| one.time_zone.clone());
+        let mapping = request.mapping.get_or_insert_default();
+        if mapping.time_zone.is_empty() {
+            mapping.time_zone = zone.unwrap_or_else(|| "UTC".to_owned());
+        }
 
         let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
         let Ok(Ok(turn)) = turn else {
@@ -113,7 +129,10 @@ impl EventLogsService {
             request,
             type_names,
             shops,
-            published: published.map(|definition| definition.text),
+            titles,
+            definition,
+            definition_texts,
+            has_separate_logs,
             until: call.for_upload().until.into_std(),
             _turn: turn,
         })
@@ -144,7 +163,8 @@ impl ConversionJob {
         let request = &self.request;
         let mut preview = v1::EventLogPreview::default();
         let upload = LogUpload::new(&request.file_name, request.file.clone())
-            .with_orders(self.shops.clone(), request.propose_orders);
+            .with_orders(self.shops.clone(), request.propose_orders)
+            .with_log(self.definition.log());
         let mapping = request.mapping.clone().unwrap_or_default();
         let reader = upload.open(mapping, request.propose, self.type_names.clone(), &mut preview);
         let layout = preview.clone();
@@ -164,6 +184,7 @@ impl ConversionJob {
     ) -> Result<(), String> {
         let mut customers = HashSet::new();
         let mut types = BTreeSet::new();
+        let mut period: Option<(i64, i64)> = None;
         while let Some(row) = reader.next_row()? {
             if preview.events + preview.rejected == limits::MAX_EVENT_LOG_ROWS {
                 return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
@@ -182,6 +203,9 @@ impl ConversionJob {
 
             preview.events += 1;
             customers.insert(customer);
+            let time = signal.time.unwrap_or_default();
+            let (first, last) = period.unwrap_or((time, time));
+            period = Some((first.min(time), last.max(time)));
             if !types.contains(&signal.r#type) {
                 if types.len() == limits::MAX_TITLES_PER_WORKSPACE {
                     return Err(
@@ -217,20 +241,32 @@ impl ConversionJob {
         preview.titles = titles
             .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() })
             .collect();
-        preview.definition_exists = self.published.is_some();
+        preview.types = types.iter().cloned().collect();
+        preview.definition_exists = self.definition.published().is_some();
         // A shop's orders are recorded without a path definition.
         let is_export = preview.mapping.as_ref().is_some_and(|used| !used.orders_of.is_empty());
         if !types.is_empty() && !is_export {
-            match import_definition(&self.request.definition, self.published.as_deref(), &types) {
-                Ok(text) => {
-                    preview.definition_text =
-                        text.or_else(|| self.published.clone()).unwrap_or_default()
-                }
-                Err(problem) => preview.definition_problem = truncate_message(&problem),
-            }
+            self.plan_definition(&types, period, preview);
         }
-        preview.types = types.into_iter().collect();
         Ok(())
+    }
+
+    /// Adds the definition to publish, and the logs that the file could be added to instead.
+    fn plan_definition(
+        &self,
+        types: &BTreeSet<String>,
+        period: Option<(i64, i64)>,
+        preview: &mut v1::EventLogPreview,
+    ) {
+        let outline = UploadOutline::new(&self.request.file_name, preview, period);
+        preview.earlier_logs = outline.earlier_logs(&self.definition_texts, &self.titles);
+
+        let record = self.has_separate_logs.then(|| outline.to_record());
+        let published = self.definition.published().unwrap_or_default();
+        match self.definition.text_covering(types, record) {
+            Ok(text) => preview.definition_text = text.unwrap_or_else(|| published.to_owned()),
+            Err(problem) => preview.definition_problem = truncate_message(&problem),
+        }
     }
 
     /// A row's signal and the hash of its customer, if sending it will not be refused. A refused

@@ -16,6 +16,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
+use sojourn_node_runtime::signal_types::{sync, titles};
 use sojourn_proto::v1::{self, ExportTable};
 use std::sync::Arc;
 use tokens::{Cursor, Position};
@@ -35,6 +36,7 @@ impl ExportsService {
     ) -> Result<v1::StartExportResponse, Status> {
         let api = &*self.api;
         let workspace = validate_workspace(&request.workspace)?;
+        sync::pull_if_stale(&api.membership).await;
         let selection = normalize_selection(api, workspace, request.selection.unwrap_or_default())?;
         let previous = match request.after.as_str() {
             "" => Position::default(),
@@ -95,6 +97,20 @@ fn last_erasure_time(api: &ApiContext, workspace: &str) -> i64 {
     latest.map_or(0, |(_, time)| time)
 }
 
+/// Replaces each title, in any letter case, with its signal types. The name of a type stays as it is.
+fn resolve_titles(api: &ApiContext, workspace: &str, names: &[String]) -> Vec<String> {
+    let titles = titles::list(api, workspace).titles;
+    let seen = api.shards.signal_types.types(workspace).types;
+    let resolve = |name: &String| {
+        let wanted = name.to_lowercase();
+        let titled = titles.iter().filter(|one| one.title.to_lowercase() == wanted);
+        let types = Vec::from_iter(titled.map(|one| one.r#type.clone()));
+        let is_type = seen.iter().any(|one| one.r#type == *name);
+        if is_type || types.is_empty() { vec![name.clone()] } else { types }
+    };
+    names.iter().flat_map(resolve).collect()
+}
+
 /// Checks a selection and puts its lists in order, so that equal selections compare equal.
 fn normalize_selection(
     api: &ApiContext,
@@ -121,6 +137,10 @@ fn normalize_selection(
         return invalid("until", "the period must end after it starts");
     }
 
+    if table == ExportTable::Signals && selection.types.len() <= limits::MAX_EXPORT_FILTER_NAMES {
+        selection.types = resolve_titles(api, workspace, &selection.types);
+    }
+
     let journeys = &mut selection.journeys;
     let types = &mut selection.types;
     for (field, names) in [("journeys", journeys), ("types", types)] {
@@ -138,7 +158,8 @@ fn normalize_selection(
         !pattern.is_empty() && name.len() <= 128 && name.bytes().all(is_allowed)
     };
     if !selection.types.iter().all(is_pattern) {
-        let expected = "expected a signal type such as order.paid, or a prefix such as order.*";
+        let expected =
+            "expected a signal type such as order.paid, its title, or a prefix such as order.*";
         return invalid("types", expected);
     }
 

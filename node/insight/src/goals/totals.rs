@@ -99,13 +99,14 @@ impl GoalTotals {
         });
     }
 
-    fn add_execution(&mut self, result: GoalResult, start: Time) {
+    fn add_execution(&mut self, result: GoalResult, start: Option<Time>) {
         self.counts.executions += 1;
         match result {
             GoalResult::InTime => self.counts.reached += 1,
             GoalResult::BeforeMessage => self.counts.reached_before_message += 1,
             GoalResult::Late | GoalResult::NotReached => {
-                let is_open = self.now <= period_end(self.goal.within.as_ref(), start);
+                let end = start.map(|start| period_end(self.goal.within.as_ref(), start));
+                let is_open = end.is_some_and(|end| self.now <= end);
                 self.counts.pending += u64::from(is_open);
             }
         }

@@ -2,6 +2,7 @@
 //! owner.
 
 use crate::limits::MAX_PATH_DEFINITIONS;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -24,6 +25,9 @@ pub(crate) async fn publish(
 ) -> Result<v1::PublishDefinitionResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
     let definition = super::parse_definition(&request.text, "text").await?;
+    if !definition.logs.is_all() || definition.last_upload.is_some() {
+        api.require_feature(Feature::SeparateEventLogs)?;
+    }
     let name = definition.paths;
 
     let mut unchanged = false;
@@ -111,6 +115,12 @@ pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     all.in_workspace(space)
         .map(|paths| v1::PathDefinition { text: String::new(), ..to_proto(paths) })
         .collect()
+}
+
+/// The latest text of each of a workspace's definitions.
+pub(crate) fn texts(api: &ApiContext, space: &str) -> Vec<String> {
+    let all = api.catalog.paths();
+    all.in_workspace(space).filter_map(|paths| Some(paths.versions.last()?.text.clone())).collect()
 }
 
 /// A definition with its text.

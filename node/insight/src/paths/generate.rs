@@ -1,6 +1,7 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::PathsService;
+use super::disclosure::ShownProperties;
 use super::nudges::NudgeContext;
 use super::passes::fold_slices;
 use super::reports::{load_definition, required_columns};
@@ -49,16 +50,14 @@ pub(crate) async fn draft(
         query = definition.apply_defaults(query);
     }
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
+    let shown = ShownProperties::restrict(api, call, space, &mut query)?;
 
     let columns = required_columns(&query, None);
     let wanted = LogRequest {
         since: None,
         source: LogSource::Signals(SignalSource {
             keys: signal_keys(&query),
-            conditional_definition: definition
-                .clone()
-                .filter(|read| read.conditions().next().is_some()),
-            ..SignalSource::default()
+            ..SignalSource::of_definition(definition.as_ref())
         }),
         columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
@@ -79,6 +78,8 @@ pub(crate) async fn draft(
         }
         sliced => generate_in_slices(api, call, sliced, spec).await?,
     };
+    shown.check_result(&generated.text)?;
+    shown.check_result(&generated.warnings.join(" "))?;
     Ok(v1::PathDraftResponse {
         missing_shards: coverage.missing_shards,
         used_definition,

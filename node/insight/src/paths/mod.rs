@@ -3,6 +3,7 @@
 mod background;
 mod cache;
 pub(crate) mod definitions;
+mod disclosure;
 pub(crate) mod drafts;
 mod extras;
 pub(crate) mod generate;
@@ -24,14 +25,16 @@ mod values;
 pub(crate) use register::register;
 
 pub use cache::PathCache;
+pub(crate) use disclosure::{authorize_audience, may_view_customers};
 pub(crate) use loading::{fold_goal_log, load_assignments, missing_shards_error};
 pub(crate) use progress::last_erasure_time;
-pub(crate) use reports::{authorize_audience, expiry_warning, reports};
+pub(crate) use reports::{expiry_warning, reports};
 pub(crate) use resumable::run_resumable;
 pub(crate) use table::{
     AssignmentSource, GoalSource, GoalSubject, Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
+use disclosure::authorize_report;
 use prost::Message as _;
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
 use sojourn_node_journeys::executions::run_blocking_read;
@@ -58,6 +61,8 @@ service!(PathsService {
     parked: Arc<resumable::ParkedReportTasks>,
     /// Each request works with its own copy of the service, which has that request's progress.
     progress: Arc<progress::ReportProgress>,
+    /// Whether the reports are for someone who may not view customers, whatever the caller may do.
+    withholds_customers: bool,
 });
 
 /// Parses a definition and its stages' conditions, which can be slow.
@@ -144,6 +149,11 @@ impl PathsService {
         PathsService { progress: Arc::new(progress), ..self.clone() }
     }
 
+    /// Returns the service for reports whose readers may, or may not, view customers.
+    pub(crate) fn for_readers(&self, may_view_customers: bool) -> PathsService {
+        PathsService { withholds_customers: !may_view_customers, ..self.clone() }
+    }
+
     /// Runs a computation in the background once a permit is free.
     pub(crate) async fn compute_with_permit<T: Send + 'static>(
         &self,
@@ -169,7 +179,7 @@ impl PathsService {
         request: v1::PathReportRequest,
     ) -> Result<v1::PathReportResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
-        authorize_audience(self, &call, rpc::paths::Report::PATH, &space, &request.audience)?;
+        authorize_report(self, &call, rpc::paths::Report::PATH, &space, &request)?;
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
             Box::pin(async move { reports::report(&api, &call, request).await })
         })
@@ -183,7 +193,7 @@ impl PathsService {
     ) -> Result<v1::PathReportsResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
         for one in &request.reports {
-            authorize_audience(self, &call, rpc::paths::Reports::PATH, &space, &one.audience)?;
+            authorize_report(self, &call, rpc::paths::Reports::PATH, &space, one)?;
         }
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
             Box::pin(async move { reports(&api, &call, request, &[]).await })

@@ -13,6 +13,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         parked: Default::default(),
         progress: Default::default(),
         members: Default::default(),
+        withholds_customers: false,
     };
     rpcs!(registry, service.clone() => paths {
         Report => PathsService::report, Receiver, PathsRead;

@@ -1,6 +1,7 @@
 //! Validates requests for reports, and answers them from the event table.
 
 use super::PathsService;
+use super::disclosure::ShownProperties;
 use super::passes::fold_slices;
 use super::sliced_reports::compute_sliced_reports;
 use super::snapshot::{ReportSpec, Snapshot, ViewSpec};
@@ -14,7 +15,6 @@ use super::{
 };
 use crate::limits;
 use futures::future::join_all;
-use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::retention::{CUSTOMERS_SETTING, HISTORY_SETTING, RetentionPeriod};
 use sojourn_engine::clock;
@@ -22,7 +22,6 @@ use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::split::CONVERTED_OUTCOME;
 use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_journeys::journeys;
-use sojourn_node_runtime::access::rule::record_refusal;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -46,6 +45,7 @@ struct PreparedReport {
     question: ReportSpec,
     /// Empty for all customers.
     audience: String,
+    shown: ShownProperties,
 }
 
 /// A report whose log is ready.
@@ -54,9 +54,10 @@ struct LoadedReport {
     question: ReportSpec,
     /// The response, apart from the report itself.
     response: v1::PathReportResponse,
+    shown: ShownProperties,
 }
 
-/// Returns one report. Call [`authorize_audience`] first.
+/// Returns one report. Call [`super::authorize_report`] first.
 ///
 /// # Errors
 /// The request is invalid, or the paths cannot be read in time.
@@ -66,7 +67,7 @@ pub(super) async fn report(
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
-    let mut prepared = prepare(api, space, &request).await?;
+    let mut prepared = prepare(api, call, space, &request).await?;
     prepared.wanted.since =
         lower_bound_for_lists(&prepared).filter(|_| !has_ambiguous_title(api, space));
     compute_responses(api, call, space, vec![Ok(prepared)]).await?.remove(0)
@@ -82,7 +83,7 @@ fn lower_bound_for_lists(prepared: &PreparedReport) -> Option<i64> {
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
 /// others. `lower_bounds` has the earliest time that each depends on, as far as that is known.
-/// Call [`authorize_audience`] for each first.
+/// Call [`super::authorize_report`] for each first.
 ///
 /// # Errors
 /// There are too many, or the paths cannot be read in time.
@@ -100,7 +101,7 @@ pub(crate) async fn reports(
 
     let mut all = Vec::new();
     for one in &request.reports {
-        all.push(prepare(api, space, one).await);
+        all.push(prepare(api, call, space, one).await);
     }
     if !lower_bounds.is_empty() && !has_ambiguous_title(api, space) {
         set_lower_bounds(&mut all, lower_bounds);
@@ -127,25 +128,6 @@ pub(crate) async fn reports(
         });
     }
     Ok(v1::PathReportsResponse { results })
-}
-
-/// Checks that the caller may list an audience's members, because a report that is limited to them
-/// reveals who they are.
-pub(crate) fn authorize_audience(
-    api: &PathsService,
-    call: &CallContext,
-    rpc: &str,
-    space: &str,
-    audience: &str,
-) -> Result<(), Status> {
-    if audience.is_empty() {
-        return Ok(());
-    }
-    let access = api.catalog.access();
-    let caller = &call.caller;
-    caller
-        .require(&access, Permission::ExecutionsRead, space)
-        .map_err(|status| record_refusal(api, caller, rpc, space, status))
 }
 
 /// Loads the reports' logs together, and returns the response or error of each report.
@@ -182,12 +164,13 @@ async fn compute_responses(
     let mut sliced = compute_sliced_reports(api, call, sliced).await?.into_iter();
 
     let responses = loaded.into_iter().map(|one| {
-        let LoadedReport { log, response, .. } = one?;
+        let LoadedReport { log, response, shown, .. } = one?;
         let computed = match log {
             LoadedLog::InMemory(_) => in_memory.next(),
             LoadedLog::Sliced(_) => sliced.next(),
         };
         let report = computed.ok_or_else(|| Status::internal("a report was not computed"))??;
+        shown.check_result(&report)?;
         Ok(v1::PathReportResponse { report, ..response })
     });
     Ok(responses.collect())
@@ -232,7 +215,7 @@ async fn attach_log(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    PreparedReport { wanted, mut question, audience }: PreparedReport,
+    PreparedReport { wanted, mut question, audience, shown }: PreparedReport,
     RefreshedLog { mut log, coverage }: RefreshedLog,
 ) -> Result<LoadedReport, Status> {
     let journey = match wanted.source {
@@ -263,11 +246,12 @@ async fn attach_log(
         dropped: 0,
         journey,
     };
-    Ok(LoadedReport { log, question, response })
+    Ok(LoadedReport { log, question, response, shown })
 }
 
 async fn prepare(
     api: &PathsService,
+    call: &CallContext,
     space: &str,
     request: &v1::PathReportRequest,
 ) -> Result<PreparedReport, Status> {
@@ -279,6 +263,7 @@ async fn prepare(
     }
     validate_variables(query.variables.clone().into_iter().collect(), "config").await?;
     validate_items(&query).await?;
+    let shown = ShownProperties::restrict(api, call, space, &mut query)?;
 
     let is_stages = !request.journey.is_empty();
     if is_stages && (definition.is_some() || request.messages) {
@@ -306,13 +291,11 @@ async fn prepare(
         }
         None => LogSource::Signals(SignalSource {
             keys: signal_keys(&query),
-            conditional_definition: definition
-                .clone()
-                .filter(|read| read.conditions().next().is_some()),
             includes_emails: request.messages,
             splits_clicks_by_link: request.messages
                 && required_columns(&query, None).iter().any(|(name, _)| name == "event.url"),
             purchase,
+            ..SignalSource::of_definition(definition.as_ref())
         }),
     };
 
@@ -388,7 +371,7 @@ async fn prepare(
         view,
         columns,
     };
-    Ok(PreparedReport { wanted, question, audience: request.audience.clone() })
+    Ok(PreparedReport { wanted, question, audience: request.audience.clone(), shown })
 }
 
 /// Checks a query's properties, and its list of items if it reads any.

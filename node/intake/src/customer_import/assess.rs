@@ -38,6 +38,7 @@ const OPT_OUT_DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
 pub(super) fn reject(result: &mut v1::ImportResult, reason: impl Into<String>) {
     result.set_status(ImportStatus::Rejected);
     result.reason = reason.into();
+    result.set_consent(ConsentState::Unspecified);
     result.topics = result.topics.take().map(topics::keep_only_opt_outs);
     result.date_entries.clear();
     result.running_journeys.clear();
@@ -323,8 +324,9 @@ fn predict_import(
         Some(_) => ImportStatus::Unchanged,
     });
 
+    let consent = api.catalog.state().describe_consent(workspace, &effect.customer);
+    result.consent = consent.state;
     if row.subscribed {
-        let consent = api.catalog.state().describe_consent(workspace, &effect.customer);
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
     if overall_answer(row).is_none() {

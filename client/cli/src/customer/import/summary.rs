@@ -8,7 +8,7 @@ use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_formats::write::{Cell, Column, ColumnType, TableFormat, TableWriter};
 use sojourn_journey::data::time::Time;
-use sojourn_proto::v1::{self, ImportStatus};
+use sojourn_proto::v1::{self, ConsentState, ImportStatus};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
@@ -30,6 +30,11 @@ pub(super) struct CustomerImportSummary {
     combined: u64,
     pub rejected: ProblemRows,
     warnings: ProblemRows,
+    /// Customers who are subscribed after the import.
+    subscribed: u64,
+    /// Customers whose consent is blank or unconfirmed after the import.
+    without_consent: u64,
+    /// Customers whom the import opts out.
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
@@ -147,11 +152,17 @@ impl CustomerImportSummary {
         if matches!(status, ImportStatus::New | ImportStatus::Changed | ImportStatus::Unchanged) {
             self.reach.add(&result);
         }
+        let consent = result.consent();
         if row.error.is_empty() {
             row.error = result.reason;
         }
 
-        self.unsubscribed += u64::from(result.unsubscribed);
+        let lacks_consent = matches!(consent, ConsentState::NoConsent | ConsentState::Pending);
+        if !row.combined {
+            self.subscribed += u64::from(consent == ConsentState::Subscribed);
+            self.without_consent += u64::from(lacks_consent);
+        }
+        self.unsubscribed += u64::from(result.unsubscribed && !lacks_consent);
         self.suppressed += result.suppressed.len() as u64;
         self.stay_unsubscribed += u64::from(result.stays_unsubscribed);
         self.stay_subscribed += u64::from(result.keeps_consent);
@@ -239,6 +250,8 @@ impl CustomerImportSummary {
         )];
         for (label, number) in [
             ("rows combined with the same person's first row", self.combined),
+            ("customers with consent", self.subscribed),
+            ("customers without consent, because it is blank or pending", self.without_consent),
             (unsubscribed, self.unsubscribed),
             ("of those, had confirmed or subscribed before the file said no", self.overridden),
             (STAY_SUBSCRIBED_LABEL, self.stay_subscribed),
@@ -293,6 +306,8 @@ impl CustomerImportSummary {
             "rejected": self.rejected.to_json(),
             "warning_count": self.warnings.count,
             "warnings": self.warnings.to_json(),
+            "subscribed": self.subscribed,
+            "without_consent": self.without_consent,
             "unsubscribed": self.unsubscribed,
             "suppressed": self.suppressed,
             "stay_unsubscribed": self.stay_unsubscribed,

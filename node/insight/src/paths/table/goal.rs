@@ -25,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 const REACHED_ACTIVITY: &str = "(reached)";
 const BEFORE_MESSAGE_ACTIVITY: &str = "(before message)";
 const UNREACHED_ACTIVITY: &str = "(not reached)";
+const CLOSED_ACTIVITY: &str = "(closed)";
 const EMAIL_ACTIVITY: &str = "(email)";
 const ASSIGNMENT_ACTIVITY: &str = "(assigned)";
 const SIGNAL_ACTIVITY: &str = "(signal)";
@@ -61,8 +62,10 @@ impl GoalSource {
 /// What a case of the log is about.
 #[derive(Clone, Copy)]
 pub(crate) enum GoalSubject<'a> {
-    /// An execution, and the start of its period. A late goal counts as not reached.
-    Execution(GoalResult, Time),
+    /// An execution, and the start of its period. A late goal counts as not reached. There is no
+    /// period left if the goal's signal has ended the execution without counting, as a test
+    /// payment does.
+    Execution(GoalResult, Option<Time>),
     /// The email at this place.
     Email(&'a str),
     /// A customer whom an experiment counts.
@@ -116,11 +119,12 @@ pub(crate) fn for_each_goal_case(
             });
         }
 
-        let execution = |result| GoalSubject::Execution(result, Time(case.times[0]));
+        let execution = |result| GoalSubject::Execution(result, Some(Time(case.times[0])));
         let activity: &str = &log.names()[case.activities[0] as usize];
         let subject = match activity {
             REACHED_ACTIVITY => execution(GoalResult::InTime),
             BEFORE_MESSAGE_ACTIVITY => execution(GoalResult::BeforeMessage),
+            CLOSED_ACTIVITY => GoalSubject::Execution(GoalResult::NotReached, None),
             EMAIL_ACTIVITY => GoalSubject::Email(name),
             ASSIGNMENT_ACTIVITY => GoalSubject::Assignment { split: name, group },
             _ => execution(GoalResult::NotReached),
@@ -138,6 +142,8 @@ struct CustomerFacts<'a> {
     /// The ID of each of `runs`.
     ids: Vec<ExecutionId>,
     signals: Vec<GoalSignal>,
+    /// The arrivals of the signals of the goal's types that do not meet its condition.
+    uncounted: BTreeSet<i64>,
     /// The emails of any journey that can earn credit for a purchase, in order of sending.
     emails: Vec<MessageEvent>,
     /// The customer's first assignment in each split, with its version and group.
@@ -172,9 +178,11 @@ pub(super) fn write_goal_cases(
                 continue;
             }
 
+            let is_closed = facts.uncounted.contains(&run.ended_at);
             let activity = match found.result {
                 GoalResult::InTime => REACHED_ACTIVITY,
                 GoalResult::BeforeMessage => BEFORE_MESSAGE_ACTIVITY,
+                GoalResult::Late | GoalResult::NotReached if is_closed => CLOSED_ACTIVITY,
                 GoalResult::Late | GoalResult::NotReached => UNREACHED_ACTIVITY,
             };
             let version = facts.versions[found.run];
@@ -239,9 +247,10 @@ impl<'a> FactReader<'a> {
                 let at = move |time| Occurrence { time: Time(time), arrival };
                 match row {
                     Row::Arrival(time) => arrival = time,
-                    Row::Signal { time, values, .. } => {
-                        facts.signals.extend(self.read_signal(at(time), values));
-                    }
+                    Row::Signal { time, values, .. } => match self.read_signal(at(time), values) {
+                        Some(signal) => facts.signals.push(signal),
+                        None => _ = facts.uncounted.insert(arrival),
+                    },
                     Row::Execution { id, version, time, .. } => {
                         indexes.insert(id, facts.runs.len());
                         facts.versions.push(version);

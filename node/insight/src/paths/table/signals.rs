@@ -68,7 +68,7 @@ pub(super) fn write_customer_cases(
                 add_email(writer, email);
             }
             let purchase = purchases.next_if(|purchase| purchase.at.arrival == position);
-            if replaced[name] {
+            if replaced[name] || !naming.is_in_logs(values) {
                 continue;
             }
             writer.set_signal_values(values);
@@ -112,6 +112,7 @@ pub(super) struct EventNamer<'a> {
     source: &'a SignalSource,
     start: Option<usize>,
     transition: Option<usize>,
+    log: Option<usize>,
     /// By the number of their stage.
     conditions: Vec<(u32, Option<usize>)>,
     /// The only transition that counts, in lower case.
@@ -128,10 +129,20 @@ impl<'a> EventNamer<'a> {
             source,
             start: source.start_column().and_then(index),
             transition: source.transition_column().and_then(index),
+            log: source.log_column().and_then(index),
             conditions: conditions.map(|(stage, column)| (stage, index(column))).collect(),
             only: (!keys.only.is_empty()).then(|| keys.only.to_lowercase()),
             with_transition: keys.with_transition,
         }
+    }
+
+    /// Whether a signal belongs to the source's logs. Any other sets no values either.
+    pub fn is_in_logs(&self, mut values: Values<'_>) -> bool {
+        let Some(index) = self.log else {
+            return true;
+        };
+        let log = values.find_map(|(column, text)| (column == index).then_some(text));
+        self.source.logs.includes(log)
     }
 
     /// Returns `None` if the signal doesn't count.

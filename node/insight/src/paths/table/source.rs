@@ -6,6 +6,7 @@ use super::goal::GoalSource;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_journey::reports::marks::field_of;
+use sojourn_paths::definition::{IMPORT_LOG_FIELD, LogSelection};
 use sojourn_paths::{Definition, Property, Query};
 use sojourn_proto::v1::{self, table_column::Kind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,6 +131,8 @@ pub(in crate::paths) struct SignalSource {
     pub keys: Option<v1::SignalKeys>,
     /// A definition whose stages have conditions, which become part of the events' names.
     pub conditional_definition: Option<Arc<Definition>>,
+    /// The imported logs whose signals count.
+    pub logs: LogSelection,
     /// Whether sent emails are events too.
     pub includes_emails: bool,
     /// Whether an email has a click event for each of its clicked links, rather than one in all.
@@ -168,6 +171,20 @@ impl StageSource {
 }
 
 impl SignalSource {
+    /// The signals that a definition reads, or all signals without one.
+    pub fn of_definition(definition: Option<&Arc<Definition>>) -> SignalSource {
+        let conditional = definition.filter(|read| read.conditions().next().is_some());
+        SignalSource {
+            conditional_definition: conditional.cloned(),
+            logs: definition.map(|read| read.logs.clone()).unwrap_or_default(),
+            ..SignalSource::default()
+        }
+    }
+
+    pub fn log_column(&self) -> Option<Column> {
+        (!self.logs.is_all()).then(|| Column::Field(IMPORT_LOG_FIELD.to_owned()))
+    }
+
     pub fn start_column(&self) -> Option<Column> {
         let keys = self.keys.as_ref().filter(|keys| !keys.start.is_empty())?;
         Some(Column::Field(keys.start.clone()))
@@ -245,7 +262,7 @@ impl LogRequest {
             LogSource::Signals(signals) => {
                 let conditions = signals.conditions().into_iter().map(|(_, column)| column);
                 let keys = signals.start_column().into_iter().chain(signals.transition_column());
-                needs.columns.extend(conditions.chain(keys));
+                needs.columns.extend(conditions.chain(keys).chain(signals.log_column()));
                 for text in signals.purchase.iter().flat_map(|goal| goal.expressions()) {
                     needs.columns.insert(Column::for_expression(text));
                 }

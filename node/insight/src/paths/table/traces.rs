@@ -24,10 +24,7 @@ pub(in crate::paths) fn traces_from_rows(
         .map_err(|why| errors::invalid_field("definition_text", why))?;
     let source = SignalSource {
         keys: request.keys.clone(),
-        conditional_definition: marks.map(Arc::new),
-        includes_emails: false,
-        splits_clicks_by_link: false,
-        purchase: None,
+        ..SignalSource::of_definition(marks.map(Arc::new).as_ref())
     };
     let variables = request.keys.iter().flat_map(|keys| &keys.variables);
     let variables = Vec::from_iter(variables.map(|text| Column::for_expression(text)));
@@ -104,7 +101,7 @@ impl<'a> TraceConverter<'a> {
         while let Some(row) = rows.next() {
             match row {
                 Row::Linked(other) => linked.push(other),
-                Row::Signal { name, time, values } => {
+                Row::Signal { name, time, values } if self.naming.is_in_logs(values) => {
                     has_signals = true;
                     if request.journey.is_empty()
                         && let Some((name, start)) = self.naming.name(self.name(name), values)

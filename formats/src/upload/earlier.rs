@@ -1,0 +1,183 @@
+//! Finds the earlier log that an upload continues, as next month's export does.
+
+use super::activity::file_name_words;
+use crate::import_definition::is_generated;
+use crate::names;
+use sojourn_paths::Definition;
+use sojourn_paths::definition::LastUpload;
+use sojourn_proto::v1::{EarlierEventLog, EventLogPreview, TypeTitle};
+
+/// The facts about an upload that show whether it continues another.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct UploadOutline {
+    record: LastUpload,
+    /// The time of its earliest event, in seconds since 1970.
+    since: i64,
+    types: Vec<String>,
+    /// Whether the user names the activity, because no column does.
+    is_list: bool,
+    has_amounts: bool,
+}
+
+impl UploadOutline {
+    /// `period` has the times of the first and last events, in microseconds since 1970.
+    pub fn new(
+        file_name: &str,
+        preview: &EventLogPreview,
+        period: Option<(i64, i64)>,
+    ) -> UploadOutline {
+        let mut headings =
+            Vec::from_iter(preview.columns.iter().map(|one| one.name.to_lowercase()));
+        headings.sort();
+        let (since, until) = period.unwrap_or_default();
+        let record = LastUpload {
+            file: file_name_words(file_name).to_lowercase(),
+            columns: names::hash(&headings.join("\n")),
+            until: until / 1_000_000,
+        };
+
+        let mapping = preview.mapping.clone().unwrap_or_default();
+        UploadOutline {
+            record,
+            since: since / 1_000_000,
+            types: preview.types.clone(),
+            is_list: mapping.activity.is_empty()
+                && mapping.stage_columns.is_empty()
+                && preview.format != "cloudevents",
+            has_amounts: preview.orders.is_some()
+                || preview.columns.iter().any(|one| one.is_number),
+        }
+    }
+
+    /// What the log's definition keeps of this upload.
+    pub fn to_record(&self) -> LastUpload {
+        self.record.clone()
+    }
+
+    /// The logs among the texts of a workspace's path definitions.
+    pub fn earlier_logs(&self, texts: &[String], titles: &[TypeTitle]) -> Vec<EarlierEventLog> {
+        let logs = Vec::from_iter(texts.iter().filter_map(|text| {
+            Definition::read(text).ok().filter(|log| !log.logs.is_all() || is_generated(log, text))
+        }));
+        let continued = logs
+            .iter()
+            .filter(|log| self.continues(log))
+            .max_by_key(|log| (self.has_name_of(log), log.last_upload.as_ref().map(|u| u.until)));
+
+        let describe = |log: &Definition| {
+            let title = |kind: &String| {
+                titles.iter().find(|one| one.r#type == *kind).map_or(kind, |one| &one.title).clone()
+            };
+            EarlierEventLog {
+                name: log.paths.clone(),
+                activity: only_activity(log).map(title).unwrap_or_default(),
+                same_columns: self.has_columns_of(log) == Some(true),
+                is_continued: continued == Some(log),
+            }
+        };
+        logs.iter().map(describe).collect()
+    }
+
+    /// Unknown for a log that was not uploaded, or by an earlier release.
+    fn has_columns_of(&self, log: &Definition) -> Option<bool> {
+        log.last_upload.as_ref().map(|last| last.columns == self.record.columns)
+    }
+
+    fn has_name_of(&self, log: &Definition) -> bool {
+        match &log.last_upload {
+            Some(last) => last.file == self.record.file,
+            None => file_name_words(&log.paths) == self.record.file,
+        }
+    }
+
+    /// Mixing two logs cannot be undone, so the same columns alone are not enough.
+    fn continues(&self, log: &Definition) -> bool {
+        if self.has_columns_of(log) == Some(false) {
+            return false;
+        }
+        let end = log.last_upload.as_ref().map(|last| last.until);
+
+        if self.is_list {
+            let has_later_sales = self.has_amounts && end.is_some_and(|end| self.since >= end);
+            return only_activity(log).is_some() && (self.has_name_of(log) || has_later_sales);
+        }
+
+        let known = self.types.iter().filter(|kind| log.uses_type(kind)).count();
+        let reaches_its_end = end.is_none_or(|end| self.record.until >= end);
+        self.has_name_of(log) && reaches_its_end && known * 2 > self.types.len()
+    }
+}
+
+fn only_activity(log: &Definition) -> Option<&String> {
+    match &log.touchpoints[..] {
+        [kind] if log.stages.is_empty() && !kind.ends_with('*') => Some(kind),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ImportDefinition, LogScope, LogUpload, TypeNames};
+    use sojourn_proto::v1::EventLogMapping;
+    use std::collections::BTreeSet;
+
+    fn outline(name: &str, text: &str) -> UploadOutline {
+        let mut preview = EventLogPreview::default();
+        let mapping = EventLogMapping { time_zone: "UTC".to_owned(), ..Default::default() };
+        let upload = LogUpload::new(name, text.to_owned().into());
+        let mut reader = upload.open(mapping, true, TypeNames::default(), &mut preview).unwrap();
+
+        let rows = std::iter::from_fn(|| reader.next_row().unwrap());
+        let signals = Vec::from_iter(rows.map(|row| row.signal.unwrap().wire));
+        preview.types = signals.iter().map(|signal| signal.r#type.clone()).collect();
+        let times = || signals.iter().filter_map(|signal| signal.time);
+        UploadOutline::new(name, &preview, times().min().zip(times().max()))
+    }
+
+    fn is_continued(first: (&str, &str), second: (&str, &str)) -> bool {
+        let first = outline(first.0, first.1);
+        let types = BTreeSet::from_iter(first.types.clone());
+        let definition = ImportDefinition::new("first", None, LogScope::Own);
+        let text = definition.text_covering(&types, Some(first.to_record())).unwrap().unwrap();
+        outline(second.0, second.1).earlier_logs(&[text], &[])[0].is_continued
+    }
+
+    #[test]
+    fn a_list_continues_one_with_its_name_or_with_earlier_sales() {
+        let sale = |day: &str| format!("Email,Date,Total\nann@example.com,2026-{day},5.00");
+        let november = sale("11-20");
+        for (name, text, expected) in [
+            ("Orders December.csv", sale("12-01"), true),
+            ("orders-2026-10.csv", sale("10-01"), true),
+            ("bestellungen-dezember.csv", sale("12-01"), true),
+            ("refunds.csv", sale("11-05"), false),
+            ("orders.csv", "Email,Date,Plan\nann@example.com,2026-12-01,pro".to_owned(), false),
+        ] {
+            let found = is_continued(("orders-2026-11.csv", &november), (name, &text));
+            assert_eq!(found, expected, "{name}");
+        }
+
+        let signups = ("signups.csv", "Email,Date\nann@example.com,2026-11-01");
+        assert!(!is_continued(signups, ("webinar.csv", "Email,Date\nbo@example.com,2026-12-01")));
+    }
+
+    #[test]
+    fn a_log_continues_only_one_with_its_name_and_activities() {
+        let log = |first: &str, day: &str| {
+            format!("Case,Activity,Time\n1,{first},2026-{day}\n1,Purchased,2026-{day}")
+        };
+        let november = log("Visited", "11-20");
+        for (name, text, expected) in [
+            ("shop-12.csv", log("Visited", "12-01"), true),
+            ("shop-11.csv", november.clone(), true),
+            ("shop-2.csv", log("Visited", "11-05"), false),
+            ("shop-2.csv", log("Called", "12-01"), false),
+            ("app.csv", log("Visited", "12-01"), false),
+        ] {
+            let found = is_continued(("shop-11.csv", &november), (name, &text));
+            assert_eq!(found, expected, "{name} {text}");
+        }
+    }
+}
