@@ -171,7 +171,10 @@ fn run(
     };
     let mut bytes = 0;
 
-    let compiled = Arc::new(checked.compiled);
+    // A test has its own clock, but stands for signals that have yet to arrive.
+    let mut compiled = checked.compiled;
+    compiled.catches_up_since = None;
+    let compiled = Arc::new(compiled);
     let emails = Rc::new(EmailRenderer {
         workspace: workspace.to_owned(),
         journey: compiled.clone(),
