@@ -93,6 +93,9 @@ interface ConfirmDialogProps {
   children: ReactNode;
 }
 
+/** The button that leaves a dialog. It must not look like the one beside it, such as "Cancel broadcast". */
+export const dismissLabel = (verb: string) => (/^cancel\b/i.test(verb) ? "Go back" : "Cancel");
+
 /** A dialog that confirms a change, makes it, and shows the error if it fails. */
 export function ConfirmDialog({
   title,
@@ -119,7 +122,7 @@ export function ConfirmDialog({
         buttons={
           <>
             {needs.length > 0 && <p className={style.needs}>Required: {formatList(needs)}.</p>}
-            <Button onClick={close}>{error?.unknown ? "Close" : "Cancel"}</Button>
+            <Button onClick={close}>{error?.unknown ? "Close" : dismissLabel(verb)}</Button>
             <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
               {busy ? "Working…" : error?.unknown ? "Try again" : verb}
             </Button>

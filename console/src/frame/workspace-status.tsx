@@ -6,6 +6,7 @@ import { QUOTAS, useWorkspace, WorkspaceState } from "../api/workspaces/workspac
 import { Notice } from "../components";
 import { formatPercent } from "../format/numbers";
 import style from "./frame.module.css";
+import { useFirstTimeZone } from "./use-first-time-zone";
 
 const WorkspaceUnavailable = lazy(() => import("./workspace-unavailable"));
 
@@ -13,6 +14,7 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
   const route = useRoute();
   const { guarded } = useSession();
   const { data, error } = useWorkspace(route.workspace, 30_000);
+  useFirstTimeZone(route.workspace, data?.isNew ?? false);
   const isPersonal = route.page === "settings" && ["me", "security"].includes(route.part);
   if (route.page === "cluster" || isPersonal) return children;
   if (guarded && error?.cause === "no_workspace") return <WorkspaceUnavailable name={route.workspace} />;

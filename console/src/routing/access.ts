@@ -33,7 +33,7 @@ const pagePermissions: Partial<Record<Route["page"], string>> = {
   executions: "executions.read",
   execution: "executions.read",
   batches: "executions.read",
-  records: "paths.read",
+  records: "executions.read",
   export: "executions.read",
   customers: "executions.read",
   customer: "executions.read",
@@ -70,5 +70,6 @@ export function requiredPermission(route: Route): string | undefined {
   if (route.page === "settings") return settingsPermissions[route.part];
   // A form's own page shows what visitors have submitted.
   if (route.page === "forms" && route.name !== undefined) return "signals.define";
+  if (route.page === "paths" && route.view === "customers") return "executions.read";
   return pagePermissions[route.page];
 }

@@ -193,6 +193,8 @@ test("a Developer can open every page without an error, and sees neither custome
   expect(pages).toEqual(expect.arrayContaining(["Journeys", "Signals", "Integrations"]));
   for (const hidden of ["Records", "Customers", "Tasks", "Inbox", "Cluster"]) expect(pages).not.toContain(hidden);
   expect(seen.get("/executions")).toContain("executions.read");
+  expect(seen.get("/paths#view=customers")).toContain("executions.read");
+  expect(seen.get("/paths#view=map")).not.toMatch(/Bottlenecks\s*Customers/);
   expect(seen.get("/")).toContain("Welcome");
   expect(seen.get("/")).not.toMatch(/Conversion rate|…/);
   expect(seen.get("/journeys/welcome#at=new")).toContain("Edit");

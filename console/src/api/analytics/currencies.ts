@@ -9,7 +9,10 @@ const parentOf = (property: string) => property.slice(0, property.lastIndexOf(".
 /** The property that has an amount's currency: the one beside it, or else the nearest above it. */
 export const findCurrencyProperty = (amount: string, properties: readonly string[]) =>
   properties
-    .filter((property) => /\.currency(.?code)?$/i.test(property) && amount.startsWith(parentOf(property)))
+    .filter(
+      (property) =>
+        /\.((order.?)?currency(.?code)?|w[aä]hrung|devise)$/i.test(property) && amount.startsWith(parentOf(property)),
+    )
     .toSorted((a, b) => parentOf(b).length - parentOf(a).length)[0];
 
 /** The keys of a card that adds only this currency. If no other is in use, amounts without a currency count too. */

@@ -1,9 +1,11 @@
 // Exports signals, stage visits, executions, merges or messages as a file.
-import { useEffect, useRef, useState } from "react";
+import { useEffect, useId, useRef, useState } from "react";
 import type { WorkspaceRoute } from "../../routing";
 import { Journeys, useRead } from "../../api";
 import { toApiError } from "../../api/core/errors";
 import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/analytics/exports";
+import { useCatalogue } from "../../api/signals/catalogue";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import {
   CliEquivalent,
   Button,
@@ -54,6 +56,15 @@ const toOptions = (all: Record<string, readonly [number, string, string]>) =>
     </option>
   ));
 
+/** Reads a list of titles, types and patterns. A title may contain spaces, and commas if it is alone. */
+function parseTypes(text: string, typeOf: (name: string) => string | undefined): string[] {
+  const names = typeOf(text.trim()) === undefined ? text.split(",") : [text];
+  return names
+    .map((name) => name.trim())
+    .filter(Boolean)
+    .map((name) => typeOf(name) ?? name);
+}
+
 export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, { page: "export" }> }) {
   const { workspace } = place;
   const known = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
@@ -65,12 +76,16 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   const [last, setLast] = useState("");
   const [after, setAfter] = useState("");
   const [reported, setReported] = useState<ExportProgress>();
+  const titles = useSignalTitles(workspace);
+  const received = useCatalogue(workspace).data?.types.map(({ type }) => type) ?? [];
+  const typeOf = (name: string) => (received.includes(name) ? name : titles.typeOf(name));
+  const suggestionsId = useId();
   const abort = useRef<AbortController>(undefined);
   const cancel = () => abort.current?.abort();
   useEffect(() => () => abort.current?.abort(), []);
 
   const journeys = table === "merges" || journey === "" ? [] : [journey];
-  const types = table === "signals" ? typeText.split(/[\s,]+/).filter(Boolean) : [];
+  const types = table === "signals" ? parseTypes(typeText, typeOf) : [];
   const [since, until] = [parseDay(first), parseDay(last, 1)];
   const file = `${table}.${format}`;
   const {
@@ -144,10 +159,16 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
                 <TextField
                   label="Signal types"
                   placeholder="All types"
-                  hint="For example: order.paid, cart.*"
+                  hint="Separated by commas. For example: Order placed, cart.*"
+                  list={suggestionsId}
                   {...bindInput(typeText, setTypeText)}
                 />
               )}
+              <datalist id={suggestionsId}>
+                {received.map((type) => (
+                  <option key={type}>{titles.of(type)}</option>
+                ))}
+              </datalist>
             </div>
           )}
           <div className={style.pair}>
@@ -180,7 +201,9 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
           {error && <ErrorBox error={error} />}
           {done && (
             <>
-              <Notice tone="good">Exported {pluralise(done.rows, "row")}.</Notice>
+              <Notice tone={done.rows > 0n ? "good" : "warn"}>
+                Exported {pluralise(done.rows, "row")}.{done.rows === 0n && " Nothing matches these choices."}
+              </Notice>
               {done.notes.map((note) => (
                 <Notice key={note} tone="warn">
                   Note: {note}.

@@ -6,6 +6,7 @@ import type { ApiError } from "../../format/api-error";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDateTime } from "../../format/times";
 import { ImportStatus, refreshAll, toApiError } from "../../api";
+import { ConsentState } from "../../api/generated/sojourn/v1/types_pb";
 import { useTitleLookup } from "../../api/journeys/titles";
 import style from "./lists.module.css";
 import {
@@ -110,7 +111,15 @@ function ImportEffects({
 }) {
   const titles = useTitleLookup(workspace);
   const results = contacts.flatMap(({ result }) => result ?? []);
-  const unsubscribed = results.filter((result) => result.unsubscribed).length;
+  const people = contacts.flatMap(({ row, result }) => (row.combined ? [] : (result ?? [])));
+  const countWith = (state: ConsentState) => people.filter(({ consent }) => consent === state).length;
+  const subscribed = countWith(ConsentState.SUBSCRIBED);
+  const blank = countWith(ConsentState.NO_CONSENT);
+  const pending = countWith(ConsentState.PENDING);
+  const unsubscribed = results.filter(
+    (result) =>
+      result.unsubscribed && result.consent !== ConsentState.NO_CONSENT && result.consent !== ConsentState.PENDING,
+  ).length;
   const suppressed = results.flatMap((result) => result.suppressed).length;
   const staying = results.filter((result) => result.staysUnsubscribed).length;
   const overridden = results.filter((result) => result.overridesConsent).length;
@@ -128,6 +137,19 @@ function ImportEffects({
   return (
     <>
       <ul className={style.details}>
+        {subscribed + blank + pending + unsubscribed > 0 && (
+          <li>
+            {formatCustomerCount(subscribed)} {willBe}subscribed.
+          </li>
+        )}
+        {blank > 0 && (
+          <li>
+            {formatCustomerCount(blank)} {willBe}marked “No consent given”, and will get no marketing messages.
+          </li>
+        )}
+        {pending > 0 && (
+          <li>{formatCustomerCount(pending)} will get no marketing messages until they confirm their sign-up.</li>
+        )}
         {unsubscribed > 0 && (
           <li>
             {formatCustomerCount(unsubscribed)} {willBe}unsubscribed.

@@ -10,9 +10,9 @@ import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
 import { toSentence } from "../../format/states";
-import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import { ApplicationIdsPanel, linkColumn, openIdQuestions } from "./application-ids";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, isTrackingColumn, PreviewTable } from "./columns";
@@ -82,7 +82,9 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
   const [linked, setLinked] = useState<{ upload?: string; identifiers: string[] }>({ identifiers: [] });
   const decidedIds = linked.upload === upload?.id ? linked.identifiers : [];
 
-  const wanted = JSON.stringify([source, chosen, consent, purpose, tags]);
+  const settings = useWorkspace(workspace);
+  const timeZone = settings.data?.workspace?.timeZone || "UTC";
+  const wanted = JSON.stringify([source, chosen, consent, purpose, tags, timeZone]);
   const isSettled = useDebounced(wanted, 300) === wanted || (chosen === undefined && tag === "");
   const request = {
     workspace,
@@ -97,7 +99,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
     signal: signalType,
     proposeListsAndTopics: true,
     proposePersonalDetails: true,
-    timeZone: zoneName(),
+    timeZone,
   };
   const read = useApiQuery(
     ["list", source, wanted],
@@ -105,7 +107,7 @@ export function useParsedFile(workspace: string, purpose: ListPurpose, journey =
       wanted,
       file: await call(Audiences.method.read, { ...request, pageSize: PREVIEW_ROW_COUNT }, signal, TIMEOUT_MS),
     }),
-    { every: false, keep: 2, when: canRead && isSettled },
+    { every: false, keep: 2, when: canRead && isSettled && (settings.data ?? settings.error) !== undefined },
   );
   const columns = chosen ?? read.data?.file.columns ?? [];
   const idQuestions = openIdQuestions(read.data?.file.idQuestions ?? [], columns, decidedIds);
@@ -195,7 +197,11 @@ export function ParsedFileView({
           ))}
           <Panel
             title="Columns"
-            beside={columns.some(hasTimesOfDay) && <MutedText>Times without an offset are in {zoneName()}</MutedText>}
+            beside={
+              columns.some(hasTimesOfDay) && (
+                <MutedText>Times without an offset are in {reading.request.timeZone}</MutedText>
+              )
+            }
             flush
           >
             <ColumnMapping

@@ -16,17 +16,18 @@ import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
 import { EncodingField } from "../../components/encoding-field";
 import { newIdempotencyId } from "../../format/ids";
 import { formatBytes, pluralise } from "../../format/numbers";
-import { zoneName } from "../../format/times";
 import { call, useApiQuery, useDebounced } from "../../api";
 import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
 import { cliCommand } from "./command";
+import { LogFields } from "./log-choice";
 import style from "./log-import.module.css";
 import { MappingForm, type TableShape } from "./mapping";
-import { definitionName, refersToCommand, rewordForConsole } from "./messages";
+import { refersToCommand, rewordForConsole } from "./messages";
 import { FirstOrders, ShopExportPanel } from "./orders";
+import { firstDefinition, type LogChoices, planLog } from "./plan";
 import { FirstEvents, RejectedRows } from "./preview";
 import { ImportRun } from "./run";
-import { TIMEOUT_MS } from "./send";
+import { type LogRequest, TIMEOUT_MS } from "./send";
 
 const MAX_FILE_BYTES = 15 * 1024 * 1024;
 const ACCEPTED_EXTENSIONS =
@@ -65,6 +66,20 @@ interface MappingChoices {
 
 const withoutGathering = { gather: "", orderTotal: "", itemTotal: "", itemPrice: "", itemQuantity: "" };
 
+/** Previews a file, and does so again if its log or activity turns out to be another. */
+async function previewFile(request: LogRequest & { fileName: string }, choices: LogChoices, signal: AbortSignal) {
+  const read = (changed: Partial<LogRequest>) =>
+    call(EventLogs.method.preview, { ...request, ...changed } as LogRequest, signal, TIMEOUT_MS);
+  const first = await read({});
+  const plan = planLog(request.fileName, choices, first);
+  const proposed = first.mapping ?? create(EventLogMappingSchema);
+  const mapping = { ...proposed, constantActivity: plan.activity ?? proposed.constantActivity };
+
+  const isAsPlanned = plan.definition === request.definition && mapping.constantActivity === proposed.constantActivity;
+  const preview = isAsPlanned ? first : await read({ definition: plan.definition, mapping, propose: false });
+  return { preview, plan, proposed };
+}
+
 function LogImportForm({
   workspace,
   upload,
@@ -76,12 +91,12 @@ function LogImportForm({
 }) {
   const can = usePermissions();
   const [choices, setChoices] = useState<MappingChoices>(() => ({
-    mapping: create(EventLogMappingSchema, { timeZone: zoneName() }),
+    mapping: create(EventLogMappingSchema),
     propose: true,
   }));
-  const [definition, setDefinition] = useState(() => definitionName(upload.name));
+  const [log, setLog] = useState<LogChoices>({});
   const [isRunning, setRunning] = useState(false);
-  const file = { workspace, file: upload.content, fileName: upload.name, definition };
+  const file = { workspace, file: upload.content, fileName: upload.name };
   const forServer = (mapping: EventLogMapping, shape?: TableShape): EventLogMapping => ({
     ...mapping,
     ...((shape === "stages" || mapping.gather === "") && withoutGathering),
@@ -89,50 +104,56 @@ function LogImportForm({
     missing: mapping.missing.map((value) => value.trim()).filter((value) => value !== ""),
   });
 
-  const wanted = JSON.stringify([choices, definition]);
+  const wanted = JSON.stringify([choices, log]);
   const isSettled = useDebounced(wanted, 300) === wanted;
   const request = {
     ...file,
+    definition: firstDefinition(upload.name, log),
     mapping: forServer(choices.mapping, choices.shape),
     propose: choices.propose,
     proposeOrders: !choices.isOwnList,
   };
   const read = useApiQuery(
     ["event-log", upload.id, wanted],
-    async (signal) => ({ wanted, preview: await call(EventLogs.method.preview, request, signal, TIMEOUT_MS) }),
+    async (signal) => ({ wanted, ...(await previewFile(request, log, signal)) }),
     { every: false, keep: 2, when: isSettled && !isRunning },
   );
-  const preview = read.data?.preview;
-  const isCurrent = read.data?.wanted === wanted;
-  if (!preview)
+  if (!read.data)
     return read.error ? (
       <ErrorBox error={read.error} again={read.again} />
     ) : (
       <LoadingSkeleton what="Reading the file" />
     );
 
-  const { sheet, encoding } = isCurrent ? (preview.mapping ?? choices.mapping) : choices.mapping;
-  const mapping = choices.propose ? { ...(preview.mapping ?? choices.mapping), sheet, encoding } : choices.mapping;
+  const { preview, plan, proposed } = read.data;
+  const { definition } = plan;
+  const isCurrent = read.data.wanted === wanted;
+  const { sheet, encoding } = isCurrent ? proposed : choices.mapping;
+  // An earlier log's activity is not among the choices, so that choosing another log drops it.
+  const own = choices.propose ? { ...proposed, sheet, encoding } : choices.mapping;
+  const mapping = log.namesActivity ? own : { ...own, constantActivity: plan.activity ?? own.constantActivity };
   const shape = choices.shape ?? (mapping.stageColumns.length > 0 ? "stages" : "events");
-  const change = (changed: Partial<EventLogMapping>, propose = false) =>
+  const change = (changed: Partial<EventLogMapping>, propose = false) => {
+    if (propose || changed.constantActivity !== undefined) setLog({ ...log, namesActivity: !propose });
     setChoices({
       ...choices,
-      mapping: { ...mapping, ...changed, ...(propose && { consent: [], constantActivity: "" }) },
+      mapping: { ...own, ...changed, ...(propose && { consent: [], constantActivity: "" }) },
       propose,
       shape: propose ? undefined : shape,
     });
+  };
   const setShape = (next: TableShape) => {
     const all = preview.columns.map(({ stage }) => stage).filter((stage) => stage !== "");
     const stageColumns = mapping.stageColumns.length > 0 ? mapping.stageColumns : all;
-    setChoices({ ...choices, mapping: { ...mapping, stageColumns }, propose: false, shape: next });
+    setChoices({ ...choices, mapping: { ...own, stageColumns }, propose: false, shape: next });
   };
-  const mapManually = () => setChoices({ mapping: { ...mapping, ordersOf: "" }, propose: true, isOwnList: true });
+  const mapManually = () => setChoices({ mapping: { ...own, ordersOf: "" }, propose: true, isOwnList: true });
   const run = (is: boolean) => {
     setRunning(is);
     setBusy(is);
   };
   const chosen = forServer(mapping, shape);
-  if (isRunning) return <ImportRun request={{ ...file, mapping: chosen }} back={() => run(false)} />;
+  if (isRunning) return <ImportRun request={{ ...file, definition, mapping: chosen }} back={() => run(false)} />;
 
   const isShopExport = mapping.ordersOf !== "";
   const noun = isShopExport || chosen.gather !== "" ? "order" : "event";
@@ -196,19 +217,7 @@ function LogImportForm({
           <Panel title="Import">
             <div className={style.stack}>
               {!isShopExport && (
-                <div className={style.fields}>
-                  <TextField
-                    label="Path definition"
-                    hint={
-                      preview.definitionExists
-                        ? "This definition exists, and the events will be added to it."
-                        : "Path Finder lists the log under this name."
-                    }
-                    error={preview.definitionProblem === "" ? undefined : rewordForConsole(preview.definitionProblem)}
-                    value={definition}
-                    onChange={({ target }) => setDefinition(target.value)}
-                  />
-                </div>
+                <LogFields preview={preview} plan={plan} choices={log} choose={(next) => setLog({ ...log, ...next })} />
               )}
               <div className={style.buttons}>
                 <Button look="primary" needs={lacking} disabled={!isReady} onClick={() => run(true)}>

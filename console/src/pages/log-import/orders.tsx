@@ -1,6 +1,7 @@
 // The parts of an import that concern whole orders: a recognised export of a shop, and the preview of its orders.
 import { Button, type Column, MutedText, Notice, Panel, Table, TextField } from "../../components";
-import { formatFixed, formatList, formatNumber, pluralise } from "../../format/numbers";
+import { formatMoney } from "../../format/money";
+import { formatList, formatNumber, pluralise } from "../../format/numbers";
 import type { EventLogMapping, EventLogOrder, EventLogOrders, EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { previewTimeFormat } from "./preview";
@@ -50,10 +51,6 @@ export function ShopExportPanel({ preview, mapping, change, mapManually }: ShopE
   );
 }
 
-/** A list's currency can be any text. */
-const formatAmount = (amount: number, currency: string) =>
-  /^[A-Z]{3}$/.test(currency) ? formatFixed(amount, 2, currency) : `${formatFixed(amount, 2)} ${currency}`.trim();
-
 export function FirstOrders({ preview, orders }: { preview: EventLogPreview; orders: EventLogOrders }) {
   const times = previewTimeFormat(preview);
   const columns: Column<EventLogOrder>[] = [
@@ -65,14 +62,14 @@ export function FirstOrders({ preview, orders }: { preview: EventLogPreview; ord
       key: "total",
       title: "Total",
       number: true,
-      render: ({ total, currency }) => total !== undefined && formatAmount(total, currency),
+      render: ({ total, currency }) => total !== undefined && formatMoney({ amount: total, currency }),
     },
   ];
 
   const counts = [
     pluralise(preview.events, "order"),
     pluralise(preview.customers, "customer"),
-    ...Object.entries(orders.totals).map(([currency, total]) => formatAmount(total, currency)),
+    ...Object.entries(orders.totals).map(([currency, total]) => formatMoney({ amount: total, currency })),
   ];
   const leftOut = Object.entries(orders.leftOut).map(([reason, count]) => `${formatNumber(count)} ${reason}`);
   const showsRule = preview.mapping?.ordersOf === "" && orders.totalRule !== "";

@@ -129,9 +129,9 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
               </Notice>
             ) : (
               <Notice tone="warn">
-                {pluralise(conflicts, "skipped row was", "skipped rows were")} imported earlier with another activity,
-                time or format. Import them only if they record something else, such as a refund. If you just changed a
-                name or a setting, they would count twice.{" "}
+                {pluralise(conflicts, "skipped row was", "skipped rows were")} imported earlier into another log, or
+                with another activity, time or format. Import them only if they record something else, such as a refund.
+                Otherwise they would count twice on dashboards.{" "}
                 {phase === "finished" && (
                   <Button small onClick={importConflicting}>
                     Import as separate events

@@ -49,6 +49,7 @@ export function NudgeButton(props: NudgeProps) {
   const { place, step, reports } = props;
   const [isOpen, setOpen] = useState(false);
   const mayGenerate = useCan("paths.draft");
+  const seesCustomers = useCan("executions.read");
   const { entrySignal, journeys } = usePublishedNudge(place, step);
 
   const [goal] = reports.goal_progress.goals;
@@ -57,6 +58,8 @@ export function NudgeButton(props: NudgeProps) {
 
   const dialog = { ...props, goal, entrySignal, close: () => setOpen(false) };
   const enrols = journeys.length > 0 && place.nudge === undefined;
+  if (enrols && !seesCustomers) return null;
+
   const createLabel = place.nudge === undefined ? "Nudge these customers" : "Update the nudge for this step…";
   return (
     <>

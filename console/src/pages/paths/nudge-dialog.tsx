@@ -27,7 +27,9 @@ const TEMPLATE_PLACEHOLDER = "unsaved_nudge_email";
 type SummaryProps = NudgeDialogProps & { nudge: NudgeSummary };
 
 function Reach({ nudge, ...props }: SummaryProps) {
-  const { read } = useCustomersToAdd(props, useCan("signals.send") ? nudge.laterSteps : undefined);
+  const maySend = useCan("signals.send");
+  const seesCustomers = useCan("executions.read");
+  const { read } = useCustomersToAdd(props, maySend && seesCustomers ? nudge.laterSteps : undefined);
   if (!nudge.replay) return null;
   const { customers, stalled, emailed, estimated } = nudge.replay;
   return (

@@ -1,6 +1,6 @@
 // Path Finder: the paths that customers really take.
 import { type ComponentType, lazy, Suspense, useMemo } from "react";
-import { navigate, Link, type PathsRoute, type PathView, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type PathsRoute, type PathView, useCan, type WorkspaceRoute } from "../../routing";
 import {
   Button,
   buttonClass,
@@ -182,6 +182,8 @@ export default function PathsPage({ place: route }: { place: Extract<WorkspaceRo
   // Loaded with the reports, so that the map does not regroup its flows when the titles arrive.
   useSignalTitles(place.workspace);
   const { view = "map" } = place;
+  const seesCustomers = useCan("executions.read");
+  const tabs = viewTabs.filter(([tab]) => tab !== "customers" || seesCustomers);
   // A funnel applies the dates to its first step, so customers who started earlier count too.
   const whose = view === "funnel" && !place.during ? { ...place, since: undefined, until: undefined } : place;
   const read = usePathReports(whose, baseReports, place.all ? { variants_top: MAX_PATHS_INCLUDING_RARE } : {}, {
@@ -223,7 +225,7 @@ export default function PathsPage({ place: route }: { place: Extract<WorkspaceRo
             <ChoiceGroup
               label="View"
               value={view}
-              options={[...viewTabs, ...overflowMenuViews.filter(([rare]) => rare === view)]}
+              options={[...tabs, ...overflowMenuViews.filter(([rare]) => rare === view)]}
               choose={(next) => change({ view: next === "map" ? undefined : next }, false)}
             />
             <Menu

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { fieldName } from "../../../api/signals/catalogue";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/analytics/dashboards";
 import { normaliseCard, missingChoices, toShortestStep } from "./cards";
-import { exportColumns } from "./cells";
+import { exportColumns } from "./export";
 import { applyEdit } from "./edits";
 import { formatSelections, parseSelections } from "./filters";
 import { formatChange, formatWithUnit } from "./formats";

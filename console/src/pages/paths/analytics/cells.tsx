@@ -15,6 +15,7 @@ import { pluralise, formatNumber } from "../../../format/numbers";
 import { hourLabel, formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasMetric, isLifetimeValue } from "./cards";
+import { exportColumns, exportHeadingColumns, toFileName } from "./export";
 import { formatChange, formatCardValue } from "./formats";
 import { recordsRouteForNumber } from "./places";
 
@@ -160,26 +161,6 @@ export function CellMetric({ withBase, ...props }: CellNumberProps & { withBase?
   );
 }
 
-/** A column's fields in a downloaded file: plain numbers, with their unit in the heading. */
-export function exportColumns({ columns, terms, comparison }: CardResult, at: number) {
-  const { label = "", format: { currency = "", suffix = "" } = {} } = columns[at] ?? {};
-  const unit = currency || suffix;
-  const withUnit = (title: string) => (unit ? `${title} (${unit})` : title);
-  const saved: [title: string, value: (cell: CardCell) => number | undefined][] = [
-    [withUnit(label), ({ value }) => value],
-  ];
-  if (comparison?.period) {
-    saved.push([withUnit(`${label}, previous`), ({ previous }) => previous?.value]);
-    saved.push([`${label}, change`, ({ change }) => change]);
-  }
-  for (const [term, { name }] of terms.entries()) {
-    const title = columns.length > 1 ? `${label}, ${name}` : name;
-    saved.push([title, (cell) => cell.terms[term]?.value]);
-    if (comparison?.period) saved.push([`${title}, previous`, ({ previous }) => previous?.terms[term]?.value]);
-  }
-  return saved.map(([title, value]) => [title, ({ cells }: CardRow) => cells[at] && value(cells[at])] as const);
-}
-
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
 
 /** Puts the largest value first. The remainder and the total stay at the end. */
@@ -204,17 +185,13 @@ export function CardTable(of: ComputedCard) {
     (most, row) => Math.max(most, ...row.cells.map((cell, at) => (isShaded(row, at) ? valueOf(cell) : 0))),
     0,
   );
-  const hasEarlierRows = result.rows.some(({ heading }) => heading?.previousLabel);
   const columns: Column<CardRow>[] = [
     {
       key: "row",
       title: result.rowHeading,
       main: true,
       render: ({ heading }) => <span className={style.heading}>{mark(heading, card.by)}</span>,
-      saved: [
-        [result.rowHeading, (row) => untitled.rows[result.rows.indexOf(row)]?.heading?.label],
-        ...(hasEarlierRows ? [["Compared with", ({ heading }: CardRow) => heading?.previousLabel] as const] : []),
-      ],
+      saved: exportHeadingColumns(result, untitled),
     },
     ...result.columns.map((heading, at): Column<CardRow> => ({
       key: String(at),
@@ -246,7 +223,7 @@ export function CardTable(of: ComputedCard) {
         columns={columns}
         rows={rows}
         keyOf={(row) => places.get(row) ?? ""}
-        file="report"
+        file={toFileName(card.title)}
       />
     </div>
   );

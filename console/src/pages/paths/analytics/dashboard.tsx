@@ -153,6 +153,7 @@ function DashboardView({
         <CardGrid
           {...settings}
           savedText={dashboard.text}
+          exportTitle={dashboard.title}
           cards={cards}
           filters={filters}
           selections={selections}

@@ -2,11 +2,12 @@
 import { type ReactNode, useState } from "react";
 import { type CardsRequest, type FilterSelection, useCards } from "../../../api/analytics/dashboards";
 import { useLastResult } from "../../../api/analytics/last-result";
-import { Button, Panel, ReadResult, ErrorBox } from "../../../components";
+import { Button, Panel, ReadResult, ErrorBox, SaveTable } from "../../../components";
 import { toDate } from "../../../format/times";
 import style from "./analytics.module.css";
 import { CardView, hasChart, OmissionNotes, ZoneNote } from "./card-view";
 import type { ComputedCard } from "./cells";
+import { exportDashboard, toFileName } from "./export";
 import { FilterBar } from "./filters";
 
 function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; tools: ReactNode }) {
@@ -45,11 +46,13 @@ interface CardGridProps extends CardsRequest {
   title?: (at: number) => ReactNode;
   /** Names the time zone, on a page that has no control for it. */
   namesZone?: boolean;
+  /** The title of the file with all cards. Without it, they can only be exported one by one. */
+  exportTitle?: string;
   /** The buttons that edit a card. */
   tools?: (at: number) => ReactNode;
 }
 
-export function CardGrid({ title, tools, namesZone, select, ...run }: CardGridProps) {
+export function CardGrid({ title, tools, namesZone, exportTitle, select, ...run }: CardGridProps) {
   const read = useCardsOrLastResult(run);
   const { filters = [], selections = [] } = run;
   return (
@@ -93,6 +96,15 @@ export function CardGrid({ title, tools, namesZone, select, ...run }: CardGridPr
                   );
                 })}
               </div>
+              {exportTitle !== undefined && (
+                <div className={style.details} role="group" aria-label="Export the dashboard">
+                  Whole dashboard:
+                  <SaveTable
+                    file={toFileName(exportTitle)}
+                    cells={() => exportDashboard({ ...result, title: exportTitle })}
+                  />
+                </div>
+              )}
               {namesZone && <ZoneNote result={result} />}
             </>
           );

@@ -1,0 +1,22 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { EventLogPreviewSchema } from "../../api/signals/event-logs";
+import { planLog } from "./plan";
+
+const previewAfterOrders = (isContinued: boolean) =>
+  create(EventLogPreviewSchema, {
+    mapping: { constantActivity: "orders" },
+    definitionExists: true,
+    earlierLogs: [{ name: "orders", activity: "Order placed", isContinued }, { name: "orders_2" }],
+  });
+
+test("a file that continues a log takes its activity, unless the user decides otherwise", () => {
+  const preview = previewAfterOrders(true);
+  expect(planLog("orders.csv", {}, preview)).toEqual({ definition: "orders", isNew: false, activity: "Order placed" });
+  expect(planLog("orders.csv", { namesActivity: true }, preview)).toEqual({ definition: "orders", isNew: false });
+  expect(planLog("orders.csv", { earlier: "", name: "shop" }, preview)).toEqual({ definition: "shop", isNew: true });
+});
+
+test("another log with the same file name gets a name of its own", () => {
+  expect(planLog("orders.csv", {}, previewAfterOrders(false))).toEqual({ definition: "orders_3", isNew: true });
+});
