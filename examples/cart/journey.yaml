@@ -2,7 +2,6 @@ journey: abandoned_cart
 title: Abandoned cart
 description: Email shoppers who leave items behind, every three days until they buy.
 reentry: { mode: after_exit }
-reorder_within: 3d
 variables:
   item: { type: text, from: signal.data.item, on: shop.cart.updated }
   items: { type: any, from: signal.data.items, on: shop.cart.updated } # each with a name, quantity, price and image
@@ -20,7 +19,7 @@ stages:
   - stage: abandoned
     title: Cart abandoned
     enter:
-      - email: { to: "{{ customer.email }}", template: cart_saved, only_in_stage: true }
+      - email: { to: "{{ customer.email }}", template: cart_saved }
     repeat:
       - every: 3d
         at_most: 3

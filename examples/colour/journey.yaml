@@ -5,7 +5,6 @@ deadline: { after: 90d, move: expired }
 identify_by: [application_id, lead_id, email, phone]   # order = precedence
 instance_key: signal.data.application_id               # optional: many at once for one customer
 reentry: { mode: after_exit, wait: 1d }                # never | after_exit | concurrent
-reorder_within: 3d
 variables:
   amount: { type: number, from: signal.data.amount, on: web.form.submitted }
 entry:

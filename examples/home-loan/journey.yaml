@@ -3,7 +3,6 @@ title: Loan application
 description: Collect three documents, check the applicant's credit, and refer borderline cases to an underwriter.
 goal: { stage: paid_out, within: 45d }
 reentry: { mode: after_exit }
-reorder_within: 3d
 variables:
   amount: { type: number, from: signal.data.amount, on: loan.application.submitted }
   score: { type: number, from: signal.data.score, on: loan.credit.scored }
@@ -51,7 +50,7 @@ stages:
   - stage: offered
     title: Offer sent
     enter:
-      - email: { to: "{{ customer.email }}", template: loan_offer, required: true, only_in_stage: true }
+      - email: { to: "{{ customer.email }}", template: loan_offer, required: true }
     transitions:
       - { to: signed, on: loan.offer.signed }
       - { to: expired, after: 21d }

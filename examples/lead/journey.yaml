@@ -3,7 +3,6 @@
 journey: lead
 title: From first visit to signed deal
 identify_by: [crm_id, email, phone, visitor]
-reorder_within: 3d
 entry:
   - on: web.pricing.viewed # the website knows a visitor ID
 stages:

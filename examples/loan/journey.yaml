@@ -3,7 +3,6 @@
 journey: loan
 title: Loan application
 reentry: { mode: never }
-reorder_within: 3d
 entry:
   - on: bank.A_SUBMITTED
 stages:

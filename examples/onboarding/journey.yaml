@@ -3,7 +3,6 @@ title: Customer onboarding
 description: Take a new account from a won deal to its first paid invoice, with signals from the CRM, support and billing.
 goal: { stage: active, within: 30d }
 deadline: { after: 45d, move: inactive }
-reorder_within: 3d
 variables:
   plan: { type: text, from: signal.data.plan, on: crm.deal.won }
 entry:

@@ -3,7 +3,6 @@ title: Property sale
 description: Follow a buyer from the first enquiry, through a viewing and an offer, to the day they get the keys.
 goal: { stage: sold, within: 120d }
 reentry: { mode: after_exit }
-reorder_within: 3d
 variables:
   property: { type: text, from: signal.data.property, on: [web.brochure.downloaded, web.enquiry.submitted] }
   viewing_at: { type: time, from: signal.data.viewing_at, on: crm.viewing.booked }

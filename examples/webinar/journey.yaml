@@ -3,7 +3,6 @@ title: Webinar
 description: Invite people, remind them before the start, and follow up whether or not they attend.
 goal: { stage: consultation, within: 30d }
 reentry: { mode: after_exit }
-reorder_within: 3d
 variables:
   topic: { type: text, from: signal.data.topic, on: [crm.contact.invited, webinar.attendee.registered] }
   starts: { type: time, from: signal.data.starts, on: [crm.contact.invited, webinar.attendee.registered] }

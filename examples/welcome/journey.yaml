@@ -3,7 +3,6 @@ journey: welcome
 title: From sign-up to first order
 goal: { stage: customer, within: 30d }
 deadline: { after: 60d, move: lost }
-reorder_within: 3d
 variables:
   plan: { type: text, from: signal.data.plan, on: web.signup }
 entry:

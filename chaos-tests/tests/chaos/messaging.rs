@@ -1,6 +1,7 @@
 //! Email, templates, broadcasts and the checks before sending.
 
 mod addresses;
+mod answered;
 mod attachments;
 mod brand;
 mod broadcasts;

@@ -27,3 +27,6 @@ export const printPlace = (stage: string, part: string, index: number) => `stage
 
 /** Whether a fact is one in which the server tracks the progress of a trigger or reminder. */
 export const isProgressNote = (path: string) => path.startsWith("vars.stage/");
+
+/** Whether a fact is the server's note of the messages that are due because the customer had not acted. */
+export const isDemandsNote = (path: string) => path === "vars.demand/list";

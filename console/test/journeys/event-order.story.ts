@@ -15,7 +15,7 @@ entry: [{ on: order.placed }]
 stages:
   - { stage: placed, transitions: [{ to: paid, on: order.paid }] }
   - stage: paid
-    enter: [{ email: { to: "{{ customer.email }}", subject: Packing, text: "Unsubscribe (unsubscribe:)" } }]
+    enter: [{ email: { to: "{{ customer.email }}", subject: Packing, only_in_stage: true, text: "Unsubscribe (unsubscribe:)" } }]
     transitions: [{ to: shipped, on: order.shipped }]
   - { stage: shipped, end: converted }
 `;

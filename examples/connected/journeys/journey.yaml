@@ -3,7 +3,6 @@ title: Onboarding across applications
 description: A won deal starts onboarding. Once the invoice is paid and the setup ticket is closed, update the CRM and tell the account owner.
 identify_by: [email]
 goal: { stage: live, within: 30d }
-reorder_within: 3d
 entry:
   - on: zoho_crm.deal.won
 stages:

@@ -3,7 +3,6 @@
 journey: credit
 title: From asking to an answer
 goal: { stage: granted, within: 3d }
-reorder_within: 3d
 variables:
   amount: { type: number, from: signal.data.amount, on: web.credit.asked }
 entry:

@@ -1,7 +1,6 @@
 # Double opt-in: a form asks for the newsletter, and the owner of the address confirms.
 journey: signup
 title: Newsletter sign-up
-reorder_within: 3d
 entry:
   - on: newsletter.requested
 stages:

@@ -3,7 +3,6 @@ title: ${title}
 description: ${description}
 zone: ${zone?}
 require_consent: ${subscribers_only?}
-# There is no reorder_within, because an order must stop the reminders even if a checkout update followed it.
 #if order_resembles_checkout
 reentry: { mode: after_exit, wait: 3d }
 #end

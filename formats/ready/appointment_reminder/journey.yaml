@@ -2,7 +2,6 @@ journey: ${journey}
 title: ${title}
 description: ${description}
 zone: ${zone?}
-reorder_within: 7d
 instance_key: ${instance_key}
 reentry: { mode: never }
 variables:
@@ -49,17 +48,6 @@ exit:
 stages:
   - stage: booked
     title: Booked
-#if invitation
-    enter:
-      - email:
-          to: "{{ customer.email }}"
-          template: ${email.booked}
-          required: true
-          only_in_stage: true
-          track: false
-          calendar:
-            ${calendar}
-#end
     remind:
       - before: vars.start
         by: 24h
@@ -71,6 +59,16 @@ stages:
           - email: { to: "{{ customer.email }}", template: ${email.hour}, required: true, track: false }
     transitions:
 #if invitation
+      # A booking that has already started or been cancelled leaves this stage before it is confirmed.
+      - after: 0s
+        do:
+          - email:
+              to: "{{ customer.email }}"
+              template: ${email.booked}
+              required: true
+              track: false
+              calendar:
+                ${calendar}
       - to: called_off
         on: ${cancellation.on}
         where: ${cancellation.where?}
@@ -82,7 +80,6 @@ stages:
               to: "{{ customer.email }}"
               template: ${email.moved}
               required: true
-              only_in_stage: true
               track: false
               calendar:
                 ${calendar}

@@ -31,6 +31,13 @@
 #end
       - { after: 7d, expect: { sent: [] } }
 
+  - test: a booking that has already started gets nothing
+    customer: { email: ada@example.com }
+    steps:
+      - ${signal booking id=1001 start=2026-01-05T08:00:00Z end}
+        expect: { sent: [] }
+      - { after: 7d, expect: { sent: [] } }
+
   - test: after rescheduling, only the new time gets reminders
     customer: { email: ada@example.com }
     steps:

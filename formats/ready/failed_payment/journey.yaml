@@ -2,7 +2,6 @@ journey: ${journey}
 title: ${title}
 description: ${description}
 zone: ${zone?}
-reorder_within: 7d
 instance_key: ${instance_key}
 reentry: { mode: never }
 #if goal
@@ -55,19 +54,19 @@ stages:
   - stage: told
     title: First notice
     enter:
-      - email: { to: ${to}, template: ${email.first}, required: true, only_in_stage: true, track: false }
+      - email: { to: ${to}, template: ${email.first}, required: true, track: false }
     transitions:
       - { to: reminded, after: 3d }
   - stage: reminded
     title: Reminder
     enter:
-      - email: { to: ${to}, template: ${email.second}, required: true, only_in_stage: true, track: false }
+      - email: { to: ${to}, template: ${email.second}, required: true, track: false }
     transitions:
       - { to: offered_help, after: 4d }
   - stage: offered_help
     title: Offer of help
     enter:
-      - email: { to: ${to}, template: ${email.last}, required: true, only_in_stage: true, track: false }
+      - email: { to: ${to}, template: ${email.last}, required: true, track: false }
     transitions:
       - { to: unpaid, after: 7d }
   - { stage: unpaid, title: Still unpaid, end: lost }

@@ -2,7 +2,6 @@ journey: ${journey}
 title: ${title}
 description: ${description}
 zone: ${zone?}
-reorder_within: 7d
 instance_key: ${instance_key}
 reentry: { mode: never }
 owner: ${owner}
@@ -33,7 +32,7 @@ stages:
   - stage: welcomed
     title: Welcome
     enter:
-      - email: { to: "{{ customer.email }}", template: ${email.welcome}, only_in_stage: false }
+      - email: { to: "{{ customer.email }}", template: ${email.welcome} }
     transitions:
       - { to: onboarded, when: ${is_complete} }
       - { to: stalled, after: ${days}d }

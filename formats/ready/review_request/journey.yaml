@@ -3,7 +3,6 @@ title: ${title}
 description: ${description}
 zone: ${zone?}
 require_consent: ${subscribers_only?}
-reorder_within: 7d
 instance_key: ${instance_key}
 reentry: { mode: never }
 #if order.items

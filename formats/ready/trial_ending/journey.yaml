@@ -2,7 +2,6 @@ journey: ${journey}
 title: ${title}
 description: ${description}
 zone: ${zone?}
-reorder_within: 7d
 instance_key: ${instance_key}
 #if goal
 goal:
@@ -40,11 +39,12 @@ stages:
   - stage: trialling
     title: On trial
     transitions:
-      - { to: reminded, after: { field: vars.trial_end, offset: -3d } }
+      - { to: reminded, after: { field: vars.trial_end, offset: -3d }, when: vars.trial_end > now }
+      - { to: ended, at: vars.trial_end }
   - stage: reminded
     title: Reminder
     enter:
-      - email: { to: ${to}, template: ${email.email}, only_in_stage: true }
+      - email: { to: ${to}, template: ${email.email} }
     # This fires only if the trial is extended after the first reminder.
     remind:
       - before: vars.trial_end

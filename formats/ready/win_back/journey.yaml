@@ -3,7 +3,6 @@ title: ${title}
 description: ${description}
 zone: ${zone?}
 require_consent: true
-reorder_within: 3d
 #if goal
 goal:
   on: ${goal.on}

@@ -16,7 +16,7 @@ use crate::executions::decide::ACTION_FAILED;
 use crate::executions::execution::{Execution, RecentSignal, Timer};
 use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::action_kind::ActionKind;
-use crate::language::compiled::CompiledJourney;
+use crate::language::compiled::{CompiledJourney, Stage, Transition, Trigger};
 use std::collections::BTreeMap;
 
 /// The place in the timer input that ends the wait for an answer to an email to members.
@@ -84,18 +84,44 @@ impl DemandMessage {
 /// This is a timeout that another system has measured. Nothing in a journey's structure tells the
 /// demand that follows it from a welcome, so the signal's type or `status` decides.
 pub(crate) fn reports_setback(signal: &Signal) -> bool {
-    let names_setback = |text: &str| {
-        SETBACK_ENDINGS.iter().any(|ending| {
-            let start = text.len().saturating_sub(ending.len());
-            text.as_bytes()[start..].eq_ignore_ascii_case(ending.as_bytes())
-        })
-    };
     let mut statuses = signal.data.iter().filter(|(key, _)| key.eq_ignore_ascii_case("status"));
     (names_setback(&signal.kind) && signal.kind != ACTION_FAILED)
         || statuses.any(|(_, status)| matches!(status, Value::String(text) if names_setback(text)))
 }
 
+fn names_setback(text: &str) -> bool {
+    SETBACK_ENDINGS.iter().any(|ending| {
+        let start = text.len().saturating_sub(ending.len());
+        text.as_bytes()[start..].eq_ignore_ascii_case(ending.as_bytes())
+    })
+}
+
 impl CompiledJourney {
+    /// Whether the journey has messages, and a timeout or a type of setback that may make them
+    /// demands.
+    pub fn may_have_demands(&self) -> bool {
+        let has_timer = |stage: &Stage| {
+            stage.transitions.iter().any(|way| way.trigger.is_timed())
+                || !(stage.deadlines.is_empty() && self.deadlines.is_empty())
+                || !(stage.repeats.is_empty() && stage.reminders.is_empty())
+        };
+        let times_out = |stage: &Stage| has_timer(stage) && self.can_be_interrupted_in(stage);
+        self.actions().any(|action| action.kind.can_be_message())
+            && (self.stages.iter().any(times_out)
+                || self.listens.iter().any(|kind| names_setback(kind)))
+    }
+
+    /// Whether a signal can change what happens in a stage, which is otherwise a plain delay.
+    pub(crate) fn can_be_interrupted_in(&self, stage: &Stage) -> bool {
+        let is_delay = |way: &Transition| {
+            matches!(way.trigger, Trigger::After(_) | Trigger::ByHand) && way.when.is_none()
+        };
+        !self.exit.is_empty()
+            || !stage.transitions.iter().all(is_delay)
+            || stage.repeats.iter().any(|repeat| repeat.when.is_some())
+            || stage.reminders.iter().any(|reminder| reminder.when.is_some())
+    }
+
     /// Whether a signal could answer one of the journey's demands.
     pub(crate) fn may_be_answered_by(&self, signal: &Signal) -> bool {
         let has_rule_for_any_type = || {

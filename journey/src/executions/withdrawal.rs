@@ -17,8 +17,8 @@ pub enum MessageWithdrawalReason {
     /// level 13, catching up uses this mark too.
     Overtaken,
     /// The actions belong to a stage that catching up has only passed, or follow a value that has
-    /// been replaced. Only the messages that are tied to their stage lapse; a
-    /// [demand](crate::executions::demand) is withdrawn by its answer instead.
+    /// been replaced. Only requests for payment and messages that are tied to their stage lapse.
+    /// A [demand](crate::executions::demand) is withdrawn by its answer instead.
     Passed,
 }
 
@@ -32,7 +32,8 @@ impl MessageWithdrawalReason {
                 options.can_lapse() || options.lapses_if_overtaken
             }
             MessageWithdrawalReason::Passed => {
-                options.only_in_stage == Some(true) || options.lapses_if_overtaken
+                options.only_in_stage.unwrap_or(options.asks_for_payment)
+                    || options.lapses_if_overtaken
             }
         }
     }

@@ -5,6 +5,7 @@ mod helper;
 
 /// Actions, from their rendering to their results.
 mod actions {
+    mod demands;
     mod email_extras;
     mod emails;
     mod emails_to_members;

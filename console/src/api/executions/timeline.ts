@@ -2,7 +2,7 @@
 // attempts of an action.
 import { type Journey, listTriggerSignals } from "../../document/model";
 import { formatList, pluralise } from "../../format/numbers";
-import { isProgressNote, parsePlace } from "../../document/place";
+import { isDemandsNote, isProgressNote, parsePlace } from "../../document/place";
 import { describePlace } from "../../document/place-words";
 import { humaniseId } from "../../format/states";
 import { formatTimePhrase, dayKey } from "../../format/times";
@@ -21,6 +21,8 @@ export const isImportSkip = ({ what }: Event) =>
 
 /** The place of the timer that ends a skipped message's wait for the customer's address. */
 const ADDRESS_WAIT_PLACE = "address_wait";
+/** The same for the end of the week in which an account can answer a reminder to its members. */
+const ANSWER_WAIT_PLACE = "answer_wait";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
@@ -97,6 +99,7 @@ function describeEvent(
     case "fact":
       // The server stores trigger progress as facts. Only an `idle` trigger's are marked as changed.
       if (what.value.changed && isProgressNote(what.value.path)) return toPhrase("inactivity timer restarted");
+      if (what.value.changed && isDemandsNote(what.value.path)) return toPhrase("any waiting reminder is cancelled");
       return what.value.changed
         ? toPhrase(`${shortFieldName(what.value.path, type)} set to ${formatProtoValue(what.value.value)}`)
         : undefined;
@@ -326,6 +329,8 @@ function describeCause(
     case "timer":
       if (cause.value.place === ADDRESS_WAIT_PLACE)
         return { source: "clock", sourceKind: "clock", title: "Wait for an address ended" };
+      if (cause.value.place === ANSWER_WAIT_PLACE)
+        return { source: "clock", sourceKind: "clock", title: "Wait for an answer to the reminder ended" };
       return { source: "clock", sourceKind: "clock", title: timerTitle(cause.value.place, journey, title) };
     case "command": {
       const who = actorOf(entry);

@@ -85,7 +85,7 @@ fn offer_invitation(plan: &mut Plan<'_>, booking: &BusinessEvent) -> Result<(), 
 
     plan.set("invitation", "true");
     plan.set("calendar", keys.join("\n"));
-    plan.set_expression("has_changed", Some(has_changed));
+    plan.set_expression("has_changed", Some(format!("({has_changed}) && vars.start > now")));
     plan.describe("Confirms the booking with a calendar invitation, and updates or cancels that if the booking changes.");
     Ok(())
 }

@@ -155,15 +155,10 @@ impl DecisionBuilder<'_> {
     /// Whether no signal could have made a difference, so that the demand needs no note.
     fn is_plain_delay(&self, demand: &Demand) -> bool {
         let Some(stage) = stage_named(self.compiled, &demand.stage) else { return true };
-        let only_delays = stage.transitions.iter().all(|way| {
-            matches!(way.trigger, Trigger::After(_) | Trigger::ByHand) && way.when.is_none()
-        });
-        let has_conditional_rounds = stage.repeats.iter().any(|repeat| repeat.when.is_some())
-            || stage.reminders.iter().any(|reminder| reminder.when.is_some());
         let has_branched = self.events.iter().any(|event| {
             matches!(event.what, EventKind::Moved { cause: Cause::Condition { .. }, .. })
         });
-        self.compiled.exit.is_empty() && only_delays && !has_conditional_rounds && !has_branched
+        !self.compiled.can_be_interrupted_in(stage) && !has_branched
     }
 
     /// Answers the demands that a signal makes unnecessary, and returns whether there were any. Call

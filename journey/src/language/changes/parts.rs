@@ -393,6 +393,7 @@ fn options_field(action: &Action) -> Field {
         internal,
         only_in_stage,
         lapses_if_overtaken,
+        asks_for_payment: _,
         topic: _,
         call_topic: _,
         has_extras: _,

@@ -8,6 +8,18 @@ use crate::language::document::{Node, NodeKind};
 use crate::language::place::{Part, Place};
 use std::collections::BTreeMap;
 
+/// The words that mark a request for payment. One that follows an order has the same place in a
+/// journey as a welcome, so only its name tells them apart.
+const PAYMENT_REQUEST_WORDS: [&str; 4] = ["pay", "unpaid", "overdue", "demand"];
+
+fn asks_for_payment(entries: &BTreeMap<&str, (&Node, Location)>) -> bool {
+    ["template", "subject"].into_iter().filter_map(|key| entries.get(key)).any(|(node, _)| {
+        let NodeKind::Text(name) = &node.kind else { return false };
+        name.split(|c: char| !c.is_alphanumeric())
+            .any(|word| PAYMENT_REQUEST_WORDS.iter().any(|known| word.eq_ignore_ascii_case(known)))
+    })
+}
+
 impl JourneyCompiler<'_> {
     /// Reads `required`, `internal`, `topic` and `only_in_stage` of the action at `place`.
     pub(super) fn message_options(
@@ -38,6 +50,7 @@ impl JourneyCompiler<'_> {
             required: flag("required") == Some(true),
             internal: kind.has_destination(Destination::Relay).then(|| flag("internal")).flatten(),
             only_in_stage: flag("only_in_stage"),
+            asks_for_payment: asks_for_payment(entries),
             ..MessageOptions::default()
         };
         self.add_message_topic(kind, entries, &mut options);

@@ -462,7 +462,7 @@ impl JsonSchema for Action {
 
                 let options = [
                     ("required", kind.can_be_message(), "Send it despite opt-outs, caps, quiet hours and exits."),
-                    ("only_in_stage", kind.can_be_message(), "Withdraw it if the customer leaves the stage before it is sent. Default: true inside `repeat` and `remind`."),
+                    ("only_in_stage", kind.can_be_message(), "Withdraw it if the customer leaves the stage before it is sent. Default: true inside `repeat` and `remind`. With false, even a reminder that the customer has answered is sent."),
                     ("cancel_on_leave", kind.has_destination(Destination::Person), "Cancel the task if it is still open when the customer leaves the stage."),
                     ("internal", kind.has_destination(Destination::Relay), "It goes to staff, not to the customer. Default: true if `to` is a fixed address."),
                 ];

@@ -210,7 +210,7 @@ stages:
         ] {
             let delivered = run(&by_status, script);
             assert_eq!(delivered.path(), "placed paid shipped delivered", "{status}: {script}");
-            assert_eq!(delivered.sent_subjects(), "enjoy", "{status}: {script}");
+            assert_eq!(delivered.sent_subjects(), "packing enjoy", "{status}: {script}");
         }
         check_paths(&by_status, &[("placed1 paid3 shipped2", "placed paid")]);
 

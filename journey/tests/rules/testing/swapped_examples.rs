@@ -151,13 +151,13 @@ fn list_documents(location: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_example_journey_sets_reorder_within_and_is_listed_in_the_swap_tests() {
+fn every_example_journey_catches_up_by_default_and_is_listed_in_the_swap_tests() {
     let paths = read_paths();
     for file in EXAMPLE_LOCATIONS.into_iter().flat_map(list_documents) {
         for (name, text) in read_journeys(&file) {
             assert!(
-                compile(&text).reorder_within.is_some(),
-                "add `reorder_within` to `{name}` in {file}"
+                !text.contains("reorder_within"),
+                "`{name}` in {file} needs no `reorder_within`"
             );
             assert!(
                 paths.iter().any(|path| path.file == file && path.journey == name),
@@ -187,9 +187,9 @@ fn every_example_keeps_its_outcome_when_neighbouring_signals_are_swapped() {
 }
 
 #[test]
-fn without_reorder_within_the_readme_journey_wrongly_reminds_a_buyer_if_signals_are_swapped() {
+fn without_catching_up_the_readme_journey_wrongly_reminds_a_buyer_if_signals_are_swapped() {
     let path = read_paths().into_iter().find(|path| path.file == "README.md").expect("a path");
-    let journey = path.read_journey().replace("reorder_within:", "# reorder_within:");
+    let journey = path.read_journey() + "reorder_within: off\n";
     assert!(path.check_outcome(&journey, None).is_empty());
 
     let failures = path.check_swap(&journey, 1);

@@ -149,13 +149,9 @@ test("the forms show the signals that update a variable", () => {
 });
 
 test.each([
-  ["enter: [{ email: { required: true } }]", 'selected="">Yes'],
-  ["enter: [{ email: { required: true, only_in_stage: true } }]", 'selected="">No, like'],
-  ["repeat: [{ do: [{ email: { required: true } }] }]", 'selected="">Yes'],
-  ["remind: [{ do: [{ email: { required: true } }] }]", 'selected="">No, like'],
-  ["transitions: [{ on: c, do: [{ email: { required: true } }] }]", 'selected="">Yes'],
-  ["transitions: [{ to: b, on: c, do: [{ email: { required: true } }] }]", "is sent even if"],
-  ["leave: [{ email: { required: true } }]", "is sent even if"],
+  ["enter: [{ email: { required: true } }]", 'selected="">Cancel it if it is a reminder'],
+  ["enter: [{ email: { only_in_stage: true } }]", 'selected="">Always cancel it'],
+  ["remind: [{ do: [{ email: { only_in_stage: false } }] }]", 'selected="">Send it anyway'],
 ])(
   "the form for the action %s shows whether it is still sent after the customer leaves the stage",
   async (actions, answer) => {

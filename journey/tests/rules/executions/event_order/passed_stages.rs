@@ -1,8 +1,9 @@
 //! The actions and messages of a stage that catching up enters and leaves in one decision.
 
 use super::SUBSCRIPTION_JOURNEY;
-use super::script::{journey, run};
-use crate::helper::problems;
+use super::script::{journey, run, run_in};
+use crate::helper::World;
+use sojourn_journey::feature::OLDEST_LEVEL;
 
 const NOTIFYING_ORDER: &str = "
 entry: [{ on: $placed }]
@@ -36,17 +37,17 @@ fn a_stage_passed_while_catching_up_creates_the_same_actions_as_in_event_order()
 }
 
 #[test]
-fn a_stage_passed_while_catching_up_sends_only_messages_that_survive_leaving_it() {
+fn a_stage_passed_while_catching_up_sends_its_messages_unless_they_are_tied_to_it() {
     for (subject, options, expected) in [
-        ("paid", "required: false", "shipping shipped"),
-        ("paid", "only_in_stage: true", "shipping shipped"),
-        ("paid", "only_in_stage: false", "paid shipping shipped"),
-        ("paid", "required: true", "paid shipping shipped"),
-        ("paid", "required: true, only_in_stage: true", "shipping shipped"),
-        ("paying", "only_in_stage: false", "paying shipping shipped"),
-        ("paying", "required: true", "paying shipping shipped"),
-        ("paying", "required: true, only_in_stage: true", "shipping shipped"),
-        ("shipping", "required: true, only_in_stage: true", "shipping shipped"),
+        ("paid", "required: false", "paying paid shipping shipped"),
+        ("paid", "only_in_stage: true", "paying shipping shipped"),
+        ("paid", "only_in_stage: false", "paying paid shipping shipped"),
+        ("paid", "required: true", "paying paid shipping shipped"),
+        ("paid", "required: true, only_in_stage: true", "paying shipping shipped"),
+        ("paying", "only_in_stage: false", "paying paid shipping shipped"),
+        ("paying", "required: true", "paying paid shipping shipped"),
+        ("paying", "required: true, only_in_stage: true", "paid shipping shipped"),
+        ("shipping", "required: true, only_in_stage: true", "paying paid shipping shipped"),
     ] {
         let email = format!("MAIL {subject}");
         let journey = journey(&NOTIFYING_ORDER.replace(&email, &format!("{email}, {options}")));
@@ -206,20 +207,41 @@ fn a_required_leave_message_is_withdrawn_only_if_catching_up_passes_the_next_sta
 }
 
 #[test]
-fn lint_explains_only_in_stage_on_a_transition_unless_the_journey_reorders_signals() {
-    let text = "journey: billing
-entry: [{ on: shop.opened }]
+fn a_passed_stage_sends_its_welcome_but_not_its_request_for_payment() {
+    for (email, expected) in [
+        ("Welcome", "Welcome"),
+        ("Thanks for your payment details", "Thanks for your payment details"),
+        ("Please pay, required: true", ""),
+        ("Please pay, only_in_stage: false", "Please pay"),
+    ] {
+        let order = journey(&format!(
+            "entry: [{{ on: $placed }}]
 stages:
-  - stage: active
-    transitions:
-      - to: closed
-        on: shop.closed
-        do: [{ email: { to: ann@example.org, template: notice, only_in_stage: true } }]
-  - { stage: closed, end: closed }
-";
-    let warning = "`only_in_stage` withdraws it only if the next stage is passed";
-    assert!(problems(text).contains(warning), "{}", problems(text));
-    assert_eq!(problems(&format!("{text}reorder_within: 3d")), "");
+  - stage: placed
+    enter: [{{ email: {{ MAIL {email} }} }}]
+    transitions: [{{ to: paid, on: $paid }}, {{ to: lost, after: 3d }}]
+  - {{ stage: paid, end: converted }}
+  - {{ stage: lost, end: lost }}"
+        ));
+        assert_eq!(run(&order, "paid2 placed1").sent_subjects(), expected, "{email}");
+    }
+}
+
+#[test]
+fn a_passed_stage_withdraws_what_a_setback_has_caused_whatever_its_name() {
+    let subscription = SUBSCRIPTION_JOURNEY.replace("demand", "Zahlung, required: true");
+    let by_value = subscription.replace("on: $paid", "when: $status == 'paid'");
+    for rules in [subscription, by_value] {
+        assert_eq!(run(&journey(&rules), "opened0 paid2 failed1").sent_subjects(), "", "{rules}");
+        assert_eq!(run(&journey(&rules), "opened0 paid1 failed2").sent_subjects(), "Zahlung");
+    }
+}
+
+#[test]
+fn until_the_upgrade_is_finished_a_passed_stage_withdraws_its_ordinary_messages() {
+    let mut world = World::new(&[&journey(NOTIFYING_ORDER)]);
+    world.simulation.set_level(OLDEST_LEVEL);
+    assert_eq!(run_in(world, "placed1 shipped3 paid2").sent_subjects(), "shipping shipped");
 }
 
 #[test]
