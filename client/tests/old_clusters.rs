@@ -63,13 +63,12 @@ async fn the_status_and_the_upgrade_check_tell_an_older_cluster_how_to_upgrade()
 
 #[tokio::test]
 async fn the_upgrade_check_has_an_impact_until_the_upgrade_is_finished() {
-    let unfinished = json!({
-        "release": env!("CARGO_PKG_VERSION"), "workspaces": [], "corrections": [], "unchecked": [],
-    });
-    for (level, impact) in [(OLDEST_LEVEL, unfinished), (NEWEST_LEVEL, Value::Null)] {
+    for level in [OLDEST_LEVEL, NEWEST_LEVEL] {
         let (exit, text) = run(&cluster_at(level), "cluster upgrade --check --json").await;
         assert_eq!(exit, Exit::Done, "{text}");
         let report: Value = text.parse().expect("JSON");
-        assert_eq!(report["impact"], impact);
+        assert_eq!(report["impact"].is_null(), level == NEWEST_LEVEL, "{text}");
+        // This server cannot list its workspaces, which must not pass for "nothing is affected".
+        assert_ne!(report["impact"]["unchecked"], json!([]), "{text}");
     }
 }

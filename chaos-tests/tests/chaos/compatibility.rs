@@ -4,4 +4,5 @@ mod fixtures;
 mod liquid;
 pub mod recordings;
 pub mod upgrade;
+mod upgrade_defaults;
 mod upgrade_pending;

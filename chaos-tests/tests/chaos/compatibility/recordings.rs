@@ -1,7 +1,7 @@
-//! Data that only a cluster below feature level 12 writes, recorded for the tests that read it.
+//! Data that only an earlier release writes, recorded for the tests that read it.
 //!
 //! Each test starts with the steps that made its folder in `fixtures/0.6.0/older-levels`. They ran
-//! on 0.6.0, which stays at the level of the earlier release's folder that it opens. To record one
+//! on 0.6.0, which stays at the level of an earlier release's folder if it opens one. To record one
 //! again, run its test with `SOJOURN_KEEP=older-levels` and 0.6.0 in `SOJOURN_BIN`.
 
 use super::fixtures::{fixtures_dir, pack, unpack};
@@ -34,6 +34,17 @@ pub async fn start(release: &str, setup: Setup) -> Result<Server> {
     let status = server.commands().json(&["cluster", "status"]).await?;
     let is_old = status["feature_level"].as_u64() < Some(OLDEST_LEVEL.into());
     ensure!(is_old, "this binary has raised the level; set SOJOURN_BIN to 0.6.0");
+    Ok(server)
+}
+
+/// Starts a recording on an empty folder, which is at the level of 0.6.0.
+pub async fn start_empty(setup: Setup) -> Result<Server> {
+    let mut server = Server::new(setup)?;
+    set_clock(&server, RECORDED_AT)?;
+    server.restart().await?;
+
+    let status = server.commands().json(&["cluster", "status"]).await?;
+    ensure!(status["feature_level"] == OLDEST_LEVEL, "set SOJOURN_BIN to 0.6.0");
     Ok(server)
 }
 
@@ -70,8 +81,11 @@ fn archive(name: &str) -> PathBuf {
 fn unpacked(archive: &Path, setup: Setup, time: &str) -> Result<Server> {
     let server = Server::new(setup)?;
     unpack(archive, &server.data())?;
-    if let Ok(faults) = server.faults() {
-        faults.skip_to(time.parse::<jiff::Timestamp>()?.as_microsecond())?;
-    }
+    set_clock(&server, time)?;
     Ok(server)
+}
+
+fn set_clock(server: &Server, time: &str) -> Result<()> {
+    let Ok(faults) = server.faults() else { return Ok(()) };
+    faults.skip_to(time.parse::<jiff::Timestamp>()?.as_microsecond())
 }

@@ -1,10 +1,14 @@
 //! `cluster upgrade`: checks that a rolling upgrade is safe, or finishes one.
 
+mod corrections;
+mod impact;
+
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output};
+use impact::UpgradeImpact;
 use serde_json::{Value, json};
-use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::node_names::NodeNames;
 use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 
@@ -12,8 +16,8 @@ use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("step").required(true).args(["check", "finish"]))]
 pub struct UpgradeArgs {
-    /// Check that nodes can be restarted one by one, and show the next step; exits with code 1 if a
-    /// check fails
+    /// Check that nodes can be restarted one by one, list what will behave differently, and show
+    /// the next step; exits with code 1 if a check fails
     #[arg(long)]
     check: bool,
     /// Raise the feature level once every node runs the new version; nodes cannot be rolled back
@@ -67,9 +71,10 @@ fn describe_finish_response(previous: u32, level: u32) -> Result<String, CliErro
 
 async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let report = client.cluster_check_upgrade().await.map_err(CliError::from_query)?;
+    let impact = UpgradeImpact::assess(client, &report).await;
 
     if output.json() {
-        output.value(&to_json(&report));
+        output.value(&to_json(&report, impact.as_ref()));
     } else {
         let columns = ["check", "result", "detail"].map(|name| (name, Align::Left));
         let mut table = Table::new(&columns);
@@ -78,8 +83,8 @@ async fn check_upgrade_readiness(client: &Client, output: &mut Output) -> Result
         }
         let names = super::node_names(client).await;
         output.data(table);
-        if report.level < NEWEST_LEVEL {
-            output.data("\nto see what the upgrade changes, run `sojourn docs changelog`");
+        if let Some(impact) = &impact {
+            impact.print(output);
         }
         output.data(format_args!(
             "\nfeature level {}: {}",
@@ -113,27 +118,14 @@ fn next_step_advice(report: &UpgradeReport, names: &NodeNames) -> String {
     }
 }
 
-fn to_json(report: &UpgradeReport) -> Value {
+fn to_json(report: &UpgradeReport, impact: Option<&UpgradeImpact>) -> Value {
     let checks = report.checks.iter().map(
         |check| json!({ "name": check.name, "result": check_result_name(check.result), "detail": check.detail }),
     );
     json!({
         "level": report.level, "target_level": report.target_level, "ready": report.is_ready(),
         "can_finish": report.can_finish(), "nodes_to_upgrade": report.nodes_to_upgrade,
-        "checks": checks.collect::<Vec<_>>(), "impact": impact_to_json(report.level),
-    })
-}
-
-/// The definitions that this release's corrections can affect, or `None` once the upgrade is
-/// finished. No correction depends on a definition, so no workspace is read.
-fn impact_to_json(level: u32) -> Option<Value> {
-    let unchecked =
-        (level < OLDEST_LEVEL).then_some("earlier releases' corrections: read their upgrade notes");
-    (level < NEWEST_LEVEL).then(|| {
-        json!({
-            "release": env!("CARGO_PKG_VERSION"), "workspaces": [], "corrections": [],
-            "unchecked": unchecked.as_slice(),
-        })
+        "checks": checks.collect::<Vec<_>>(), "impact": impact.map(UpgradeImpact::to_json),
     })
 }
 
