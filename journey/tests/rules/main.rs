@@ -7,6 +7,7 @@ mod helper;
 mod actions {
     mod demands;
     mod email_extras;
+    mod email_signals;
     mod emails;
     mod emails_to_members;
     mod failed;
