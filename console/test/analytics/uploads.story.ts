@@ -102,7 +102,7 @@ test("on a new server, each month's orders reach the dashboard in their month an
   await user.page.getByRole("dialog").getByRole("button", { name: "Add card" }).click();
   const card = user.page.getByRole("region", { name: /^How much revenue/ });
   await card.getByRole("button", { name: "Table" }).click();
-  await expectTexts(card.locator("tbody tr").filter({ hasText: "2026" }), [/^Nov.* \S*\$15\.00/, /^Dec.* \S*\$22\.00/]);
+  await expectTexts(card.locator("tbody tr").filter({ hasText: "2026" }), ["Nov 2026 US$15.00", "Dec 2026 US$22.00"]);
   await saveScreenshot(user, "upload-dashboard");
 
   const ofCard = await download(user, card.getByRole("button", { name: "Export CSV" }).click());
