@@ -118,8 +118,10 @@ pub(crate) fn is_generated(definition: &Definition, text: &str) -> bool {
     let written = String::from_iter(text.split_inclusive('\n').filter(|line| !is_preserved(line)));
     let types = definition.touchpoints.iter().collect();
     let generated = generate_definition_yaml(&definition.paths, &types);
-    // Earlier releases wrote the same text without its last line.
-    written == generated || Some(written.as_str()) == generated.strip_suffix(KEEP_REPEATS_LINE)
+
+    // The console's form changes the spacing, and earlier releases did not write the last line.
+    let matches = |expected: &str| written.replace(' ', "") == expected.replace(' ', "");
+    matches(&generated) || generated.strip_suffix(KEEP_REPEATS_LINE).is_some_and(matches)
 }
 
 fn generate_definition_yaml(name: &str, types: &BTreeSet<&String>) -> String {
@@ -144,7 +146,8 @@ mod tests {
     #[test]
     fn a_later_import_adds_its_types_and_keeps_the_saved_goal_and_order() {
         let first = import(None, LogScope::Own, &["cart", "paid"]);
-        let saved = first.expect("a new text") + "goal: paid\norder: [cart]\n";
+        let saved = first.expect("a new text").replace("{ after: never }", "{after: never}")
+            + "goal: paid\norder: [cart]\n";
         assert_eq!(import(Some(&saved), LogScope::Own, &["cart"]), None);
 
         let second = import(Some(&saved), LogScope::OwnAndLive, &["visit"]);

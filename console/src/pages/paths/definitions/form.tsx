@@ -142,7 +142,7 @@ function StageFields({
 }
 
 function OutcomeFields({ definition, edit }: Props) {
-  const { stages, touchpoints, goal, order, endsAfter, endsAt, keepsRepeats } = definition;
+  const { stages, touchpoints, goal, order, endsAfter, endsAt, keepsRepeats, logs } = definition;
   const exact = touchpoints.filter((type) => !type.endsWith("*"));
   const named = [...stages.map(({ name }) => name), ...exact, ...endsAt, goal ?? ""];
   const steps = [...new Set(named)].filter((name) => name !== "");
@@ -205,6 +205,14 @@ function OutcomeFields({ definition, edit }: Props) {
         checked={keepsRepeats}
         onChange={({ target }) => edit(model.setOrRemove(["repeats"], target.checked ? "keep" : ""))}
       />
+      {logs.some((log) => log !== null) && (
+        <Checkbox
+          label="Count live signals too"
+          hint="Otherwise, only the events in this log’s files count."
+          checked={logs.includes(null)}
+          onChange={({ target }) => edit(model.setCountsLiveSignals(definition, target.checked))}
+        />
+      )}
     </div>
   );
 }

@@ -68,3 +68,11 @@ test("the form rejects definitions that it cannot represent", () => {
     expect(model.parseDefinition(other), other).toBeUndefined();
   }
 });
+
+test("an uploaded log can count live signals too", () => {
+  const uploaded = 'paths: shop\ntouchpoints: ["paid"]\nlogs: ["shop"]\n';
+  const withLive = applyEdits(uploaded, (definition) => model.setCountsLiveSignals(definition, true));
+  expect(withLive).toContain("\nlogs: [shop, null]\n");
+  const without = applyEdits(withLive, (definition) => model.setCountsLiveSignals(definition, false));
+  expect(parse(without)).toEqual(parse(uploaded));
+});

@@ -22,6 +22,8 @@ export interface Definition {
   endsAfter: string;
   endsAt: string[];
   keepsRepeats: boolean;
+  /** The imported logs whose signals count, with `null` for the signals of no log. If it is empty, all count. */
+  logs: (string | null)[];
 }
 
 type PathSegment = string | number;
@@ -79,6 +81,7 @@ export function parseDefinition(text: string): Definition | undefined {
       endsAfter: textOf(ends.after),
       endsAt: toStringList(ends.at),
       keepsRepeats: fields.repeats === "keep",
+      logs: toList(fields.logs).map((log) => (log === null ? null : textOf(log))),
     };
   } catch (error) {
     // The parser reports an alias as a ReferenceError.
@@ -101,7 +104,7 @@ export const starterDefinition = (name: string, title: string | undefined) =>
 
 /** Sets a value, even an empty one. */
 const setValue =
-  (path: readonly PathSegment[], value: string | readonly string[]): Edit =>
+  (path: readonly PathSegment[], value: string | readonly (string | null)[]): Edit =>
   (document) => {
     const parent = path.slice(0, -1);
     if (parent.length > 0 && !isCollection(document.getIn(parent))) document.setIn(parent, document.createNode({}));
@@ -121,6 +124,12 @@ export const removeAndPrune =
 /** Sets an optional value, or removes it if it is empty. */
 export const setOrRemove = (path: readonly PathSegment[], value: string | readonly string[]): Edit =>
   value.length === 0 ? removeAndPrune(path) : setValue(path, value);
+
+/** Makes a definition of imported logs count the signals that belong to no log too, or stops that. */
+export function setCountsLiveSignals({ logs }: Definition, counts: boolean): Edit {
+  const imported = logs.filter((log) => log !== null);
+  return setValue(["logs"], counts ? [...imported, null] : imported);
+}
 
 export const addStage =
   (name: string): Edit =>
