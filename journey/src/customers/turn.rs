@@ -190,7 +190,7 @@ fn prepare_signal(
     if delivery.is_backfill {
         plan.parts.retain(|part| matches!(part, PlanPart::Existing { .. }));
     } else {
-        execution::touch_ended_runs_with_demands(context, signal, &mut plan.touched);
+        execution::touch_ended_runs_with_demands(context, signal, &mut plan);
     }
 
     let mut changes = Changes::new(plan.customer, moment);

@@ -7,7 +7,9 @@
 
 mod stored;
 
+use crate::customers::audience::AudienceKey;
 use crate::customers::contact::message::MessageOptions;
+use crate::customers::customer::Customer;
 use crate::customers::notice::describe_signal_type;
 use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
@@ -122,24 +124,43 @@ impl CompiledJourney {
             || stage.reminders.iter().any(|reminder| reminder.when.is_some())
     }
 
-    /// Whether a signal could answer one of the journey's demands.
-    pub(crate) fn may_be_answered_by(&self, signal: &Signal) -> bool {
+    /// Whether a signal could answer one of the journey's demands. `customer` includes its changes,
+    /// which were made at `now`.
+    pub(crate) fn may_be_answered_by(
+        &self,
+        signal: &Signal,
+        customer: &Customer,
+        now: Time,
+    ) -> bool {
         let has_rule_for_any_type = || {
             self.exit.iter().any(|exit| exit.tests_every_signal())
                 || self.variables.iter().any(|v| v.on.is_empty() && v.is_set_by_signal())
         };
         self.uses_signal_type(&signal.kind)
-            || self.tests_customer_value_set_by(signal)
+            || self.tests_customer_value_set_by(signal, customer, now)
             || (signal.source != OWN_SIGNAL_SOURCE && has_rule_for_any_type())
     }
 
     /// Whether a condition reads something that this signal has changed in the customer's record.
     /// A journey's own tags and attributes do not count, because they often mark the very message.
-    pub(crate) fn tests_customer_value_set_by(&self, signal: &Signal) -> bool {
+    pub(crate) fn tests_customer_value_set_by(
+        &self,
+        signal: &Signal,
+        customer: &Customer,
+        now: Time,
+    ) -> bool {
         if self.happened.contains(&signal.kind) {
             return true;
         }
-        if signal.attributes.is_empty() || signal.source == OWN_SIGNAL_SOURCE {
+        if signal.source == OWN_SIGNAL_SOURCE {
+            return false;
+        }
+
+        let keys = self.audiences.iter().map(|name| AudienceKey::from_name(name));
+        if keys.filter_map(|key| customer.audiences.get(key)).any(|entry| entry.since == now) {
+            return true;
+        }
+        if signal.attributes.is_empty() {
             return false;
         }
 

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::customers::activity::ActiveTimesCollector;
 use crate::customers::customer::{Customer, Run};
-use crate::customers::plan::PlanPart;
+use crate::customers::plan::{Plan, PlanPart};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::catch_up::{self, CatchUpWindow, RecalledHistory};
@@ -165,18 +165,21 @@ pub(super) fn prepare_for_execution(
     Ok(PreparedTurn::Ask(turn))
 }
 
-/// Adds to `touched` the ended runs whose unsent demands the signal may answer.
+/// Adds to a plan the ended runs whose unsent demands the signal may answer.
 pub(super) fn touch_ended_runs_with_demands(
     context: &TurnContext<'_>,
     signal: &Signal,
-    touched: &mut Vec<ExecutionKey>,
+    plan: &mut Plan,
 ) {
     let executions = context.record.map_or(&[][..], |record| record.executions);
     for run in executions.iter().filter(|run| run.is_ended() && run.may_have_open_demands()) {
         let version = context.catalog.version(&run.journey, run.version);
         let key = ExecutionKey::from_execution(run);
-        if version.is_some_and(|v| v.may_be_answered_by(signal)) && !touched.contains(&key) {
-            touched.push(key);
+        let now = context.moment.at;
+        if version.is_some_and(|version| version.may_be_answered_by(signal, &plan.customer, now))
+            && !plan.touched.contains(&key)
+        {
+            plan.touched.push(key);
         }
     }
 }

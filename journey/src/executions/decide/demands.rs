@@ -193,7 +193,7 @@ impl DecisionBuilder<'_> {
         occurred: Time,
         order_context: &SignalOrderContext,
     ) -> bool {
-        if !self.compiled.may_be_answered_by(signal) {
+        if !self.compiled.may_be_answered_by(signal, self.customer, self.at) {
             return false;
         }
 

@@ -28,7 +28,8 @@ pub fn skip_if_unmatched(
     if compiled.listens.contains(&signal.kind)
         || !is_running_normally(compiled, state, customer, moment)
         || predates_run(compiled, state, customer, signal, moment.at)
-        || (state.may_have_open_demands() && compiled.may_be_answered_by(signal))
+        || (state.may_have_open_demands()
+            && compiled.may_be_answered_by(signal, customer, moment.at))
     {
         return None;
     }

@@ -96,6 +96,19 @@ fn a_signal_must_pass_the_conditions_and_be_for_the_same_instance() {
 }
 
 #[test]
+fn a_signal_that_changes_a_tested_audience_answers_too() {
+    let journey =
+        journey(&PAYMENT_OR_TIMEOUT.replace("on: shop.paid", "when: in_audience(buyers)"), "");
+    let audiences = "audiences: [{ audience: buyers, when: happened(shop.paid) }]";
+    for (kind, sent) in [("shop.paid", ""), ("shop.viewed", "Reminder")] {
+        let steps = format!(
+            "{{ signal: shop.filled }}, {{ after: 90m, signal: {kind} }}, {{ after: 10h, expect: {{ sent: [{sent}] }} }}"
+        );
+        assert_passes(&journey, audiences, &steps);
+    }
+}
+
+#[test]
 fn a_pattern_answers_only_once_it_is_complete() {
     for trigger in ["all", "sequence"] {
         let pattern = format!("{trigger}: [doc.a, doc.b, doc.c], within: 1h");

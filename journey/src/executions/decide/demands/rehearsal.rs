@@ -58,7 +58,7 @@ impl DecisionBuilder<'_> {
         let without_signal = LazyCell::new(|| self.go_back_to(demand, occurred).time_out(demand));
         let answered = messages.filter(|message| {
             !with_signal.leads_to(self.compiled, demand, message)
-                && (self.compiled.tests_customer_value_set_by(signal)
+                && (self.compiled.tests_customer_value_set_by(signal, self.customer, self.at)
                     || without_signal.leads_to(self.compiled, demand, message))
         });
         Verdict { answered: answered.map(|message| message.number).collect(), progress }
