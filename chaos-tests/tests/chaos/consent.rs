@@ -13,3 +13,4 @@ mod suppressions;
 mod topics;
 mod vendors;
 mod visitor_text;
+mod webhook_messages;

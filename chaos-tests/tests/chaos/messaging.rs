@@ -12,6 +12,7 @@ mod email_opens;
 mod email_setup;
 mod emails;
 mod members;
+mod missing_relay;
 mod mjml;
 mod named_relays;
 mod pausing;

@@ -31,6 +31,7 @@ mod audiences {
 
 /// Who may be contacted and tracked.
 mod consent {
+    mod addressed;
     mod new_subscribers;
     mod opt_outs;
     mod profiles;

@@ -127,7 +127,7 @@ async fn assert_restores_at_level(source: &Path, level: u32) -> Result<()> {
     assert_at_level(&server, level).await
 }
 
-async fn finish_upgrade(cli: &Cli) -> Result<()> {
+pub async fn finish_upgrade(cli: &Cli) -> Result<()> {
     until("the upgrade can be finished", HEALTHY_TIMEOUT, async || {
         Ok((cli.json(CHECK_UPGRADE_ARGS).await?["can_finish"] == true).then_some(()))
     })

@@ -2,6 +2,7 @@
 //! raises an alert.
 
 use crate::compatibility::recordings;
+use crate::compatibility::upgrade::finish_upgrade;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::post;
 use crate::support::{ensure_contains, now, publish};
@@ -212,40 +213,62 @@ async fn a_profile_does_not_replace_a_users_own_phone_number() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_opt_out_raises_an_alert_until_its_address_arrives() -> Result<()> {
-    let (shop, url) = connect("hubspot").await?;
-    shop.run(&["alert", "delay", "--fire", "0s", "--resolve", "0s"]).await?;
-    let change = async |name: &str, value: &str| {
-        let body = json!([{
-            "subscriptionType": "contact.propertyChange", "objectId": 7, "propertyName": name, "propertyValue": value,
-        }]);
-        let time = (now() / 1_000).to_string();
-        let signed = signature(&format!("POST{url}{body}{time}"));
-        let headers = [
-            ("x-hubspot-signature-v3", signed.as_str()),
-            ("x-hubspot-request-timestamp", time.as_str()),
-        ];
-        post(&url, &headers, &body).await?.with_status(200)
-    };
-    let patience = Duration::from_secs(60);
+async fn an_opt_out_raises_an_alert_that_outlasts_a_restart_until_its_address_arrives() -> Result<()>
+{
+    // Without `hubspot_id` among the linked names, the hook has to search for each ID.
+    for linked in ["hubspot_id", "user_id"] {
+        let (mut shop, url) = connect_with_identifiers("hubspot", &[linked]).await?;
+        shop.run(&["alert", "delay", "--fire", "0s", "--resolve", "0s"]).await?;
+        let known =
+            "signal send shop.joined --customer email=bo@example.org --customer hubspot_id=6";
+        run_json(&shop, known).await?;
 
-    change("hs_email_optout", "true").await?;
-    let alert =
-        until("the alert fires", patience, async || Ok(shop.client.alerts(false).await?.pop()));
-    let alert = alert.await?;
-    ensure!(alert.subject == "hook/hubspot", "{alert:?}");
-    ensure_contains(&alert.description, "1 person opted out")?;
+        for contact in [6, 7, 8] {
+            change_contact(&url, contact, ("hs_email_optout", "true")).await?;
+        }
+        wait_for_unmatched_opt_outs(&shop, 2).await?;
 
-    change("email", "ann@example.org").await?;
-    until("the alert resolves", patience, async || {
-        Ok(shop.client.alerts(false).await?.is_empty().then_some(()))
+        shop.server.kill_and_restart().await?;
+        change_contact(&url, 7, ("email", "ann@example.org")).await?;
+        wait_for_unmatched_opt_outs(&shop, 1).await?;
+
+        shop.run(&["customer", "erase", "hubspot_id=8", "--reason", "asked", "--yes"]).await?;
+        wait_for_unmatched_opt_outs(&shop, 0).await?;
+        let suppressed = shop.run(&["suppression", "list"]).await?;
+        ensure_contains(&suppressed, "ann@example.org")?;
+        ensure_contains(&suppressed, "bo@example.org")?;
+    }
+    Ok(())
+}
+
+/// Delivers HubSpot's event for a change to one of a contact's properties.
+async fn change_contact(url: &str, contact: u32, (name, value): (&str, &str)) -> Result<()> {
+    let body = json!([{
+        "subscriptionType": "contact.propertyChange", "objectId": contact, "propertyName": name, "propertyValue": value,
+    }]);
+    let time = (now() / 1_000).to_string();
+    let signed = signature(&format!("POST{url}{body}{time}"));
+    let headers = [
+        ("x-hubspot-signature-v3", signed.as_str()),
+        ("x-hubspot-request-timestamp", time.as_str()),
+    ];
+    post(url, &headers, &body).await?.with_status(200).map(drop)
+}
+
+async fn wait_for_unmatched_opt_outs(shop: &Shop, expected: u64) -> Result<()> {
+    let what = format!("the alert counts {expected} people");
+    until(&what, Duration::from_secs(60), async || {
+        let alerts = shop.client.alerts(false).await?;
+        let alert = alerts.iter().find(|alert| alert.subject == "hook/hubspot");
+        Ok((alert.map_or(0, |alert| alert.count) == expected).then_some(()))
     })
     .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_asked() -> Result<()> {
+async fn an_older_integration_fills_in_profiles_by_default_once_the_upgrade_is_finished()
+-> Result<()> {
     let setup = Setup::default().env("VENDOR", SECRET);
     let put = "--workspace shop integration put shopify";
     if recordings::is_wanted() {
@@ -295,5 +318,16 @@ async fn an_integration_from_before_the_upgrade_fills_in_profiles_only_when_aske
     let id_column = &preview["columns"][0];
     ensure!(id_column["heading"] == "Customer ID", "{preview}");
     ensure!(id_column["linked_identifier"].is_null(), "{preview}");
+
+    run(0, &format!("--workspace shop apply {files}")).await?;
+    ensure!(!stores_name(5).await?);
+    finish_upgrade(&commands).await?;
+    ensure!(stores_name(6).await?);
+    ensure!(!run(0, "--workspace shop integration list").await?.contains("older"));
+    let preview = commands.json(&Vec::from_iter(import.split(' '))).await?;
+    ensure!(preview["columns"][0]["linked_identifier"] == "shopify_id", "{preview}");
+
+    run(0, &format!("{put} --set profiles=false")).await?;
+    ensure!(!stores_name(7).await?);
     Ok(())
 }

@@ -100,7 +100,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       key: "no relay",
       tone: "bad",
       to: { page: "journeys" },
-      title: "Emails are being skipped",
+      title: "Emails are not being sent",
       detail: `No email provider is configured. This affects ${formatList(delivery.senders.map((sender) => journeyTitle(sender)))}.`,
     });
   }

@@ -96,9 +96,9 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
       <Panel title="Other channels">
         <div className={style.section}>
           <MutedText>
-            Select the endpoints and calls that contact customers, such as an SMS gateway. Like email, they then respect
-            consent and the suppression list, and are withdrawn when the customer exits. Channels with a cap or quiet
-            period are included automatically.
+            A request to a customer’s phone number or email address is a message. Like email, it respects consent and
+            the suppression list, and is withdrawn when the customer exits. Select any other endpoints and calls that
+            contact customers, such as push notifications. Those with a cap or quiet period are included automatically.
           </MutedText>
           <Channels
             names={others}

@@ -280,7 +280,7 @@ fn delivery_warning(
     let has_link = content.html.as_deref().is_some_and(has_unsubscribe_link);
     let warning = match (relay.map(Relay::public_url), has_link) {
         (None, _) => {
-            "this message would be skipped: the server has no relay; set up sending in the console, or set `email.relay`"
+            "this message cannot be sent: the server has no relay; set up sending in the console, or set `email.relay`"
         }
         (Some(_), false) if !needs_link => return None,
         (Some(None), false) => {

@@ -1,5 +1,7 @@
 //! Entry rules on `email.subscription.started`.
 
+use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::customers::contact::profile::{AnswerKind, ApplicationAnswer, Profile};
 use sojourn_journey::customers::contact::state::{ConsentSource, ConsentState};
 use sojourn_journey::customers::contact::statement::{ConsentAnswers, ConsentStatement};
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -81,6 +83,62 @@ fn old_consent_and_imported_history_start_nothing() {
         let mut simulation = simulation();
         simulation.signal(&consent);
         assert_eq!(simulation.executions().count(), 0);
+    }
+}
+
+/// An application's answer, which may repeat consent from as early as `earliest`.
+fn reports(kind: AnswerKind, at: Time, earliest: Option<Time>) -> ConsentStatement {
+    let answer = Some(ApplicationAnswer { kind, at });
+    ConsentStatement::Profile(Profile { answer, earliest_consent: earliest, ..Profile::default() })
+}
+
+#[test]
+fn a_returning_customers_tick_welcomes_them_only_once_their_consent_is_dated_as_new() {
+    let last_year = Time::parse("2025-01-05T09:30:00Z").expect("a time");
+    let tick = |customer_since| reports(AnswerKind::Accepted, now(), Some(customer_since));
+    let dated = |at| reports(AnswerKind::Subscribed, at, None);
+    for (statements, welcomes) in [
+        (vec![tick(now())], 1),
+        (vec![tick(now()), dated(now())], 1),
+        (vec![tick(last_year)], 0),
+        (vec![tick(last_year), dated(last_year)], 0),
+        (vec![tick(last_year), dated(now())], 1),
+        (vec![dated(now()), tick(last_year)], 1),
+    ] {
+        let mut simulation = simulation();
+        for (id, statement) in statements.iter().enumerate() {
+            let event = signal(&id.to_string(), "shop.changed");
+            simulation.send_signal_with_consent((&event, Some(statement)));
+        }
+
+        let ada = simulation.customer(&signal("", "").identifiers[0]).expect("a record");
+        assert_eq!(ada.consent_state(), ConsentState::Subscribed, "{statements:?}");
+        assert_eq!(simulation.actions().len(), welcomes, "{statements:?}");
+    }
+}
+
+#[test]
+fn old_consent_joins_audiences_quietly_but_the_order_that_reveals_it_still_counts() {
+    let last_year = Time::parse("2025-01-05T09:30:00Z").expect("a time");
+    let on_join = WELCOME.replace("on: email.subscription.started", "joins: readers");
+    for (when, consent_at, welcomes) in [
+        ("customer.unsubscribed == false", last_year, 0),
+        ("customer.unsubscribed == false", now(), 1),
+        ("customer.unsubscribed == false && happened(shop.ordered)", last_year, 1),
+    ] {
+        let checked = Journey::compile(&on_join, &CompileContext::default()).expect("it compiles");
+        let audience = Audience::parse(&format!("audience: readers\nwhen: {when}"));
+        let mut simulation = Simulation::new([Arc::new(checked.compiled)], "test");
+        simulation.advance(now());
+        simulation.put_audience(Arc::new(audience.expect("an audience"))).expect("it fits");
+
+        let order = signal("1", "shop.ordered");
+        let statement = reports(AnswerKind::Subscribed, consent_at, None);
+        simulation.send_signal_with_consent((&order, Some(&statement)));
+        simulation.advance(now().plus(Span::from_seconds(3_600)));
+
+        assert_eq!(simulation.audiences_of(&order.identifiers[0]), ["readers"], "{when}");
+        assert_eq!(simulation.actions().len(), welcomes, "{when}");
     }
 }
 

@@ -9,7 +9,8 @@ use sojourn_journey::customers::contact::unconfirmed::UNVERIFIED_ADDRESS_TIME;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::linking::{Link, LinkCause};
+use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
+use sojourn_journey::linking::{Link, LinkCause, Settings};
 
 const OPEN_JOURNEY: &str =
     "{ journey: read, entry: [{ on: email.opened }], stages: [{ stage: s, end: done }] }";
@@ -145,6 +146,64 @@ fn a_merge_keeps_a_refusal_and_otherwise_an_agreement() {
             into.absorb(&from, link);
             assert_eq!(into.tracking_choice(), expected, "{sides:?}");
         }
+    }
+}
+
+/// The choice after steps an hour apart. `crm1:yes` is a copy from the source `crm` about `id=1`,
+/// and `merge` joins `id=1` and `id=2`. The cluster is a level behind until `upgrade`.
+fn choice_of_merged_customer(steps: &str) -> Option<bool> {
+    let id = |value: &str| Identifier::new("id", value).expect("an identifier");
+    let mut simulation = World::new(&[]).simulation;
+    simulation.link_identifiers(Settings { names: vec!["id".to_owned()], ..Settings::default() });
+    if steps.contains("upgrade") {
+        simulation.set_level(OLDEST_LEVEL);
+    }
+
+    for (hour, step) in steps.split(' ').enumerate() {
+        let now = at(&format!("{}h", hour + 1));
+        simulation.advance(now);
+        match step.split_once(':') {
+            Some((sender, answer)) => {
+                let (source, subject) = sender.split_at(sender.len() - 1);
+                let text = match answer {
+                    "agree" => "email.tracking.agreed".to_owned(),
+                    "none" => r#"crm.synced attributes={"name":"Ann"}"#.to_owned(),
+                    _ => {
+                        format!(r#"crm.synced attributes={{"email_tracking_consent":"{answer}"}}"#)
+                    }
+                };
+                let mut signal = signal(&text, &hour.to_string(), now);
+                signal.identifiers = vec![id(subject)];
+                signal.source = source.to_owned();
+                simulation.signal(&signal);
+            }
+            None if step == "merge" => simulation.merge(&id("2"), &id("1")).expect("a merge"),
+            None => simulation.set_level(NEWEST_LEVEL),
+        }
+    }
+    simulation.customer(&id("1")).expect("a record").tracking_choice()
+}
+
+#[test]
+fn after_a_merge_only_a_changed_answer_lifts_a_refusal() {
+    for (steps, is_tracked) in [
+        ("crm1:yes list2:no merge crm1:yes", false),
+        ("list1:no crm2:yes merge crm2:yes", false),
+        ("crm1:yes list2:no merge list2:no crm1:yes list2:no crm1:yes", false),
+        // The CRM has the person twice.
+        ("crm1:yes crm2:no merge crm2:no crm1:yes", false),
+        ("crm1:yes list2:no merge export1:yes", false),
+        ("crm1:yes list2:no merge crm1:no crm1:yes", true),
+        ("crm1:yes list2:no merge crm1:yes list2:yes", true),
+        ("crm1:yes list2:no merge list2:yes list2:no crm1:yes", false),
+        ("crm1:yes list2:no merge app1:agree", true),
+        ("crm1:none list2:no merge crm1:yes", true),
+        // The earlier release did not keep the other record's answer.
+        ("crm1:yes list2:no merge upgrade crm1:yes", false),
+        ("crm1:yes list2:no merge upgrade app1:agree", true),
+        ("crm1:none list2:none merge crm1:no upgrade crm1:yes", true),
+    ] {
+        assert_eq!(choice_of_merged_customer(steps), Some(is_tracked), "{steps}");
     }
 }
 

@@ -56,7 +56,7 @@ function MissingSecrets({ workspace, integration }: { workspace: string; integra
   );
 }
 
-/** Offers the setting that fills in profiles, which is off for an integration from an earlier release. */
+/** Offers the setting that fills in profiles, if it is off. */
 function ProfilesOffer({ workspace, name, checklist }: { workspace: string; name: string; checklist: Checklist }) {
   const { title, profileSetting } = checklist;
   const who = useActorFields({ why: false });
