@@ -187,7 +187,13 @@ export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }
 
   // The topics decide which step opens.
   const policy = useContactPolicy(workspace);
-  if (!policy.data && !policy.error) return null;
+  if (!policy.data) {
+    return (
+      <Page title={title} named={title}>
+        <ReadResult read={policy}>{() => null}</ReadResult>
+      </Page>
+    );
+  }
 
   if (draft === undefined || saved || (read.data && loadEdits(place))) {
     return <Composer key={[workspace, draft, resendOf].join()} place={place} saved={saved} />;
