@@ -24,6 +24,15 @@ export interface CommittingInputProps extends Omit<ComponentProps<"input">, "val
 
 const COMMIT_DELAY_MS = 400;
 
+/** Says so if a refused value disappears with its form, for example when another step is selected. */
+export function useRefusalNotice(findRefusal: () => string | undefined) {
+  const report = useEffectEvent(() => {
+    const refusal = findRefusal();
+    if (refusal !== undefined) announce(`Your last change was not saved. ${refusal}`);
+  });
+  useEffect(() => () => report(), []);
+}
+
 export function CommittingInput({
   value,
   commit,
@@ -55,19 +64,8 @@ export function CommittingInput({
   useEffect(() => {
     latestSave.current = save;
   });
-  // A refused value disappears with its form, for example when another step is selected.
-  const reportRefusal = useEffectEvent(() => {
-    const typed = draft?.trim() ?? value;
-    const refusal = typed === value ? undefined : validate?.(typed);
-    if (refusal !== undefined) announce(`Your last change was not saved. ${refusal}`);
-  });
-  useEffect(
-    () => () => {
-      clearTimeout(timer.current);
-      reportRefusal();
-    },
-    [],
-  );
+  useEffect(() => () => clearTimeout(timer.current), []);
+  useRefusalNotice(() => (draft === undefined || draft.trim() === value ? undefined : validate?.(draft.trim())));
 
   const finish = (refusal?: string) => {
     clearTimeout(timer.current);

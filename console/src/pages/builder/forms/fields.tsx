@@ -18,6 +18,7 @@ import {
   Select,
   Suggestions,
   controlClass,
+  useRefusalNotice,
 } from "./input";
 import { useAvailableFields, useSignalFields } from "./use-fields";
 
@@ -192,6 +193,7 @@ export function ChipsField({ suggestions = [], placeholder, validate, one, keep,
   const [value, setValue] = useValue(field.path);
   const [draft, setDraft] = useState("");
   const [error, setError] = useState<string>();
+  useRefusalNotice(() => error);
   const values = toStringList(value);
   const write = (next: string[]) =>
     setValue(next.length === 0 && !keep ? undefined : one && next.length === 1 ? next[0] : next);
