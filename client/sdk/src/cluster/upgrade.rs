@@ -161,8 +161,8 @@ fn check_backup(status: &v1::ClusterStatus) -> UpgradeCheck {
 
 /// Checks that the operator of a cluster that requires no login has chosen to keep it so.
 fn check_open_access(status: &v1::ClusterStatus) -> UpgradeCheck {
-    const CHOICE: &str = "create tokens and run `sojourn access enable`, or set access.open = true \
-                          on every node";
+    const CHOICE: &str = "create tokens and run `sojourn access enable`, or restart every node \
+                          with access.open = true";
     // The previous release does not report the setting, except through this notice.
     let is_exposed = status.problems.iter().any(|problem| problem.kind == "no_login");
     let is_upgraded = |node: &v1::NodeStatus| node.max_feature_level >= NEWEST_LEVEL;
