@@ -16,7 +16,7 @@ export async function startSharedServers() {
   // Fail early if the server has no console, or every test would time out.
   const page = await fetch(sojourn.page);
   const text = await page.text();
-  if (!page.ok) {
+  if (!page.ok && !process.env.BUILT) {
     await sojourn.stop();
     throw new Error(text);
   }
