@@ -180,6 +180,12 @@ impl Files {
         }
     }
 
+    /// Whether the hook identifies people, but was installed before addresses were protected by
+    /// default.
+    pub fn lacks_default_protection(&self) -> bool {
+        self.hook.contains("\nperson:") && !self.hook.contains(PROTECTION_BY_DEFAULT)
+    }
+
     /// Whether [`PROFILES_SETTING`] is on by default in these files.
     pub fn fills_profiles_by_default(&self) -> bool {
         self.preset.contains(PROFILES_ON_BY_DEFAULT)

@@ -5,7 +5,7 @@
 //! Keep them in step with the changelog's table of upgrade steps.
 
 use serde::Serialize;
-use sojourn_formats::presets::PROFILES_SETTING;
+use sojourn_formats::presets::{Files, PROFILES_SETTING};
 use sojourn_journey::customers::contact::addressed::is_written_to_customer;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{Action, CompiledJourney, Trigger};
@@ -68,8 +68,8 @@ impl Correction {
                  incident, instead of being skipped."
             }
             Self::IntegrationDefaults => {
-                "`protect_addresses` and `profiles` are on in every integration, also if an early \
-                 release created it. Set them to false if the application owns the addresses, or \
+                "`protect_addresses` and `profiles` are on, although the integration was created \
+                 without them. Set them to false if the application owns the addresses, or \
                  if names must stay."
             }
             Self::MemberValues => {
@@ -106,7 +106,7 @@ pub(super) fn for_version_in_use(journey: &CompiledJourney, has_relay: bool) -> 
 
     matching([
         (Correction::WebhookMessages, sends_by_webhook),
-        (Correction::AnsweredMessages, sends_messages && waits_for_customer(journey)),
+        (Correction::AnsweredMessages, journey.may_have_demands()),
         (Correction::CatchingUp, !has_window && waits_for_customer(journey)),
         (Correction::PassedStages, has_window && sends_messages),
         (Correction::RequiredEmail, sends_required_email && !has_relay),
@@ -145,18 +145,24 @@ pub(super) fn for_broadcast(content: &v1::BroadcastContent, has_topics: bool) ->
     ])
 }
 
-/// Whether an integration leaves one of the two settings to a default that may be the old one.
-pub(super) fn affects_integration(integration: &v1::Integration) -> bool {
-    let settings = integration.preset.iter().flat_map(|preset| &preset.settings);
-    let mut unset = settings.filter(|setting| !integration.settings.contains_key(&setting.name));
+/// Whether an integration leaves profiles or the protection of addresses to an old default. `hook`
+/// is its hook's document.
+pub(super) fn affects_integration(integration: &v1::Integration, hook: &str) -> bool {
+    let preset = integration.preset.clone().unwrap_or_default();
+    let is_edited = integration.overrides.as_ref().is_some_and(|edits| edits.hook.is_some());
+    if preset.custom || is_edited {
+        return false;
+    }
 
-    integration.incoming
-        && unset.any(|setting| match setting.name.as_str() {
-            PROFILES_SETTING => setting.default() != "true",
-            // The default is in the stored hook, which only an outdated integration can lack.
-            "protect_addresses" => integration.outdated,
-            _ => false,
-        })
+    let is_unset = |name: &str| !integration.settings.contains_key(name);
+    let profiles = preset.settings.iter().find(|setting| setting.name == PROFILES_SETTING);
+    let had_profiles = profiles.is_some_and(|setting| setting.default() == "true");
+    let gets_profiles =
+        Files::built_in().any(|(name, files)| name == preset.name && files.has_profile_rules());
+    let installed = Files { hook: hook.to_owned(), ..Files::default() };
+
+    (is_unset(PROFILES_SETTING) && gets_profiles && !had_profiles)
+        || (is_unset("protect_addresses") && installed.lacks_default_protection())
 }
 
 fn matching<const N: usize>(rules: [(Correction, bool); N]) -> Vec<Correction> {
@@ -183,7 +189,7 @@ mod tests {
             ("", DELAY, EMAIL, &[][..]),
             ("", DELAY, RECEIPT, &[RequiredEmail]),
             ("", DELAY, TEXT, &[WebhookMessages]),
-            ("", TIMEOUT, UPDATE, &[CatchingUp]),
+            ("", DELAY, UPDATE, &[]),
             ("", TIMEOUT, EMAIL, &[AnsweredMessages, CatchingUp]),
             ("reorder_within: 3d", TIMEOUT, EMAIL, &[AnsweredMessages, PassedStages]),
         ] {

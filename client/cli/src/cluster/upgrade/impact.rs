@@ -169,10 +169,16 @@ impl UpgradeImpact {
     }
 
     async fn search_integrations(&mut self, client: &Client) -> Result<(), Error> {
-        let integrations = client.integrations().await?;
-        for integration in integrations.iter().filter(|one| corrections::affects_integration(one)) {
-            let affected = || Affected::new(client.workspace(), "integration", &integration.name);
-            self.record([Correction::IntegrationDefaults], affected);
+        let hooks = client.hooks().await?;
+        for integration in client.integrations().await? {
+            let name = &integration.name;
+            let hook = hooks.iter().find(|hook| hook.name == *name);
+            if hook
+                .is_some_and(|hook| corrections::affects_integration(&integration, &hook.document))
+            {
+                let affected = || Affected::new(client.workspace(), "integration", name);
+                self.record([Correction::IntegrationDefaults], affected);
+            }
         }
         Ok(())
     }
