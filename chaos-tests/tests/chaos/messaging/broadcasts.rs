@@ -151,9 +151,9 @@ async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member
     for (line, problem) in [
         (format!("{send} --at-most 5"), "has 6 members"),
         (format!("{SEND_COMMAND} --topic leters --at-most 6"), "leters"),
-        (format!("{SEND_COMMAND}x --at-most 6"), "no template"),
-        (format!("{SEND_COMMAND} --at 2020-01-01T09:00 --at-most 6"), "has already passed"),
-        (format!("{} --at-most 6", SEND_COMMAND.replace("pro", "pros")), "no audience"),
+        (format!("{SEND_COMMAND}x --topic letters --at-most 6"), "no template"),
+        (format!("{send} --at 2020-01-01T09:00 --at-most 6"), "has already passed"),
+        (format!("{} --at-most 6", send.replace("pro", "pros")), "no audience"),
         (format!("{} --at-most 6", SEND_COMMAND.replace("send news", "send News")), "lower-case"),
     ] {
         ensure_contains(&run(&cli, 1, &line).await?, problem)?;
