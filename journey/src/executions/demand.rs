@@ -28,7 +28,8 @@ pub const ANSWER_WAIT_PLACE: &str = "answer_wait";
 const OWN_SIGNAL_SOURCE: &str = "sojourn";
 
 /// The endings of signal types and statuses that report a setback.
-const SETBACK_ENDINGS: [&str; 6] = ["failed", "declined", "due", "unpaid", "abandoned", "missed"];
+const SETBACK_ENDINGS: [&str; 7] =
+    ["failed", "declined", "overdue", "past_due", "unpaid", "abandoned", "missed"];
 
 /// A wait for the customer, and the messages that are due because they did not act.
 #[derive(Clone, Debug, PartialEq, Eq)]

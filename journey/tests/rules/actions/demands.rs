@@ -232,6 +232,7 @@ stages:
         ("invoice.overdue", "invoice.paid", ""),
         ("invoice.updated, data: { Status: PAST_DUE }", "invoice.paid", ""),
         ("invoice.updated, data: { Status: sent }", "invoice.paid", "Notice"),
+        ("invoice.updated, data: { status: due }", "invoice.paid", "Notice"),
         ("invoice.overdue", "invoice.failed", "Notice"),
     ] {
         let steps = format!(

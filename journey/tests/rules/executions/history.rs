@@ -13,6 +13,7 @@ use sojourn_journey::executions::enter::enter;
 use sojourn_journey::executions::event::Event;
 use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::executions::notes::NoteKey;
 use sojourn_journey::executions::owed::{needs_queue_release, next_replay_timer, next_timer};
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::limits;
@@ -418,10 +419,12 @@ fn rows() -> impl Strategy<Value = Vec<(u32, String)>> {
     prop::collection::vec((0..90u32, row), 0..30)
 }
 
-/// An execution without the numbers that depend on how many rounds of a repeat were recorded.
+/// An execution without the numbers that depend on how many rounds of a repeat were recorded, or
+/// its note of unsent messages, which an import skips.
 fn without_round_numbers(state: &Execution) -> Execution {
     let mut state = state.clone();
     state.next = 0;
+    state.facts.retain(|path, _| NoteKey::from_path(path) != Some(NoteKey::Demands));
     state.facts.values_mut().for_each(|fact| fact.position = 0);
     state.timers.sort_by(|a, b| a.place.cmp(&b.place));
     for timer in state.timers.iter_mut().filter(|t| t.place.ends_with("repeat/1")) {
