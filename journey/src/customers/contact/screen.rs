@@ -200,7 +200,7 @@ impl SendScreen<'_> {
             None => RecipientKind::Customer,
         };
         let send_status = if audience == RecipientKind::Customer
-            && let Some(why) = self.missing_consent().or(needless)
+            && let Some(why) = self.missing_consent(action).or(needless)
         {
             SendStatus::Withdrawn(why.into())
         } else {
@@ -217,9 +217,13 @@ impl SendScreen<'_> {
     }
 
     /// Why the customer's record allows no ordinary message from this execution.
-    fn missing_consent(&self) -> Option<&'static str> {
+    fn missing_consent(&self, action: &event::Action) -> Option<&'static str> {
         if consent::unsubscribed_at(self.customer).is_some() {
             Some("the customer has unsubscribed")
+        } else if !action.kind.has_destination(Destination::Relay)
+            && self.customer.has_phone_opt_out()
+        {
+            Some("the customer has opted out of text messages")
         } else if message_only::blocks_journey_messages(self.customer, Some(self.execution)) {
             Some("the customer is known only from transactional email, and has not subscribed")
         } else {

@@ -120,7 +120,7 @@ fn a_returning_customers_tick_welcomes_them_only_once_their_consent_is_dated_as_
 #[test]
 fn old_consent_joins_audiences_quietly_but_the_order_that_reveals_it_still_counts() {
     let last_year = Time::parse("2025-01-05T09:30:00Z").expect("a time");
-    let on_join = WELCOME.replace("on: email.subscription.started", "joins: readers");
+    let on_join = WELCOME.replace("on: email.subscription.started", "joins: readers, per_day: 9");
     for (when, consent_at, welcomes) in [
         ("customer.unsubscribed == false", last_year, 0),
         ("customer.unsubscribed == false", now(), 1),

@@ -414,8 +414,10 @@ impl HookIntake {
         let backdated = self.pending_opt_outs(backdated.collect());
         backdated.record(&mut recorder).await;
 
-        personal
-            .retain(|(index, one)| one.address.is_some() && results[*index].is_applied_or_erased());
+        personal.retain(|(index, one)| {
+            (one.address.is_some() || opt_outs::lacks_phone_number(one))
+                && results[*index].is_applied_or_erased()
+        });
         recorder.apply_to_new_customers(&personal).await;
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);

@@ -34,6 +34,7 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::journeys::visitor_warnings;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::every_node::{self, PeerSelection};
@@ -239,6 +240,9 @@ impl HooksService {
     ) -> Result<v1::Hook, Status> {
         let space = validate_workspace(&request.workspace)?;
         let mut hook = validate(request.hook.clone()).await?;
+        if hook.document.contains("earliest_consent") {
+            self.api.require_feature(Feature::IntegrationDefaults)?;
+        }
         if let Some(form) = &hook.form {
             forms::validate::check_against_workspace(&self.api, space, form)
                 .map_err(|(field, why)| errors::invalid_field(field, why))?;

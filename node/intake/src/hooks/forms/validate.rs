@@ -12,6 +12,7 @@ use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED
 use sojourn_journey::customers::contact::message::has_subscribe_link;
 use sojourn_journey::customers::contact::message_only::MESSAGE_ONLY_ATTRIBUTE;
 use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
+use sojourn_journey::customers::contact::unmatched::{MATCHED_ATTRIBUTE, PHONE_OPT_OUT_ATTRIBUTE};
 use sojourn_journey::customers::form::{LANGUAGE_KEY, MUST_CONFIRM_KEY};
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::data::list::TAGS_ATTRIBUTE;
@@ -193,6 +194,8 @@ fn is_protected_attribute(api: &ApiContext, workspace: &str, name: &str) -> bool
         FORM_ONLY_ATTRIBUTE,
         MESSAGE_ONLY_ATTRIBUTE,
         TAGS_ATTRIBUTE,
+        MATCHED_ATTRIBUTE,
+        PHONE_OPT_OUT_ATTRIBUTE,
         "email_bounced",
     ];
     let view = api.catalog.newest_view();

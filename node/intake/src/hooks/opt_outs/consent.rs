@@ -8,6 +8,7 @@ use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::record_id::RecordId;
 use sojourn_formats::hook::{Consent, Items, OptOut};
 use sojourn_journey::customers::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED};
+use sojourn_journey::customers::contact::unmatched::PHONE_OPT_OUT_ATTRIBUTE;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -86,6 +87,15 @@ impl OptOutRecorder<'_> {
             topic: String::new(),
         };
         let removed = suppressions::remove(self.api, &CallContext::internal(), &removal).await?;
+
+        let is_for_phone = !consent.address.contains('@');
+        for key in keys.iter().filter(|_| is_for_phone) {
+            let record = self.get(key).await?;
+            let since = record.and_then(|one| attribute_true_since(&one, PHONE_OPT_OUT_ATTRIBUTE));
+            if since.is_some_and(|since| since < time) {
+                self.store_phone_opt_out(key, false, Some(time)).await?;
+            }
+        }
 
         for key in keys.iter().filter(|_| consent.covers_customer) {
             let record = self.get(key).await?;

@@ -12,9 +12,11 @@ use sojourn_journey::customers::contact::consent::{
 };
 use sojourn_journey::customers::contact::state::{ConsentEvidence, ConsentSource};
 use sojourn_journey::customers::contact::unmatched::{
-    HOOK_SOURCE_PREFIX, MATCHED_ATTRIBUTE, MATCHED_SIGNAL,
+    HOOK_SOURCE_PREFIX, MATCHED_ATTRIBUTE, MATCHED_SIGNAL, PHONE_CONSENT_SIGNAL,
+    PHONE_OPT_OUT_ATTRIBUTE,
 };
 use sojourn_journey::data::signal::Identifier;
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::context::ApiContext;
@@ -50,6 +52,13 @@ fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
         && opt_out.channel == Some(EMAIL)
         && attribute_with_time(record, RESUBSCRIBED_AT)
             .is_some_and(|(_, at)| Some(at) > opt_out.time && !clock::is_future(at))
+}
+
+/// Whether someone has refused text messages in an event that does not give their number.
+pub(in crate::hooks) fn lacks_phone_number(opt_out: &OptOut) -> bool {
+    opt_out.channel == Some("phone")
+        && opt_out.address.is_none()
+        && matches!(opt_out.reason, Reason::Unsubscribed | Reason::Complaint)
 }
 
 /// The addresses of a record that an opt-out covers.
@@ -163,6 +172,21 @@ impl OptOutRecorder<'_> {
         self.send_signal(key, MATCHED_SIGNAL, Some(since), &json!({}), &attributes).await
     }
 
+    /// Stores or lifts an opt-out of text messages for which there was no number.
+    pub(super) async fn store_phone_opt_out(
+        &self,
+        key: &v1::Identifier,
+        is_opted_out: bool,
+        time: Option<i64>,
+    ) -> Result<(), Status> {
+        if !self.api.catalog.level().has(Feature::StoredUnmatchedOptOuts) {
+            return Ok(());
+        }
+        let attributes = json!({ PHONE_OPT_OUT_ATTRIBUTE: is_opted_out });
+        let key = std::slice::from_ref(key);
+        self.send_signal(key, PHONE_CONSENT_SIGNAL, time, &json!({}), &attributes).await
+    }
+
     /// Sends a signal that counts once for its type and time.
     pub(super) async fn send_signal(
         &self,
@@ -257,6 +281,11 @@ impl OptOutRecorder<'_> {
             let addresses = addresses_to_suppress(&record, opt_out, &key.name);
             if unsubscribes && (opt_out.address.is_some() || !addresses.is_empty()) {
                 self.mark_as_matched(key, &record).await?;
+            }
+            let lacks_number = lacks_phone_number(opt_out) && addresses.is_empty();
+            if lacks_number && attribute_true_since(&record, PHONE_OPT_OUT_ATTRIBUTE) < opt_out.time
+            {
+                self.store_phone_opt_out(key, true, opt_out.time).await?;
             }
             for address in addresses {
                 found.get_or_insert_default().push(address);
