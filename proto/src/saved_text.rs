@@ -42,10 +42,21 @@ pub struct SavedText {
 }
 
 impl SavedText {
-    /// The earlier revision that a version of a journey sends instead of this template.
+    pub fn pin(&self, journey: &str, version: u32) -> Option<&TemplatePin> {
+        self.pins.iter().find(|pin| pin.version == version && pin.journey == journey)
+    }
+
+    /// The earlier revision of this template that belongs to a version of a journey.
     pub fn pinned_revision(&self, journey: &str, version: u32) -> Option<&Arc<SavedText>> {
-        let pin = self.pins.iter().find(|pin| pin.version == version && pin.journey == journey)?;
+        let pin = self.pin(journey, version)?;
         self.earlier.iter().find(|earlier| earlier.revision == pin.revision)
+    }
+
+    /// The earlier revision that a version sends instead of this template, unless a rollback has
+    /// withdrawn it.
+    pub fn sent_revision(&self, journey: &str, version: u32) -> Option<&Arc<SavedText>> {
+        self.pin(journey, version).filter(|pin| !pin.withdrawn)?;
+        self.pinned_revision(journey, version)
     }
 
     /// Each pin of a template, with the earlier revision that it keeps.

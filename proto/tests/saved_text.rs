@@ -22,7 +22,12 @@ fn a_stored_text_is_unchanged_after_it_is_read_and_stored_again() {
         signal_types: vec!["order.paid".into()],
         data: vec![1, 2].into(),
         mjml: true,
-        pins: vec![TemplatePin { journey: "trial".into(), version: 1, revision: 3 }],
+        pins: vec![TemplatePin {
+            journey: "trial".into(),
+            version: 1,
+            revision: 3,
+            withdrawn: true,
+        }],
         edited_emails: vec![JourneyEmail { template: "offer".into(), ..Default::default() }],
     };
 

@@ -204,7 +204,7 @@ impl Library {
     fn sent_text<'a>(&'a self, saved: &'a Arc<SavedText>) -> &'a Arc<SavedText> {
         let pinned = || {
             let (journey, version) = self.sender.as_ref()?;
-            saved.pinned_revision(journey, *version)
+            saved.sent_revision(journey, *version)
         };
         self.edited_template(&saved.name).or_else(pinned).unwrap_or(saved)
     }

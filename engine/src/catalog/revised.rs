@@ -272,7 +272,12 @@ mod tests {
 
     #[test]
     fn a_pinned_revision_outlives_the_history_until_its_pin_is_dropped() {
-        let pins = [TemplatePin { journey: "trial".to_owned(), version: 1, revision: 1 }];
+        let pins = [TemplatePin {
+            journey: "trial".to_owned(),
+            version: 1,
+            revision: 1,
+            withdrawn: false,
+        }];
         let mut templates = SavedTexts::default();
         save(&mut templates, 1, &[]);
         save(&mut templates, 2, &pins);

@@ -123,8 +123,15 @@ async fn each_version_sends_its_own_email_and_a_rollback_restores_it() -> Result
     ensure!(shop.offer_for("migrates").await? == "90%");
 
     shop.signal("shop.joined", "returns").await?;
+    shop.client.pause_sending(SendingScope::Workspace, "test", "test").await?;
+    shop.signal("shop.joined", "finished").await?;
+    shop.signal("shop.looked", "finished").await?;
+    let position = shop.relay.count();
+
     let rollback = "journey rollback offer --to 1 --reason test --yes --wait";
     ensure_contains(&cli.expect_exit(0, &words(rollback)).await?, "template offer goes back")?;
+    shop.client.resume_sending(SendingScope::Workspace, "test").await?;
+    ensure!(shop.subject_of_email(position).await? == "10%", "a waiting email is rolled back too");
     ensure!(shop.offer_for("returns").await? == "10%");
     ensure!(shop.offer_for("late").await? == "10%");
     ensure!(shop.client.template("offer").await?.context("template")?.text == email("10%"));

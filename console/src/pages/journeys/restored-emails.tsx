@@ -16,6 +16,7 @@ export default function RestoredEmails({
 }: RestoredEmailsProps) {
   const templates = useRead(Templates.method.list, { workspace }, { every: false }).data?.templates ?? [];
   const publishedAt = journey?.versions.find((one) => one.version === version)?.publishedAt ?? 0n;
+  const isRollback = version < (journey?.liveVersion ?? 0);
   const words = new Set(text.split(/[^\w.-]+/));
   const corrected = templates.filter(
     ({ name, savedAt, isLayout }) =>
@@ -26,7 +27,12 @@ export default function RestoredEmails({
   return (
     <section>
       <h3>Emails</h3>
-      {changes.length > 0 && <p>The emails of version {version} are restored.</p>}
+      {changes.length > 0 && (
+        <p>
+          The emails of version {version} are restored
+          {isRollback && ", also for customers on later versions and emails that are waiting"}.
+        </p>
+      )}
       <EmailChanges workspace={workspace} journey={journey?.name ?? ""} changes={changes} />
       {corrected.map(({ name, subject }) => (
         <p key={name}>

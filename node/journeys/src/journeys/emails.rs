@@ -2,8 +2,9 @@
 //!
 //! A template's current text is what the live version sends. Publishing can change that text, to a
 //! draft's edit or back to an earlier version's. It then *pins* the journey's other versions to the
-//! revision that they were sending. Saving the template itself drops its pins, and so corrects
-//! every version.
+//! revision that they were sending. A rollback also *withdraws* the newer versions' texts, because
+//! an email that waits after its execution has ended cannot be migrated. Saving the template itself
+//! drops its pins, and so corrects every version.
 
 use super::{drafts, templates};
 use crate::limits;
@@ -208,15 +209,25 @@ impl WantedEmails {
         state: &CatalogState,
         update: &TemplateUpdate<'_>,
         version: u32,
+        rollout: Option<v1::Rollout>,
     ) -> Result<Option<DraftChange>, String> {
         let name = update.name();
+        let mut pins = update.current.map(|old| self.pins(state, old, version)).unwrap_or_default();
+        if self.edits.is_none() && rollout.is_none() {
+            let newer =
+                pins.iter_mut().filter(|pin| pin.journey == self.journey && pin.version > version);
+            for pin in newer {
+                pin.withdrawn = true;
+            }
+        }
+
         let new = SavedText {
             workspace: self.workspace.clone(),
             name: name.to_owned(),
             text: update.wanted.text.clone(),
             liquid: update.wanted.liquid,
             mjml: update.wanted.mjml,
-            pins: update.current.map(|old| self.pins(state, old, version)).unwrap_or_default(),
+            pins,
             ..SavedText::default()
         };
 
@@ -241,9 +252,14 @@ impl WantedEmails {
         let journey = state.journeys.get(&(self.workspace.clone(), self.journey.clone()));
         let versions = journey.into_iter().flat_map(|journey| &journey.versions);
         for version in versions.map(|other| other.version).filter(|other| *other != live) {
-            let pinned = replaced.pinned_revision(&self.journey, version);
-            let revision = pinned.map_or(replaced.revision, |pinned| pinned.revision);
-            pins.push(TemplatePin { journey: self.journey.clone(), version, revision });
+            pins.push(replaced.pin(&self.journey, version).cloned().unwrap_or_else(|| {
+                TemplatePin {
+                    journey: self.journey.clone(),
+                    version,
+                    revision: replaced.revision,
+                    withdrawn: false,
+                }
+            }));
         }
         pins
     }

@@ -113,7 +113,7 @@ impl JourneysService {
 
                 let mut templates = Vec::new();
                 for update in emails.updates(state, version) {
-                    templates.extend(emails.prepare_save(state, &update, version)?);
+                    templates.extend(emails.prepare_save(state, &update, version, rollout)?);
                     changed_templates
                         .extend(update.changes_text().then(|| update.name().to_owned()));
                 }

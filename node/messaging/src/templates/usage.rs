@@ -53,7 +53,7 @@ pub(super) fn by_template(
 fn versions_with_earlier_text(journey: &JourneyView, saved: &Library, template: &str) -> Vec<u32> {
     let Some(current) = saved.get(template) else { return Vec::new() };
     let earlier = journey.versions.values().filter(|version| {
-        let pinned = current.pinned_revision(&journey.name, version.version);
+        let pinned = current.sent_revision(&journey.name, version.version);
         pinned.is_some_and(|pinned| pinned.text != current.text)
             && (version.compiled.as_deref()).is_ok_and(|compiled| {
                 templates::used_by_journey(compiled, saved).contains(template)
