@@ -56,9 +56,9 @@ async fn only_a_changed_refusal_undoes_a_later_confirmation() -> Result<()> {
     publisher.broadcast(0).await?;
     ensure!(readers(&publisher, &names, TOPIC_SUBJECT) == "same left");
 
-    // Of these people, one has opted out.
+    // Of these people, one has opted out, and one was never asked.
     let summary = import(&publisher, "Gazette", "same,0 turned,1 new,0", &["--dry-run"]).await?;
-    let expected = json!({ "people": 3, "can_be_emailed": 2, "need_consent": 0 });
+    let expected = json!({ "people": 3, "can_be_emailed": 1, "need_consent": 1 });
     ensure!(summary["without_consent_column"] == expected, "{summary}");
     Ok(())
 }

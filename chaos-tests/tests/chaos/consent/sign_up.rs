@@ -137,7 +137,9 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
 async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_restore() -> Result<()>
 {
     let (shop, url) = &open().await?;
-    crate::support::mailing::waive_consent(&shop.client).await?;
+    let policy =
+        "{ require_consent: none, topics: [{ topic: newsletter, default: unsubscribed }] }";
+    shop.client.put_contact_policy(policy, "test").await?;
     let addresses = ["confirmed", "earlier", "later", "stranger", "erased"]
         .map(|name| format!("{name}@example.org"));
     let [confirmed, earlier, later, stranger, erased] = &addresses;
@@ -161,7 +163,7 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
     let id = backup(&shop.server, &place).await?;
     let setup = Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
     let (restored, _) = restore(&place, &id, setup).await?;
-    let line = "broadcast send news --everyone --template signup_welcome";
+    let line = "broadcast send news --everyone --no-topic --template signup_welcome";
     for shop in [shop, &restored] {
         let review = shop.server.commands().json(&Vec::from_iter(line.split(' '))).await?;
         ensure!(review["members"] == 5 && review["reached"] == 2, "{review}");
