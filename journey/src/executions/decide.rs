@@ -478,9 +478,10 @@ impl<'a> DecisionBuilder<'a> {
         }
 
         // Unrendered actions may render now: the value they lacked may be an action's result, or
-        // may have arrived during a hold.
+        // may have arrived during a hold. Starting to catch up after a merge supplies nothing.
         let supplies = |event: &Event| {
             matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. })
+                && event.what != crate::executions::notes::catch_up_event(false)
         };
         if !self.state.failed.is_empty() && self.events.iter().any(supplies) {
             self.retry_unrendered();

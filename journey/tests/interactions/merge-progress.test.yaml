@@ -53,7 +53,7 @@ tests:
       - { after: 1h, merge: { email: b@x.test }, expect: { stage: collecting } }
       - { signal: offer.signed, expect: { stage: signed } }
 
-  - test: sequences are not joined, because no signal is replayed
+  - test: a sequence continues with the signals that the other record received
     customer: { email: a@x.test }
     steps:
       - signal: loan.asked
@@ -62,7 +62,7 @@ tests:
       - { signal: offer.read, customer: { email: b@x.test } }
       - { signal: doc.refused, customer: { email: b@x.test }, expect: { sent: [Refused] } }
       - { after: 1h, merge: { email: b@x.test }, expect: { sent: [] } }
-      - { signal: offer.signed, expect: { stage: collecting } }
+      - { signal: offer.signed, expect: { stage: signed } }
 
   - test: an absence that the other run cancelled stays cancelled
     customer: { email: a@x.test }

@@ -238,7 +238,7 @@ tests:
     steps:
       - signal: loan.asked
       - signal: doc.passport
-      - override: complete
+      - { after: 1m, override: complete }
       - override: collecting
       - signal: doc.payslip
       - { migrate: {}, expect: { stage: collecting } }

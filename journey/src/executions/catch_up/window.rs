@@ -3,6 +3,7 @@
 use super::precision::{
     LONGEST_DAY, is_date_only, is_whole_second, latest_possible_event_time, start_of_second,
 };
+use crate::customers::audience::NOTICE_SOURCE;
 use crate::customers::plan::Catalog;
 use crate::customers::turn::TurnInput;
 
@@ -94,7 +95,9 @@ impl CatchUpWindow {
             return None;
         }
 
-        let mut is_signal = input.and_then(TurnInput::signal).is_some();
+        // Sojourn sends its own signals in response to something earlier, so they tie with nothing.
+        let signal = input.and_then(TurnInput::signal);
+        let mut may_tie = signal.is_some_and(|signal| signal.source != NOTICE_SOURCE);
         let occurred = match (state, input) {
             (Some(state), Some(TurnInput::Release(_))) if state.may_have_missed_signals() => {
                 return CatchUpWindow::for_whole_run(catalog, compiled, state, moment);
@@ -105,7 +108,7 @@ impl CatchUpWindow {
             }
             (Some(state), Some(TurnInput::Release(_))) => {
                 let released = state.waiting.first().and_then(|signal| signal.time);
-                is_signal = released.is_some();
+                may_tie = released.is_some();
                 released.map_or(moment.occurred, |time| time.min(moment.occurred))
             }
             (Some(state), _) if moment.waited || state.has_queued_inputs() => return None,
@@ -133,7 +136,7 @@ impl CatchUpWindow {
             window.purpose = Purpose::RunningInput;
         }
         let is_late = window.occurred_after < moment.at;
-        (is_late || (is_signal && window.ties.is_some())).then_some(window)
+        (is_late || (may_tie && window.ties.is_some())).then_some(window)
     }
 
     /// The window for an awaited action's result. It includes the origin's own time, which a signal

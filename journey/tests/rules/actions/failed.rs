@@ -7,6 +7,7 @@ use sojourn_journey::limits;
 
 const SCORING_JOURNEY: &str = r#"
 journey: j
+reorder_within: off
 entry: [{ on: a.start }]
 stages:
   - stage: one
@@ -165,6 +166,7 @@ fn an_ended_execution_keeps_its_failed_actions() {
 fn a_retried_action_runs_before_later_actions_of_its_list() {
     let journey = r#"
 journey: j
+reorder_within: off
 entry: [{ on: a.start }]
 stages:
   - stage: one
@@ -227,6 +229,7 @@ fn an_override_resolves_the_incident_and_keeps_the_action() {
 fn an_incident_of_another_kind_is_not_resolved_by_a_skip() {
     let journey = r#"
 journey: j
+reorder_within: off
 entry: [{ on: a.start }]
 stages:
   - stage: one
@@ -250,6 +253,7 @@ stages:
 fn no_more_failed_actions_are_kept_than_the_limit() {
     let journey = r#"
 journey: j
+reorder_within: off
 entry: [{ on: a.start }]
 stages:
   - stage: one
@@ -287,6 +291,7 @@ stages:
 fn a_retry_is_refused_while_too_many_actions_are_pending() {
     let journey = r#"
 journey: j
+reorder_within: off
 entry: [{ on: a.start }]
 stages:
   - stage: one

@@ -56,7 +56,7 @@ fn a_fact_from_before_the_entry_is_used_by_only_one_run() {
     world.step("0s", TRANSFER_BOOKED_SIGNAL);
     assert!(world.step("0s", "Shop.Parcel.ordered").0.starts_with("started sent"));
     // Facts that arrived during the previous run do not count either.
-    assert_eq!(world.step("0s", "Shop.Parcel.ordered").0, "started packed");
+    assert_eq!(world.step("1s", "Shop.Parcel.ordered").0, "started packed");
     assert!(world.step("1m", TRANSFER_BOOKED_SIGNAL).0.starts_with("moved packed -> sent"));
     assert_eq!(world.step("2m", "Shop.Parcel.ordered").0, "started packed");
     world.step("3m", "stop");

@@ -46,7 +46,7 @@ fn a_variable_keeps_the_value_with_the_newest_event_time() {
     }
     // The instance key never changes, so its event time is not recorded repeatedly.
     let notes = world.execution().facts.keys().cloned();
-    assert_eq!(notes.collect::<Vec<_>>(), ["vars.state"]);
+    assert_eq!(notes.collect::<Vec<_>>(), ["vars.start/stated", "vars.state"]);
 }
 
 #[test]

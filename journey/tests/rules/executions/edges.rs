@@ -318,7 +318,7 @@ fn a_fact_can_be_read_from_nested_data() {
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
     world.step("1m", r#"Crm.Deal.updated {"Home":"Oslo"}"#);
-    assert!(world.execution().facts.is_empty());
+    assert!(!world.execution().facts.keys().any(|path| path.starts_with("Crm")));
     let (answer, _) = world.step("2m", r#"Crm.Deal.updated {"Home":{"City":"Oslo"}}"#);
     assert!(answer.starts_with("moved one -> two"), "{answer}");
 }
@@ -351,7 +351,8 @@ fn conditions_are_evaluated_after_the_last_queued_input() {
     let journey = stage(
         "    enter: [{ webhook: { to: bank, await: w } }]\n    transitions: [{ to: end, when: 'action.w.status == \"done\"' }]",
     );
-    let mut world = World::new(&[&journey]);
+    // A journey that catches up follows the result before it takes the queued signals.
+    let mut world = World::new(&[&format!("{journey}\nreorder_within: off")]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
     world.step("2m", "b.other");

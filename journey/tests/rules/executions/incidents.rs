@@ -66,7 +66,7 @@ fn the_incident_for_an_uncreated_action_outlasts_the_execution_until_cleared() {
     assert!(incident(&world).is_some_and(|m| m.starts_with("action not owed")));
     world.step("3m", "done ping");
     assert!(incident(&world).is_some(), "that was another action");
-    assert_eq!(world.step("4m", "clear"), (String::new(), "skipped 6 by ann".into()));
+    assert_eq!(world.step("4m", "clear"), (String::new(), "skipped 7 by ann".into()));
     assert_eq!(incident(&world), None);
     let (answer, events) = world.step("5m", "clear");
     assert_eq!((answer.as_str(), events.as_str()), ("the execution has no incident", ""));

@@ -19,8 +19,10 @@ stages:
 fn signals_needed(trigger: &str, signals: &[String]) -> Option<usize> {
     let mut world = World::new(&[&journey(trigger)]);
     world.step("0s", "a.start");
-    let ends = |signal: &String| world.step("1h", signal).0 == "moved one -> end";
-    signals.iter().position(ends).map(|n| n + 1)
+    let ends = |(minute, signal): (usize, &String)| {
+        world.step(&format!("{minute}m"), signal).0 == "moved one -> end"
+    };
+    (1..).zip(signals).position(ends).map(|n| n + 1)
 }
 
 fn file_signals(kinds: &str) -> Vec<String> {

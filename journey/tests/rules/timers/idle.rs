@@ -140,7 +140,11 @@ fn an_idle_triggers_stored_state_does_not_grow_with_thousands_of_signals() {
         world.step(&format!("{minute}m"), "a.login");
     }
     let state = world.execution();
-    assert_eq!((state.facts.len(), state.patterns.len()), (1, 0));
+    assert_eq!(
+        (state.facts.len(), state.patterns.len()),
+        (2, 0),
+        "notes of the start and the last signal"
+    );
     assert_eq!(timer_due_times(&world), [at("14d3000m")]);
 }
 
