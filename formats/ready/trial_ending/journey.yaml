@@ -39,7 +39,7 @@ stages:
   - stage: trialling
     title: On trial
     transitions:
-      - { to: reminded, after: { field: vars.trial_end, offset: -3d }, when: vars.trial_end > now }
+      - { to: reminded, after: { field: vars.trial_end, offset: -3d }, when: "timestamp(vars.trial_end) > now" }
       - { to: ended, at: vars.trial_end }
   - stage: reminded
     title: Reminder
