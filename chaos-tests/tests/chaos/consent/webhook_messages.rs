@@ -51,8 +51,8 @@ async fn opt_outs_stop_a_text_message_but_no_login_code_or_record() -> Result<()
         ensure!(sent == expected, "{who} got {sent:?}: {timeline}");
     }
 
-    let records = shop.run(&["message", "list", "--only", "skipped"]).await?;
-    ensure_contains(&records, "+14155550102")
+    let records = shop.run(&["customer", "messages", "id=stopped"]).await?;
+    ensure_contains(&records, "skipped")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

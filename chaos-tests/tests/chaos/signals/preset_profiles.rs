@@ -221,7 +221,7 @@ async fn an_opt_out_raises_an_alert_that_outlasts_a_restart_until_its_address_ar
         shop.run(&["alert", "delay", "--fire", "0s", "--resolve", "0s"]).await?;
         let known =
             "signal send shop.joined --customer email=bo@example.org --customer hubspot_id=6";
-        run_json(&shop, known).await?;
+        run_json(&shop, &format!(r#"{known} --attributes {{"name":"Bo"}}"#)).await?;
 
         for contact in [6, 7, 8] {
             change_contact(&url, contact, ("hs_email_optout", "true")).await?;
@@ -305,7 +305,7 @@ async fn an_older_integration_fills_in_profiles_by_default_once_the_upgrade_is_f
     ensure!(stores_name(3).await?);
 
     // The file does not have the setting, so applying it restores the integration's own default.
-    run(0, &format!("--workspace shop apply {files}")).await?;
+    run(0, &format!("--workspace shop apply {files} --on-drift overwrite")).await?;
     ensure!(!stores_name(4).await?);
 
     // Nor does an import link its IDs, even with the setting on.
@@ -319,7 +319,7 @@ async fn an_older_integration_fills_in_profiles_by_default_once_the_upgrade_is_f
     ensure!(id_column["heading"] == "Customer ID", "{preview}");
     ensure!(id_column["linked_identifier"].is_null(), "{preview}");
 
-    run(0, &format!("--workspace shop apply {files}")).await?;
+    run(0, &format!("--workspace shop apply {files} --on-drift overwrite")).await?;
     ensure!(!stores_name(5).await?);
     finish_upgrade(&commands).await?;
     ensure!(stores_name(6).await?);
