@@ -2,8 +2,14 @@
 
 use jiff::Timestamp;
 use sojourn_journey::data::trace_parent::TraceParent;
+use sojourn_journey::executions::notes::NoteKey;
 use sojourn_proto::v1;
 use sojourn_sdk::Fate;
+
+/// Whether a fact is the note that a signal has made a waiting message unnecessary.
+pub(crate) fn is_answer_to_demand(fact: &v1::event::Fact) -> bool {
+    fact.changed && NoteKey::from_path(&fact.path) == Some(NoteKey::Demands)
+}
 
 /// An entry's reason as it appears in output and in exported files.
 pub(super) fn suppression_reason(entry: &v1::Suppression) -> &'static str {
@@ -188,6 +194,9 @@ pub(super) fn describe_event(event: &v1::Event) -> String {
     match &event.what {
         Some(W::Started(e)) => {
             format!("started in {} (version {}, run {})", e.stage, e.version, e.run)
+        }
+        Some(W::Fact(e)) if is_answer_to_demand(e) => {
+            "any waiting reminder is withdrawn".to_owned()
         }
         Some(W::Fact(e)) => {
             format!("fact {} = {}{}", e.path, value(e.value.as_ref()), unchanged_suffix(e.changed))

@@ -178,10 +178,11 @@ pub(crate) fn why_text(why: &v1::WhyResponse) -> String {
 }
 
 /// Whether an event records internal state of the journey rules, rather than a fact about the
-/// customer.
+/// customer. The answer to a demand is shown, because it explains a withdrawal.
 fn is_internal_event(event: &v1::Event) -> bool {
     use v1::event::What::Fact;
-    matches!(&event.what, Some(Fact(fact)) if NoteKey::from_path(&fact.path).is_some())
+    let Some(Fact(fact)) = &event.what else { return false };
+    NoteKey::from_path(&fact.path).is_some() && !show::is_answer_to_demand(fact)
 }
 
 /// Lists the missing values, and says which of them came too early.
