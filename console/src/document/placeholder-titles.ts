@@ -1,17 +1,27 @@
 /** The titles that the builder gives to new stages, such as "Wait 2". Nobody chose them, so pages don't show them. */
-import { actionKinds } from "./actions";
-import { customerChanges } from "./customer-changes";
 
-const stepNouns = new Set([
-  ...Object.values(actionKinds).flatMap(({ noun, verb }) => [noun, verb]),
-  ...Object.values(customerChanges).map(({ label }) => label),
-  "SMS",
-  "Wait",
-  "Wait for signal",
-  "Wait for inactivity",
-  "Branch",
-  "Split",
-]);
+/** Written out, so that Home does not download the palette. A test compares the two. */
+const stepNouns = new Set(
+  [
+    ["Wait", "Wait for signal", "Wait for inactivity", "Branch", "Split", "SMS", "Set attribute", "Unsubscribe"],
+    [
+      "Email",
+      "Add tag",
+      "Remove tag",
+      "Task",
+      "Webhook",
+      "Signal",
+      "Worker",
+      "Update",
+      "Create",
+      "Convert",
+      "Tag",
+      "Log",
+    ],
+    ["Send email", "Create task", "Call webhook", "Send signal", "Call worker", "Write to log"],
+    ["Update", "Create", "Convert", "Tag"].map((verb) => `${verb} CRM record`),
+  ].flat(),
+);
 
 export const isPlaceholderTitle = (title: string) =>
   stepNouns.has(/^(.+?) \d+(?: copy(?: \d+)?)*$/.exec(title)?.[1] ?? "");

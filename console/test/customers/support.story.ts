@@ -104,7 +104,7 @@ describe("a support person", () => {
     await user.type("Kim");
     await user.page.getByLabel("Reason").fill("She called us");
     await user.click(user.page.getByRole("radio", { name: /^Confirmed/ }));
-    await user.sees(/What comes next: /);
+    await user.sees(/Next step: “Wait /);
     expect(await user.accessibilityViolations()).toEqual([]);
     await user.click(user.button("Move to Confirmed"));
     expect(user.clicks).toBe(3);

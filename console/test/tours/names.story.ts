@@ -46,7 +46,7 @@ test("a step has its card's name on Home, in Move and in the timeline", { tags: 
   await button(page, "Move…").click();
   await page.getByLabel("Reason").fill("She asked us to stop");
   await page.getByRole("radio", { name: "Pro tips" }).check();
-  await user.sees("This runs at once: Email “Pro tips”. What comes next: if plan is pro.");
+  await user.sees("This runs at once: Email “Pro tips”. Next step: “Wait until plan is pro”.");
   await saveScreenshot(user, "names-move");
   await page.getByRole("radio", { name: /^Finished/ }).check();
   await button(page, "Move to Finished").click();

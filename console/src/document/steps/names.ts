@@ -2,8 +2,8 @@
 import type { Journey, Stage } from "../model";
 import { isPlaceholderTitle } from "../placeholder-titles";
 import type { Vocabulary, Wording } from "../wording/vocabulary";
-import { actionStep, choiceKind } from "./read";
-import { entryActions, onwardTransitions } from "./stages";
+import { actionStep, bareChoiceStep } from "./read";
+import { entryActions } from "./stages";
 import { UNWRITTEN_EMAIL, describeStep } from "./words";
 
 /** Undefined while the stage has nothing to be named after. */
@@ -16,10 +16,8 @@ function firstCardTitle(stage: Stage, wording: Wording): string | undefined {
     return title === UNWRITTEN_EMAIL ? undefined : title;
   }
 
-  const ways = onwardTransitions(stage);
-  if (ways.length === 0) return undefined;
-  const step = { kind: choiceKind(stage), id: stage.name, stage, ways, endings: [], restarts: [], meanwhile: [] };
-  return describeStep(step, wording, subjectOf).title;
+  const step = bareChoiceStep(stage);
+  return step.ways.length === 0 ? undefined : describeStep(step, wording, subjectOf).title;
 }
 
 /** Replaces placeholder titles. Stages that would share a name are numbered from the second on. */

@@ -44,6 +44,17 @@ export function choiceKind(stage: Stage): ChoiceStep["kind"] {
   return onlyTests && stage.ways.some(({ otherwise }) => otherwise) ? "question" : "wait";
 }
 
+/** A stage's wait, question or split, with only what its title needs. */
+export const bareChoiceStep = (stage: Stage): ChoiceStep => ({
+  kind: choiceKind(stage),
+  id: `choice ${stage.name}`,
+  stage,
+  ways: onwardTransitions(stage),
+  endings: [],
+  restarts: [],
+  meanwhile: [],
+});
+
 /** Adds the items of one branch, given the stage at which the branch rejoins the others. */
 type BranchWriter = (branch: Branch, join: Stage | undefined) => void;
 

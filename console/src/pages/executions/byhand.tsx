@@ -11,7 +11,7 @@ import { stageTitleLookup } from "../../api/journeys/journey";
 import { type TitleLookup, useTitleLookup } from "../../api/journeys/titles";
 import { useRoute } from "../../routing";
 import { useTitledJourney, useWording } from "../../api/signals/wording";
-import { describeActions, describeMove, optionalActions } from "./move-effects";
+import { describeActions, describeEnd, describeMove, optionalActions } from "./move-effects";
 
 export type ManualOperation = "move" | "hold" | "resume" | "stop" | "clear";
 
@@ -93,7 +93,7 @@ function MoveDialog({ workspace, executions, journey: written, close }: Props) {
               onChange={() => setTo(stage.name)}
             />
             <span>{stage.title}</span>
-            {stage.end !== undefined && <small>ends as {stage.end.replaceAll("_", " ")}</small>}
+            {stage.end !== undefined && <small>{describeEnd(stage.end)}</small>}
           </label>
         ))}
       </fieldset>

@@ -23,7 +23,7 @@ test("a move asks for a transition's actions only if there are some, because the
 
 test("a move says which emails it sends and what follows, in words", () => {
   expect(describeMove(journey, ["first"], "second", wording)).toBe(
-    "This runs at once: Email “Bye” and Email “Pro tips”. What comes next: if plan is pro.",
+    "This runs at once: Email “Bye” and Email “Pro tips”. Next step: “Wait until plan is pro”.",
   );
   expect(describeMove(journey, ["second"], "done", wording)).toBe("This ends the journey as converted.");
 });

@@ -1,12 +1,14 @@
 // What a manual move does, so that its dialog can say so beforehand.
 import type { Action, Journey, Stage } from "../../document";
-import { entryActions, findStageByName, transitionActions } from "../../document/steps/stages";
+import { NEUTRAL_OUTCOME } from "../../document/outcomes";
+import { entryActions, findStageByName, onwardTransitions, transitionActions } from "../../document/steps/stages";
 import { describeStep } from "../../document/steps/words";
-import { actionStep } from "../../document/steps/read";
+import { actionStep, bareChoiceStep, choiceKind } from "../../document/steps/read";
 import { type Wording, uncapitalise } from "../../document/wording/vocabulary";
 import { formatList } from "../../format/numbers";
 
-const MAX_LISTED_TRANSITIONS = 3;
+export const describeEnd = (outcome: string) =>
+  outcome === NEUTRAL_OUTCOME ? "ends the journey" : `ends the journey as ${outcome.replaceAll("_", " ")}`;
 
 /** The actions on the direct transition between two stages. They are the only ones that a move can leave out. */
 export function optionalActions(journey: Journey, from: string, to: string): Action[] {
@@ -23,16 +25,17 @@ export function describeActions(stage: Stage, actions: readonly Action[], wordin
   });
 }
 
-function describeWhatFollows({ end, ways }: Stage): string {
-  if (end !== undefined) return `This ends the journey as ${end.replaceAll("_", " ")}.`;
+function describeWhatFollows(stage: Stage, wording: Wording): string {
+  const { end } = stage;
+  if (end !== undefined) return `This ${describeEnd(end)}.`;
 
-  const onward = ways.filter(({ stays }) => !stays);
-  if (onward.length === 0) return "The customer then stays there.";
-  if (onward.length === 1 && onward[0]?.otherwise) return "The customer then continues at once.";
-  if (onward[0]?.trigger === "split") return "The customer is then put in a group at random.";
+  const ways = onwardTransitions(stage);
+  if (ways.length === 0) return "The customer then stays there.";
+  if (ways.length === 1 && ways[0]?.otherwise) return "The customer then continues at once.";
 
-  const labels = onward.slice(0, MAX_LISTED_TRANSITIONS).map(({ label }) => uncapitalise(label));
-  return `What comes next: ${labels.join("; ")}${onward.length > MAX_LISTED_TRANSITIONS ? "; …" : "."}`;
+  const { title } = describeStep(bareChoiceStep(stage), wording, () => undefined);
+  const labels = ways.length > 1 && choiceKind(stage) === "wait" ? ways.map(({ label }) => uncapitalise(label)) : [];
+  return `Next step: “${title}”${labels.length > 0 ? ` (${labels.join("; ")})` : ""}.`;
 }
 
 /** A sentence for the actions that always run, and one for what follows. The journey's labels must be sentences. */
@@ -50,5 +53,5 @@ export function describeMove(journey: Journey, from: readonly string[], to: stri
   );
   const actions = [...onLeaving, ...describeActions(target, entryActions(target), wording)];
   const runs = actions.length === 0 ? "" : `This runs at once: ${formatList(actions)}. `;
-  return runs + describeWhatFollows(target);
+  return runs + describeWhatFollows(target, wording);
 }
