@@ -5,6 +5,7 @@ import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Announcer, Dialog, MutedText } from "../components";
 import type { FieldGroup } from "../components/field-picker";
+import { LeaveGuard, UnsavedChangesDialog } from "../components/unsaved-changes";
 import { fillWithSamples } from "../document/samples";
 import { formatList } from "../format/numbers";
 import { loadDraft, parseTemplate, storeDraft } from "./draft";
@@ -13,7 +14,6 @@ import { languageName, templateTitle, variantsOf } from "./language";
 import type { PlainMessage } from "./plain-message";
 import { SendingJourneyContext } from "./sending-journey";
 import { type DraftEmailTarget, TemplateForm } from "./template-form";
-import { LeaveGuard, UnsavedChangesDialog } from "./unsaved-changes";
 import { JourneyFieldsContext } from "./use-fields";
 import { useOtherSenders, useSenders } from "./use-senders";
 

@@ -43,6 +43,7 @@ export default function NewWorkspaceDialog({ close, created }: { close: () => vo
       verb="Create workspace"
       done="Workspace created"
       ready={isValid}
+      needs={name === "" && title !== "" ? ["a name in Latin letters"] : []}
       close={close}
       act={create}
     >

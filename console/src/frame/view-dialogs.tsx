@@ -30,6 +30,7 @@ export function SaveViewDialog({
     };
     const { saved } = await callWrite(Views.method.put, request);
     if (!saved) {
+      await refreshAll();
       throw new OperationError(
         clientSideError(
           "Someone else just saved a view with this name",

@@ -71,6 +71,37 @@ test("a template's page asks before a link, Back or reloading loses its changes"
   expect(user.errors).toEqual([]);
 });
 
+test("settings ask before they are left, and a new endpoint replaces no other", { tags: ["slow"] }, async () => {
+  const user = await visit("settings/messaging");
+  const { page } = user;
+  await button(page, "Add cap").click();
+  await user.link("Customers").click();
+  await button(page, "Keep editing").click();
+  await page.getByLabel("Maximum messages").waitFor();
+  await user.link("Audiences").click();
+  await button(page.getByRole("dialog"), "Discard changes").click();
+
+  await user.link("New audience").first().click();
+  await page.getByLabel("Name", { exact: true }).fill("Regulars");
+  await page.getByLabel("Name", { exact: true }).blur();
+  await user.link("Customers").click();
+  await user.sees("Leave without saving?");
+  await button(page.getByRole("dialog"), "Discard changes").click();
+
+  await server.api.journeys.putEndpoint({
+    workspace,
+    actor: "Ada",
+    endpoint: { name: "crm", url: "https://crm.test/" },
+  });
+  await user.open(`/w/${workspace}/settings/endpoints`);
+  await page.getByRole("button", { name: /^New endpoint/ }).click();
+  await page.getByLabel("Name", { exact: true }).fill("crm");
+  await page.getByLabel("URL", { exact: true }).fill("https://other.test/");
+  await user.sees("An endpoint with this name already exists.");
+  expect(await button(page, "Create endpoint").isDisabled()).toBe(true);
+  expect(user.errors).toEqual([]);
+});
+
 test("the builder's editor survives Escape and Back, and names its email by subject", { tags: ["slow"] }, async () => {
   const user = await visit("journeys");
   const { page } = user;

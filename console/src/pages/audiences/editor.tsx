@@ -18,6 +18,7 @@ import {
   useDeveloperMode,
   LoadingSkeleton,
 } from "../../components";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { isMap, parsePlainValue, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { isUnfinished } from "../../document/measure";
@@ -160,6 +161,7 @@ function AudienceWorkbench({ workspace, saved, text: initial }: InitialState) {
         </div>
         <AudiencePreview preview={preview} isSaved={saved !== undefined} />
       </div>
+      <LeaveGuard isUnsaved={() => text !== initial} />
       {isSaving && (
         <SaveDialog
           workspace={workspace}

@@ -6,7 +6,7 @@ import { announce, Button, ErrorBox, Icon, MutedText, useActorFields, useWrite }
 import { formatList } from "../../format/numbers";
 import { EmailEditor } from "../../email";
 import { EditorWindow } from "../../email/editor-window";
-import { LeaveGuard, UnsavedChangesDialog } from "../../email/unsaved-changes";
+import { LeaveGuard, UnsavedChangesDialog } from "../../components/unsaved-changes";
 import { broadcastTitleOf } from "../../api/audiences/broadcast-titles";
 import type { BroadcastChoices } from "./choices";
 import { SubjectFields } from "./subject-test-fields";

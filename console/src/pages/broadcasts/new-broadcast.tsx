@@ -7,7 +7,7 @@ import { useContactPolicy, useTopics } from "../../api/messaging/topics";
 import { Button, buttonClass, EmptyState, Icon, MutedText, Page, ReadResult, Tag } from "../../components";
 import { EmailEditor } from "../../email";
 import { EditorWindow } from "../../email/editor-window";
-import { LeaveGuard } from "../../email/unsaved-changes";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { humaniseId } from "../../format/states";
 import style from "./broadcasts.module.css";

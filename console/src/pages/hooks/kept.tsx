@@ -14,6 +14,8 @@ import {
 } from "../../components";
 import { callWrite, refreshAll, useApiQuery, useRead } from "../../api";
 import { HookEvents, type KeptHookEvent, type ReplayTotals, replayHook } from "../../api/integrations/hook-events";
+import { useTitleLookup } from "../../api/journeys/titles";
+import { useRoute } from "../../routing";
 import { pluralise, formatNumber } from "../../format/numbers";
 import style from "./hooks.module.css";
 
@@ -61,6 +63,7 @@ function KeptEventTable({ caption, rows }: { caption: string; rows: KeptHookEven
 }
 
 function ReplayForecast({ delivered, skipped, failed, reasons, oldestAt, starts }: ReplayTotals) {
+  const titles = useTitleLookup(useRoute().workspace);
   return (
     <>
       <p>
@@ -75,7 +78,7 @@ function ReplayForecast({ delivered, skipped, failed, reasons, oldestAt, starts 
       )}
       {Object.entries(starts).map(([journey, count]) => (
         <Notice key={journey} tone="warn">
-          {pluralise(count, "customer")} would start the journey {journey}.
+          {pluralise(count, "customer")} would start the journey {titles.journey(journey)}.
         </Notice>
       ))}
       {failed > 0n && (

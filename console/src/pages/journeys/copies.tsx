@@ -107,6 +107,9 @@ export function DuplicateJourneyDialog({ workspace, title, source, close }: Prop
     >
       <TextField data-first label="Name" value={typed} onChange={({ target }) => setTyped(target.value)} />
       <p>Version {source.version} and its tests are copied to a new draft. Nobody enters it until you publish it.</p>
+      {/\btemplate"?:/.test(source.text) && (
+        <p>The copy shares its email templates with the original, as they are today.</p>
+      )}
     </ConfirmDialog>
   );
 }

@@ -14,6 +14,7 @@ import {
   TextField,
   useWrite,
 } from "../../components";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { EmailView } from "../../components/email/email";
 import { bindInput } from "../../components/submit";
 import { welcomeDesign } from "../../email/designs/designs";
@@ -212,6 +213,7 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
           </div>
         </Panel>
       </div>
+      <LeaveGuard isUnsaved={() => isEdited} />
     </form>
   );
 }

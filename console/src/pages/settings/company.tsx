@@ -17,6 +17,7 @@ import {
   TextField,
   useWrite,
 } from "../../components";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { RecordingCheckbox } from "../../components/recording-check";
 import { bindInput } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
@@ -119,6 +120,7 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
           </Button>
         </div>
       )}
+      <LeaveGuard isUnsaved={() => Object.keys(edits).length > 0} />
     </form>
   );
 }

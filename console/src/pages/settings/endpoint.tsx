@@ -27,15 +27,27 @@ const bindTextInput = (value: string, set: (value: string) => void): ComponentPr
 interface PutEndpointDialogProps {
   workspace: string;
   endpoint?: Endpoint;
+  /** The names of the existing endpoints. Saving a new one under such a name would replace it. */
+  taken: readonly string[];
   /** The endpoint's circuit breaker has tripped, so webhooks to it are being held back. */
   rests: boolean;
   close: () => void;
   warn: (warnings: string[]) => void;
 }
 
-export function PutEndpointDialog({ workspace, endpoint, rests, close, warn }: PutEndpointDialogProps) {
+export function PutEndpointDialog({
+  workspace,
+  endpoint,
+  taken: takenNow,
+  rests,
+  close,
+  warn,
+}: PutEndpointDialogProps) {
   const who = useActorFields({ why: false });
   const [name, setName] = useState(endpoint?.name ?? "");
+  // Saving adds the new name to the list while the dialog is still open.
+  const [taken] = useState(takenNow);
+  const isTaken = !endpoint && taken.includes(name.trim());
   const [url, setUrl] = useState(endpoint?.url ?? "");
   const secrets = useSecretFields(workspace);
   const [signing, setSigning] = useState(secretDraftOf(endpoint?.secretEnv, endpoint?.secretFile));
@@ -69,7 +81,7 @@ export function PutEndpointDialog({ workspace, endpoint, rests, close, warn }: P
     <ConfirmDialog
       title={endpoint ? `Edit ${endpoint.name}` : "New endpoint"}
       verb={endpoint ? "Save endpoint" : "Create endpoint"}
-      ready={name.trim() !== "" && /^https?:\/\/./.test(url.trim())}
+      ready={name.trim() !== "" && !isTaken && /^https?:\/\/./.test(url.trim())}
       needs={who.needs}
       close={close}
       act={submit}
@@ -81,6 +93,7 @@ export function PutEndpointDialog({ workspace, endpoint, rests, close, warn }: P
         <TextField
           label="Name"
           hint="Journeys refer to the endpoint by this name."
+          error={isTaken ? "An endpoint with this name already exists." : undefined}
           data-first
           {...bindTextInput(name, setName)}
         />

@@ -130,9 +130,10 @@ export function EndpointsSection({ place }: { place: Extract<WorkspaceRoute, { p
       </Panel>
       {at !== undefined && <FailedActions workspace={workspace} endpoint={at} />}
       <CliEquivalent>sojourn endpoint list</CliEquivalent>
-      {form && (
+      {form && read.data && (
         <PutEndpointDialog
           {...form}
+          taken={read.data.endpoints.map(({ name }) => name)}
           rests={isBreakerTripped(stateOf(form.endpoint?.name ?? ""))}
           workspace={workspace}
           close={() => setForm(undefined)}

@@ -13,6 +13,7 @@ import {
   useActorFields,
   useWrite,
 } from "../../components";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { toSentence } from "../../format/states";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { call, callWrite, Journeys, queryKeyOf, queryClient, toApiError, useRead } from "../../api";
@@ -170,6 +171,7 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
           )
         )}
       </div>
+      <LeaveGuard isUnsaved={() => draft !== undefined} />
     </form>
   );
 }

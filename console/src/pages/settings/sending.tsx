@@ -15,6 +15,7 @@ import {
   TextField,
   useWrite,
 } from "../../components";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { currentUserName } from "../../format/me";
@@ -50,8 +51,8 @@ function RemoveDialog({ close }: { close: () => void }) {
       act={remove}
     >
       <p>
-        Every workspace will skip its emails, including those that are waiting and those of other relays. To send them
-        later, pause sending instead.
+        Every workspace will skip its emails, including those that are waiting and those of other relays. Only required
+        emails, such as receipts, wait three days for a new provider. To send them all later, pause sending instead.
       </p>
     </ConfirmDialog>
   );
@@ -165,6 +166,7 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
         )}
       </form>
       {passwordKey.dialog}
+      <LeaveGuard isUnsaved={() => isChanged} />
       {isRemoving && <RemoveDialog close={() => setRemoving(false)} />}
     </>
   );

@@ -4,6 +4,7 @@ import { callWrite, Journeys, refreshAll, useRead } from "../../api";
 import { type EventStream, EventStreams } from "../../api/integrations/event-streams";
 import { Checkbox, ConfirmDialog, Notice, SelectField, TextField, useActorFields } from "../../components";
 import { bindInput } from "../../components/submit";
+import { journeyTitle } from "../../format/states";
 import { formatLocalTime, toMicros, parseLocalTime, zoneName } from "../../format/times";
 import style from "./access.module.css";
 
@@ -102,7 +103,10 @@ export function PutStreamDialog({ workspace, stream, close }: Props & { stream: 
       </SelectField>
       <CheckboxGroup
         legend="Journeys. Select none to send all."
-        options={journeyNames.map((journey) => [journey, journey] as const)}
+        options={journeyNames.map(
+          (journey) =>
+            [journey, journeyTitle(published.find((one) => one.name === journey) ?? { name: journey })] as const,
+        )}
         chosen={journeys}
         choose={setJourneys}
       />

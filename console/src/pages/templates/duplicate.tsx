@@ -23,6 +23,7 @@ export function DuplicateDialog({ workspace, name, close }: { workspace: string;
   // After a failure, trying again finishes the copy that this dialog started.
   const [started, setStarted] = useState<string>();
   const copy = typed.trim() === "" ? "" : slugify(typed, "template");
+  const isRespelt = copy !== "" && humaniseId(copy).toLowerCase() !== typed.trim().toLowerCase();
   const duplicate = async () => {
     const { templates } = await call(Templates.method.list, { workspace });
     const languagesOf = (base: string) =>
@@ -64,7 +65,11 @@ export function DuplicateDialog({ workspace, name, close }: { workspace: string;
         label="Name"
         data-first
         value={typed}
-        hint={isDeveloper && `ID: ${copy || "follows the name"}`}
+        hint={
+          isDeveloper
+            ? `ID: ${copy || "follows the name"}`
+            : isRespelt && `A name has only Latin letters and digits, so it becomes “${humaniseId(copy)}”.`
+        }
         onChange={({ target }) => setTyped(target.value)}
       />
       <p>The copy has the saved text, in every language. Nothing sends it yet.</p>

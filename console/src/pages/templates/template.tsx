@@ -9,7 +9,7 @@ import { draftNames, isLayout, loadDraft, storeDraft } from "../../email/draft";
 import { EditorWindow } from "../../email/editor-window";
 import { splitVariantName, templateTitle } from "../../email/language";
 import { TemplateForm } from "../../email/template-form";
-import { LeaveGuard } from "../../email/unsaved-changes";
+import { LeaveGuard } from "../../components/unsaved-changes";
 import { useSenders } from "../../email/use-senders";
 import { TemplateUsage } from "./card";
 import { DuplicateDialog } from "./duplicate";

@@ -32,7 +32,7 @@ import {
   useActorFields,
   useDeveloperMode,
 } from "../../../components";
-import { slugify } from "../../../document/ids";
+import { firstUnusedId, slugify } from "../../../document/ids";
 import { OperationError, clientSideError } from "../../../format/api-error";
 import { pluralise } from "../../../format/numbers";
 import { describePathCount } from "../names";
@@ -76,6 +76,7 @@ function LastChange({ live, draft }: DefinitionRow) {
 function ToggleDialog({ workspace, row: { name, live }, close }: RowDialogProps) {
   const who = useActorFields({ why: false });
   const word = live?.active ? "off" : "on";
+  const title = live?.title || name;
   const submit = async () => {
     const wanted = live?.active ? DefinitionChange.DEACTIVATE : DefinitionChange.ACTIVATE;
     await callWrite(Paths.method.changeDefinition, { workspace, name, change: wanted, actor: who.actor() });
@@ -83,12 +84,12 @@ function ToggleDialog({ workspace, row: { name, live }, close }: RowDialogProps)
   };
   return (
     <ConfirmDialog
-      title={`Turn ${word} ${name}`}
+      title={`Turn ${word} ${title}`}
       verb={`Turn ${word}`}
       needs={who.needs}
       close={close}
       act={submit}
-      done={`Turned ${word} ${name}`}
+      done={`Turned ${word} ${title}`}
     >
       <p>
         {live?.active
@@ -125,13 +126,13 @@ function DeleteDialog({ workspace, row: { name, live, draft }, close }: RowDialo
   };
   return (
     <ConfirmDialog
-      title={`Delete ${name}`}
+      title={`Delete ${live?.title || name}`}
       verb={live ? "Delete definition" : "Delete draft"}
       danger
       needs={who.needs}
       close={close}
       act={submit}
-      done={`Deleted ${name}`}
+      done={`Deleted ${live?.title || name}`}
     >
       <p>
         {live
@@ -147,8 +148,19 @@ function NewDefinitionDialog({ rows, close }: { rows: readonly DefinitionRow[]; 
   const isDeveloper = useDeveloperMode();
   const [typed, setTyped] = useState("");
   const title = typed.trim();
-  const name = title === "" ? "" : slugify(title, "paths");
-  const exists = rows.some((row) => row.name === name);
+  // An ID keeps only Latin letters and digits, so different titles can suggest the same one.
+  const slug = slugify(title, "paths");
+  const hasOtherScript = /(?!\p{Script=Latin})\p{L}/u.test(title);
+  const existing = rows.find(({ name, live }) => live?.title === title || (name === slug && !hasOtherScript));
+  const exists = title !== "" && existing !== undefined;
+  const name =
+    title === ""
+      ? ""
+      : (existing?.name ??
+        firstUnusedId(
+          slug,
+          rows.map((row) => row.name),
+        ));
   return (
     <Dialog title="New path definition" close={close}>
       <DialogForm

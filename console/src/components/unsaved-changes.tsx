@@ -1,8 +1,10 @@
-// Asks before an email's unsaved changes are lost.
+// Asks before unsaved changes are lost.
 import type { KeyboardEvent } from "react";
-import { Button, Dialog, DialogForm } from "../components";
+import { createPortal } from "react-dom";
 import type { WorkspaceRoute } from "../routing";
 import { useLeaveGuard } from "../routing/leave-guard";
+import { Button } from "./button";
+import { Dialog, DialogForm } from "./dialog";
 
 interface UnsavedChangesDialogProps {
   title: string;
@@ -36,7 +38,7 @@ export function UnsavedChangesDialog({ title, stay, discard, keep }: UnsavedChan
           }
         >
           <p>
-            Your changes to this email have not been saved.
+            Your changes have not been saved.
             {keep && " If you leave for now, they wait here until you close this tab."}
           </p>
         </DialogForm>
@@ -61,5 +63,9 @@ export function LeaveGuard({ isUnsaved, staysOpen, forget }: LeaveGuardProps) {
     forget?.();
     leave();
   };
-  return <UnsavedChangesDialog title="Leave without saving?" stay={stay} discard={discard} keep={forget && leave} />;
+  // The guard may be inside a form, which cannot contain another.
+  return createPortal(
+    <UnsavedChangesDialog title="Leave without saving?" stay={stay} discard={discard} keep={forget && leave} />,
+    document.body,
+  );
 }
