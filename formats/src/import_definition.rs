@@ -30,19 +30,22 @@ pub struct ImportDefinition {
     name: String,
     published: Option<String>,
     logs: LogSelection,
+    pub(crate) last_upload: Option<LastUpload>,
 }
 
 impl ImportDefinition {
     /// `published` is the text of the definition `name`, if it exists. It then keeps its scope.
     pub fn new(name: &str, published: Option<String>, scope: LogScope) -> ImportDefinition {
         let own = Some(name.to_owned());
-        let logs = match (&published, scope) {
-            (Some(text), _) => Definition::read(text).map(|known| known.logs).unwrap_or_default(),
+        let known = published.as_deref().and_then(|text| Definition::read(text).ok());
+        let logs = match (&known, scope) {
+            (Some(known), _) => known.logs.clone(),
             (None, LogScope::Own) => LogSelection(vec![own]),
             (None, LogScope::OwnAndLive) => LogSelection(vec![own, None]),
             (None, LogScope::All) => LogSelection::default(),
         };
-        ImportDefinition { name: name.to_owned(), published, logs }
+        let last_upload = known.and_then(|known| known.last_upload);
+        ImportDefinition { name: name.to_owned(), published, logs, last_upload }
     }
 
     /// The definition's name.
@@ -95,7 +98,7 @@ impl ImportDefinition {
             text += &format!("{line}\n");
         }
 
-        let previous = known.and_then(|known| known.last_upload);
+        let previous = self.last_upload.clone();
         let previous_end = previous.as_ref().map_or(i64::MIN, |previous| previous.until);
         let upload = upload.map(|new| LastUpload { until: new.until.max(previous_end), ..new });
         if let Some(upload) = upload.or(previous) {

@@ -13,7 +13,8 @@ use super::encoding::{FileError, check_encoding};
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
 use super::{
-    FormatReader, GatherSettings, ImportConsentReader, ReadSettings, Reader, TypeNames, open,
+    FormatReader, GatherSettings, ImportConsentReader, ImportDefinition, ReadSettings, Reader,
+    TypeNames, open,
 };
 use bytes::Bytes;
 use columns::Layout;
@@ -32,20 +33,20 @@ pub struct LogUpload {
     /// The connected applications whose export the file may be.
     sources: Vec<ImportSource>,
     proposes_orders: bool,
-    /// The log that the signals belong to.
-    log: Option<String>,
+    /// The definition of the log that the file goes into.
+    definition: Option<ImportDefinition>,
 }
 
 impl LogUpload {
     /// A file whose name has no known extension is read as CSV.
     pub fn new(name: &str, bytes: Bytes) -> LogUpload {
         let name = name.to_owned();
-        LogUpload { name, bytes, sources: Vec::new(), proposes_orders: false, log: None }
+        LogUpload { name, bytes, sources: Vec::new(), proposes_orders: false, definition: None }
     }
 
-    /// Makes the signals belong to a log, unless the file is a connected shop's export.
-    pub fn with_log(self, log: Option<&str>) -> LogUpload {
-        LogUpload { log: log.map(str::to_owned), ..self }
+    /// Adds the file to a definition's log, unless it is a connected shop's export.
+    pub fn with_definition(self, definition: ImportDefinition) -> LogUpload {
+        LogUpload { definition: Some(definition), ..self }
     }
 
     /// Allows the file to be an export of orders from one of these applications. With `propose`, a
@@ -126,6 +127,10 @@ impl LogUpload {
         if propose && self.proposes_orders {
             orders::propose(&layout, &preview.shops, mapping);
         }
+        let last_upload = self.definition.as_ref().and_then(|log| log.last_upload.as_ref());
+        if propose && let Some(last) = last_upload {
+            earlier::repeat_choices(last, &preview.columns, mapping);
+        }
         if !mapping.orders_of.is_empty() {
             let shop = self.sources.iter().find(|source| source.name == mapping.orders_of);
             let shop = shop.ok_or("the shop is not connected, or its orders cannot be imported")?;
@@ -149,7 +154,7 @@ impl LogUpload {
         consent.check_answers()?;
 
         settings.detect_numbers = true;
-        settings.log.clone_from(&self.log);
+        settings.log = self.definition.as_ref().and_then(ImportDefinition::log).map(str::to_owned);
         settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
         let mut reader = open(&settings).map_err(|error| error.to_string())?;

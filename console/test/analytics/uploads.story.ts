@@ -86,16 +86,17 @@ test("on a new server, each month's orders reach the dashboard in their month an
   await saveScreenshot(user, "upload-currencies");
   await importAll(user, "4 orders");
 
+  // No order has two rows, so only the earlier file shows that they are to be gathered.
   await upload(user, "default", "Verkauf Dezember.csv", [
     headings,
     "5,ann@example.com,2026-12-01,Mug,$20.00",
-    "5,ann@example.com,2026-12-01,Pen,$2.00",
+    "6,bo@example.com,2026-12-01,Pen,$2.00",
   ]);
   expect(await field(user, "Add to").inputValue()).toBe("orders_november");
   expect(await field(user, "Activity name").inputValue()).toBe("Order placed");
   await saveScreenshot(user, "upload-next-month");
   expect(await user.accessibilityViolations()).toEqual([]);
-  await importAll(user, "1 order");
+  await importAll(user, "2 orders");
 
   await user.open("/w/default/analytics");
   await user.button("How much revenue did we make each month?").click();
@@ -103,6 +104,7 @@ test("on a new server, each month's orders reach the dashboard in their month an
   const card = user.page.getByRole("region", { name: /^How much revenue/ });
   await card.getByRole("button", { name: "Table" }).click();
   await expectTexts(card.locator("tbody tr").filter({ hasText: "2026" }), ["Nov 2026 US$15.00", "Dec 2026 US$22.00"]);
+  await user.sees("Sum of total for “Order placed”");
   await saveScreenshot(user, "upload-dashboard");
 
   const ofCard = await download(user, card.getByRole("button", { name: "Export CSV" }).click());
@@ -116,12 +118,12 @@ test("on a new server, each month's orders reach the dashboard in their month an
   await field(user, "Table").selectOption("Signals");
   await field(user, "Signal types").fill("Order placed");
   await user.page.getByRole("button", { name: "Export", exact: true }).click();
-  await user.sees("Exported 5 rows.");
+  await user.sees("Exported 6 rows.");
   expect(user.errors).toEqual([]);
 });
 
 test("an import's review counts each state of consent as the customers' pages show it", slow, async () => {
-  const workspace = `review-consent-${runId}`;
+  const workspace = `list-consent-${runId}`;
   const user = await User.create(browser, inject("console"));
   await user.open(`/w/${workspace}/customers/import`);
   const answers = ["ann,yes", "bo,yes", "cy,", "di,no", "ed,pending"];

@@ -5,7 +5,45 @@ use crate::import_definition::is_generated;
 use crate::names;
 use sojourn_paths::Definition;
 use sojourn_paths::definition::LastUpload;
-use sojourn_proto::v1::{EarlierEventLog, EventLogPreview, TypeTitle};
+use sojourn_proto::v1::{
+    EarlierEventLog, EventLogColumn, EventLogMapping, EventLogPreview, TypeTitle,
+};
+
+/// The choices that decide who a row is about and which fields its signal has.
+fn lasting_choices(mapping: &mut EventLogMapping) -> [(&'static str, &mut String); 8] {
+    [
+        ("customer", &mut mapping.customer),
+        ("identifier", &mut mapping.identifier),
+        ("id", &mut mapping.id),
+        ("gather", &mut mapping.gather),
+        ("order_total", &mut mapping.order_total),
+        ("item_total", &mut mapping.item_total),
+        ("item_price", &mut mapping.item_price),
+        ("item_quantity", &mut mapping.item_quantity),
+    ]
+}
+
+fn hash_headings(columns: &[EventLogColumn]) -> String {
+    let mut headings = Vec::from_iter(columns.iter().map(|column| column.name.as_str()));
+    headings.sort_unstable();
+    names::hash(&headings.join("\n"))
+}
+
+/// Changes a proposed mapping to read a file like the log's last one, if it has the same columns.
+/// Otherwise a month in which every order has one item would not be gathered, and have no `total`.
+pub(super) fn repeat_choices(
+    last: &LastUpload,
+    columns: &[EventLogColumn],
+    mapping: &mut EventLogMapping,
+) {
+    let has_own_rules = !mapping.orders_of.is_empty() || !mapping.stage_columns.is_empty();
+    if has_own_rules || last.mapping.is_empty() || last.columns != hash_headings(columns) {
+        return;
+    }
+    for (key, choice) in lasting_choices(mapping) {
+        *choice = last.mapping.get(key).cloned().unwrap_or_default();
+    }
+}
 
 /// The facts about an upload that show whether it continues another.
 #[doc(hidden)]
@@ -27,17 +65,17 @@ impl UploadOutline {
         preview: &EventLogPreview,
         period: Option<(i64, i64)>,
     ) -> UploadOutline {
-        let mut headings =
-            Vec::from_iter(preview.columns.iter().map(|one| one.name.to_lowercase()));
-        headings.sort();
+        let mut mapping = preview.mapping.clone().unwrap_or_default();
+        let choices = lasting_choices(&mut mapping).into_iter();
+        let made = choices.filter(|(_, choice)| !choice.is_empty());
         let (since, until) = period.unwrap_or_default();
         let record = LastUpload {
             file: file_name_words(file_name).to_lowercase(),
-            columns: names::hash(&headings.join("\n")),
+            columns: hash_headings(&preview.columns),
             until: until / 1_000_000,
+            mapping: made.map(|(key, choice)| (key.to_owned(), choice.clone())).collect(),
         };
 
-        let mapping = preview.mapping.clone().unwrap_or_default();
         UploadOutline {
             record,
             since: since / 1_000_000,
@@ -120,7 +158,6 @@ fn only_activity(log: &Definition) -> Option<&String> {
 mod tests {
     use super::*;
     use crate::{ImportDefinition, LogScope, LogUpload, TypeNames};
-    use sojourn_proto::v1::EventLogMapping;
     use std::collections::BTreeSet;
 
     fn outline(name: &str, text: &str) -> UploadOutline {

@@ -1,6 +1,7 @@
 //! The keys that tie a definition to imported event logs.
 
 use serde::Deserialize;
+use std::collections::BTreeMap;
 
 /// The field of an imported signal's data that names its log.
 pub const IMPORT_LOG_FIELD: &str = "import_log";
@@ -51,6 +52,9 @@ pub struct LastUpload {
     pub columns: String,
     /// The time of the log's latest event, in seconds since 1970.
     pub until: i64,
+    /// The choices that the next file with the same columns must share, such as `gather`.
+    #[serde(default)]
+    pub mapping: BTreeMap<String, String>,
 }
 
 impl LastUpload {
@@ -58,7 +62,9 @@ impl LastUpload {
     pub fn to_yaml(&self) -> String {
         let file = super::merge::yaml_string(&self.file);
         let columns = super::merge::yaml_string(&self.columns);
-        format!("{{ file: {file}, columns: {columns}, until: {} }}", self.until)
+        let until = self.until;
+        let mapping = serde_json::Value::from_iter(self.mapping.clone());
+        format!("{{ file: {file}, columns: {columns}, until: {until}, mapping: {mapping} }}")
     }
 }
 

@@ -27,7 +27,7 @@ import { FirstOrders, ShopExportPanel } from "./orders";
 import { firstDefinition, type LogChoices, planLog } from "./plan";
 import { FirstEvents, RejectedRows } from "./preview";
 import { ImportRun } from "./run";
-import { type LogRequest, TIMEOUT_MS } from "./send";
+import { TIMEOUT_MS } from "./send";
 
 const MAX_FILE_BYTES = 15 * 1024 * 1024;
 const ACCEPTED_EXTENSIONS =
@@ -66,18 +66,25 @@ interface MappingChoices {
 
 const withoutGathering = { gather: "", orderTotal: "", itemTotal: "", itemPrice: "", itemQuantity: "" };
 
-/** Previews a file, and does so again if its log or activity turns out to be another. */
-async function previewFile(request: LogRequest & { fileName: string }, choices: LogChoices, signal: AbortSignal) {
-  const read = (changed: Partial<LogRequest>) =>
-    call(EventLogs.method.preview, { ...request, ...changed } as LogRequest, signal, TIMEOUT_MS);
-  const first = await read({});
-  const plan = planLog(request.fileName, choices, first);
-  const proposed = first.mapping ?? create(EventLogMappingSchema);
-  const mapping = { ...proposed, constantActivity: plan.activity ?? proposed.constantActivity };
+interface PreviewRequest {
+  workspace: string;
+  fileName: string;
+  definition: string;
+  mapping: EventLogMapping;
+}
 
-  const isAsPlanned = plan.definition === request.definition && mapping.constantActivity === proposed.constantActivity;
-  const preview = isAsPlanned ? first : await read({ definition: plan.definition, mapping, propose: false });
-  return { preview, plan, proposed };
+/** Previews a file, and does so again if its log or activity turns out to be another. */
+async function previewFile(request: PreviewRequest, choices: LogChoices, signal: AbortSignal) {
+  const first = await call(EventLogs.method.preview, request, signal, TIMEOUT_MS);
+  const plan = planLog(request.fileName, choices, first);
+  const { constantActivity } = first.mapping ?? request.mapping;
+  const isAsPlanned =
+    plan.definition === request.definition && (plan.activity ?? constantActivity) === constantActivity;
+
+  const mapping = { ...request.mapping, constantActivity: plan.activity ?? constantActivity };
+  const planned = { ...request, definition: plan.definition, mapping };
+  const preview = isAsPlanned ? first : await call(EventLogs.method.preview, planned, signal, TIMEOUT_MS);
+  return { preview, plan, proposed: { ...(preview.mapping ?? request.mapping), constantActivity } };
 }
 
 function LogImportForm({

@@ -2,7 +2,7 @@
 
 use super::calendar::Period;
 use super::comparison::Comparison;
-use super::conditions::Conditions;
+use super::conditions::{Conditions, Step};
 use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::filters::FilterSelection;
@@ -45,7 +45,7 @@ pub(super) struct CardPlan {
     pub journey: Option<Arc<JourneyView>>,
     /// The [`emails::broadcast_start`] of a card about one broadcast.
     pub broadcast_start: Option<i64>,
-    /// The titles of a journey's stages, and of the purchase.
+    /// The titles of a journey's stages or the card's signals, and of the purchase.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
     /// The metric and variable that order the rows. A formula's terms share them, so that they list
@@ -137,6 +137,8 @@ impl CardPlan {
                 journeys::find_published(api, &setting.workspace, name).map_err(status_message)?;
             plan.load_stage_titles(&journey);
             plan.journey = Some(journey);
+        } else {
+            plan.load_signal_titles(api);
         }
         Ok(plan)
     }
@@ -194,6 +196,17 @@ impl CardPlan {
         {
             for stage in &compiled.stages {
                 self.titles.insert(stage.name.clone(), stage.title.clone());
+            }
+        }
+    }
+
+    /// Takes the titles of the signal types that the card names.
+    fn load_signal_titles(&mut self, api: &ApiContext) {
+        let steps = self.card.steps.iter().flat_map(Step::activities);
+        let named = Vec::from_iter(self.card.activities.iter().chain(steps));
+        for (kind, title) in api.catalog.titles().in_workspace(&self.context.workspace) {
+            if named.iter().any(|name| *name == kind) {
+                self.titles.insert(kind.to_owned(), title.to_owned());
             }
         }
     }

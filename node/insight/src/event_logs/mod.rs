@@ -164,7 +164,7 @@ impl ConversionJob {
         let mut preview = v1::EventLogPreview::default();
         let upload = LogUpload::new(&request.file_name, request.file.clone())
             .with_orders(self.shops.clone(), request.propose_orders)
-            .with_log(self.definition.log());
+            .with_definition(self.definition.clone());
         let mapping = request.mapping.clone().unwrap_or_default();
         let reader = upload.open(mapping, request.propose, self.type_names.clone(), &mut preview);
         let layout = preview.clone();
