@@ -67,8 +67,8 @@ export function OverdueBanner() {
   return (
     <section className={bannerStyle.banner} aria-label="Overdue messages">
       <p role="status">
-        <b>Overdue messages are on hold after a restore.</b> They were due by {formatDateTime(heldUpTo)}. Later messages
-        are sent as usual.
+        <b>Overdue messages are on hold after a restore.</b> They fell due during the outage, up to{" "}
+        {formatDateTime(heldUpTo)}. Other messages are sent as usual.
       </p>
       <Button small needs="cluster.change" onClick={() => setIsAsking(true)}>
         Release messages…
