@@ -1,6 +1,7 @@
 // Confirms pausing, resuming, releasing and discarding outgoing messages.
 import { useState } from "react";
 import type { ReadState } from "../api";
+import { useTitleLookup } from "../api/journeys/titles";
 import {
   CLUSTER_SCOPE,
   discardMessages,
@@ -17,6 +18,10 @@ import { formatNumber } from "../format/numbers";
 import { humaniseId } from "../format/states";
 
 const describeScope = (scope: string) => (scope === CLUSTER_SCOPE ? "all workspaces" : "this workspace");
+
+function JourneyTitle({ workspace, journey }: { workspace: string; journey: string }) {
+  return useTitleLookup(workspace).journey(journey);
+}
 
 export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => void }) {
   const who = useActorFields({ why: false });
@@ -104,7 +109,12 @@ function MessageBacklog({
               key: "journey",
               title: "Journey",
               main: true,
-              render: (row) => (scope === CLUSTER_SCOPE ? `${row.workspace} / ${row.journey}` : row.journey),
+              render: ({ workspace, journey }) => (
+                <>
+                  {scope === CLUSTER_SCOPE && `${workspace} / `}
+                  <JourneyTitle workspace={workspace} journey={journey} />
+                </>
+              ),
             },
             { key: "kind", title: "Kind", render: (row) => humaniseId(row.kind) },
             { key: "count", title: "Waiting", number: true, render: (row) => formatNumber(row.count) },
@@ -172,7 +182,7 @@ export function DiscardDialog({ pause, close }: Props) {
         <SelectField label="Journey" value={journey} onChange={(event) => setJourney(event.target.value)}>
           {[...journeys].map((name) => (
             <option key={name} value={name}>
-              {name || "All journeys"}
+              {name === "" ? "All journeys" : <JourneyTitle workspace={pause.workspace} journey={name} />}
             </option>
           ))}
         </SelectField>

@@ -1,7 +1,7 @@
 // The email templates and layouts of a workspace.
 import { useState } from "react";
 import { navigate, Link, type WorkspaceRoute } from "../../routing";
-import { slugify } from "../../document/ids";
+import { humaniseId, slugify } from "../../document/ids";
 import {
   CliEquivalent,
   Button,
@@ -65,6 +65,7 @@ interface NewTemplateDialogProps {
 function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogProps) {
   const [typed, setTyped] = useState("");
   const name = typed.trim() === "" ? "" : slugify(typed, kind);
+  const isRespelt = name !== "" && humaniseId(name).toLowerCase() !== humaniseId(typed.trim()).toLowerCase();
   const existing = known.find((template) => template.name === name);
   const existingKind = existing?.isLayout ? "layout" : "template";
   const [design, setDesign] = useState(blankDesign);
@@ -77,6 +78,11 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogP
 
   const unsaved = loadDraft(workspace, name);
   const resumes = unsaved !== undefined && isLayout(unsaved) === (kind === "layout");
+  const hints = [
+    isRespelt && `A name has only Latin letters and digits, so it becomes “${humaniseId(name)}”.`,
+    existing && `A ${existingKind} with this name already exists.`,
+    !existing && resumes && "You have unsaved work under this name, which will open instead.",
+  ];
   const open = useWrite(async () => {
     if (!existing && !resumes) storeDraft(workspace, name, firstDraft(await loadStarterContext(workspace)));
     navigate({ page: "template", name });
@@ -99,11 +105,7 @@ function NewTemplateDialog({ workspace, kind, known, close }: NewTemplateDialogP
           data-first
           placeholder={kind === "layout" ? "e.g. Receipts" : "e.g. Cart reminder"}
           value={typed}
-          hint={
-            existing
-              ? `A ${existingKind} with this name already exists.`
-              : resumes && "You have unsaved work under this name, which will open instead."
-          }
+          hint={hints.filter(Boolean).join(" ")}
           onChange={({ target }) => setTyped(target.value)}
         />
         {offersDesigns && (

@@ -34,12 +34,13 @@ const noProblems = [] as const;
 
 interface PublishDialogProps {
   start: InitialDraft;
+  title: string;
   text: string;
   draft: DraftAutosaver;
   close: () => void;
 }
 
-function PublishDialog({ start: { workspace, name }, text, draft, close }: PublishDialogProps) {
+function PublishDialog({ start: { workspace, name }, title, text, draft, close }: PublishDialogProps) {
   const who = useActorFields({ why: "What changed", optional: true });
   const publish = async () => {
     // The server takes the name from the text, so a different one would replace another definition.
@@ -53,12 +54,12 @@ function PublishDialog({ start: { workspace, name }, text, draft, close }: Publi
   };
   return (
     <ConfirmDialog
-      title={`Publish ${name}`}
+      title={`Publish ${title}`}
       verb="Publish"
       needs={who.needs}
       close={close}
       act={publish}
-      done={`Published ${name}`}
+      done={`Published ${title}`}
     >
       <p>
         Reports will use this version for past paths too. Publishing also turns on recording of the definition’s
@@ -167,7 +168,7 @@ function DefinitionWorkbench({ start }: { start: InitialDraft }) {
         </div>
         <DefinitionPreview workspace={workspace} text={text} definition={definition} />
       </div>
-      {dialog === "publish" && <PublishDialog start={start} text={text} draft={draft} close={close} />}
+      {dialog === "publish" && <PublishDialog start={start} title={title} text={text} draft={draft} close={close} />}
       {dialog === "discard" && (
         <ConfirmDialog
           title="Discard the draft"
