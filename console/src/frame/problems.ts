@@ -2,7 +2,7 @@
 import type { Route } from "../routing";
 import { pluralise } from "../format/numbers";
 import { Cluster, clusterProblems, useCount, useRead } from "../api";
-import { useFiringAlerts } from "../api/journeys/alerts";
+import { useFiringAlerts } from "../api/journeys/firing-alerts";
 
 export function useProblemsByPage(workspace: string): Partial<Record<Route["page"], string>> {
   const cluster = useRead(Cluster.method.getStatus, {}).data;

@@ -1,13 +1,11 @@
 // Alerts about live journeys, and the pages that show what each is about.
 import type { Route } from "../../routing";
 import { journeyRoute } from "../../routing/journey-route";
-import { type Alert, AlertKind, Alerts } from "../generated/sojourn/v1/alerts_pb";
-import { useRead } from "../core/read";
+import { type Alert, AlertKind } from "../generated/sojourn/v1/alerts_pb";
 import type { TitleLookup } from "./titles";
 
 export * from "../generated/sojourn/v1/alerts_pb";
-
-export const useFiringAlerts = (workspace: string) => useRead(Alerts.method.list, { workspace });
+export { useFiringAlerts } from "./firing-alerts";
 
 /** The server's title, with the titles of the journey and stage in place of their IDs. */
 export function alertTitle({ kind, subject, title }: Alert, titles: TitleLookup): string {

@@ -2,6 +2,7 @@
 import { actionKindOf, actionPaths } from "../actions";
 import { LINK_FILTER_PATTERN, filteredUrl } from "../condition";
 import { humaniseId } from "../ids";
+import { isPlaceholderTitle } from "../placeholder-titles";
 import { fillWithSamples } from "../samples";
 import { itemPaths, textOf, valueAt } from "../values";
 import type { SignalSelection } from "./events";
@@ -112,7 +113,11 @@ function allowedStages(part: Term): string[] | undefined {
 }
 
 /** Undefined unless exactly one of `names` is a stage. The others are IDs under which it was published earlier. */
-function describeStageEmail(names: readonly string[], { root }: Wording, current?: string): string | undefined {
+function describeStageEmail(
+  names: readonly string[],
+  { root, vocabulary }: Wording,
+  current?: string,
+): string | undefined {
   const stageName = (path: (typeof stages)[number]) => textOf(valueAt(root, [...path, "stage"]));
   const stages = itemPaths(root, ["stages"]);
   const [stage, ...others] = stages.filter((path) => names.includes(stageName(path)));
@@ -124,7 +129,9 @@ function describeStageEmail(names: readonly string[], { root }: Wording, current
   const title = textOf(valueAt(root, [...stage, "title"])) || humaniseId(stageName(stage));
   if (!email || emails.length > 1) return `an email of ${isCurrent ? "this step" : `“${title}”`}`;
 
-  const subject = fillWithSamples(textOf(valueAt(root, [...email, "email", "subject"])));
+  const textAt = (key: string) => textOf(valueAt(root, [...email, "email", key]));
+  const ofTemplate = isPlaceholderTitle(title) ? vocabulary.subjects?.get(textAt("template")) : undefined;
+  const subject = fillWithSamples(textAt("subject") || (ofTemplate ?? ""));
   return isCurrent ? "this email" : `the email “${subject || title}”`;
 }
 

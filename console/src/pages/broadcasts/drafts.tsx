@@ -175,7 +175,7 @@ export function SaveAsDraftButton(props: {
         <NewDraftDialog
           workspace={workspace}
           title="Save as draft"
-          suggestion={suggestTitle(content)}
+          suggestion={content.title || suggestTitle(content)}
           content={content}
           onSaved={openDraft}
           close={() => setOpen(false)}

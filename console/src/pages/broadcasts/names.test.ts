@@ -21,10 +21,8 @@ test.each([
 test("two subjects in another script on one day get different names, and are no repetition", () => {
   const first = stored(withSubject("Новости"));
   const second = withSubject("Скидки");
-  expect([first.name, freeName(suggestName(second), [first])]).toEqual([
-    "broadcast-2027-03-01",
-    "broadcast-2027-03-01-2",
-  ]);
+  expect(suggestName(second)).not.toBe(first.name);
+  expect(isBroadcastName(suggestName(second))).toBe(true);
   expect(findEarlierSend(second, [first])).toBeUndefined();
 });
 
@@ -36,6 +34,15 @@ test.each(["Новости", "A subject that is much too long to fit into a name
     expect(findEarlierSend(content, [first])).toBe(first);
     expect(findEarlierSend(content, [stored(content, BroadcastState.CANCELLED)])).toBeUndefined();
     expect(findEarlierSend({ ...content, everyone: false, tag: "vip" }, [first])).toBeUndefined();
-    expect(isBroadcastName(freeName(first.name, [first]))).toBe(true);
+    expect(freeName(first.name, [first])).toBe(`${first.name}-2`);
+    expect(isBroadcastName(`${first.name}-999`)).toBe(true);
   },
 );
+
+test("a repetition is noticed after the first was renamed or rescheduled", () => {
+  const content = withSubject("Новости");
+  const at = "2027-03-08T09:00";
+  const moved = create(BroadcastSchema, { name: suggestName(content), content: { ...content, at, title: "Другое" } });
+  expect(findEarlierSend({ ...content, at }, [moved])).toBe(moved);
+  expect(findEarlierSend(content, [moved])).toBeUndefined();
+});

@@ -36,16 +36,27 @@ export function suggestTitle(content: BroadcastChoices): string {
   );
 }
 
-/** Leaves room for the number that `freeName` adds. */
-const MAX_SUGGESTED_LENGTH = MAX_NAME_LENGTH - "-999".length;
+/** Leaves room for the day, and for the number that `freeName` adds. */
+const MAX_STEM_LENGTH = MAX_NAME_LENGTH - "-2027-01-01-999".length;
 
-/** The same email on the same day gets the same suggestion, by which `findEarlierSend` recognises it. */
-export function suggestName(content: BroadcastChoices): string {
-  const { template, at, resendOf } = content;
-  const words = template.toLowerCase().replace(/[^a-z0-9_-]/g, "-") || nameFromTitle(inlineEmailSubject(content));
-  const suffix = `${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(nowMicros())}`;
-  return words.slice(0, MAX_SUGGESTED_LENGTH - suffix.length) + suffix;
+/** Stands for the letters that a name cannot have. */
+function shortHash(text: string): string {
+  const hash = Array.from(text).reduce((sum, letter) => (sum * 31 + (letter.codePointAt(0) ?? 0)) % 36 ** 4, 0);
+  return hash.toString(36);
 }
+
+/** The part of a suggested name before its day. The same email gets the same, by which a repetition is recognised. */
+function nameStem(content: BroadcastChoices): string {
+  const subject = inlineEmailSubject(content);
+  const words = content.template.toLowerCase().replace(/[^a-z0-9_-]/g, "-") || nameFromTitle(subject);
+  const hash = /(?!\p{Script=Latin})\p{L}/u.test(subject) ? `_${shortHash(subject)}` : "";
+  const suffix = hash + (content.resendOf && "-resend");
+  return words.slice(0, MAX_STEM_LENGTH - suffix.length) + suffix;
+}
+
+const dayOf = (at: string, otherwise: bigint) => at.slice(0, 10) || dayKey(otherwise);
+
+export const suggestName = (content: BroadcastChoices) => `${nameStem(content)}-${dayOf(content.at, nowMicros())}`;
 
 /** `wanted`, or else the first of `wanted-2`, `wanted-3`, … that is not taken. */
 export function freeName(wanted: string, taken: readonly { name: string }[]): string {
@@ -57,15 +68,15 @@ export function freeName(wanted: string, taken: readonly { name: string }[]): st
 
 /** A broadcast that seems to send this email to the same people on the same day, unless it was called off. */
 export function findEarlierSend(content: BroadcastChoices, broadcasts: readonly Broadcast[]): Broadcast | undefined {
-  const suggested = suggestName(content);
+  const stem = nameStem(content);
   const title = suggestTitle(content);
-  // A name keeps only Latin letters, so subjects in other scripts differ only in their titles.
-  const isNameEnough = content.template !== "" || !/(?!\p{Script=Latin})\p{L}/u.test(title);
+  const day = dayOf(content.at, nowMicros());
   return broadcasts.find(
-    ({ name, state, content: other }) =>
-      name.startsWith(suggested) &&
+    ({ name, state, startsAt, content: other }) =>
+      other !== undefined &&
+      (name.replace(/-\d{4}-\d\d-\d\d(?:-\d+)?$/, "") === stem || other.title === title) &&
+      dayOf(other.at, startsAt) === day &&
       ![BroadcastState.CANCELLED, BroadcastState.DROPPED].includes(state) &&
-      (["audience", "tag", "everyone", "resendOf"] as const).every((key) => other?.[key] === content[key]) &&
-      (isNameEnough || other?.title === title),
+      (["audience", "tag", "everyone", "resendOf"] as const).every((key) => other[key] === content[key]),
   );
 }

@@ -162,7 +162,7 @@ function Composer({ place, saved }: { place: NewBroadcastRoute; saved: Broadcast
           </>
         ) : (
           <ReviewStep
-            key={JSON.stringify({ ...content, oncePerAddress: undefined, perCustomer: undefined })}
+            key={JSON.stringify({ ...content, oncePerAddress: undefined, perCustomer: undefined, title: undefined })}
             workspace={workspace}
             draft={draft}
             revision={composition.revision}

@@ -125,6 +125,10 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
   const { perCustomer } = content;
   const who = useActorFields({ why: false });
   const [title, setTitle] = useState(() => content.title || suggestTitle(content));
+  const rename = (typed: string) => {
+    setTitle(typed);
+    choose({ title: typed.trim() });
+  };
   const titled = { ...content, title: titleToStore(title) };
   const existing = useExistingBroadcasts(workspace);
   // Sending fixes the name, so that a retry cannot create a second broadcast.
@@ -273,7 +277,7 @@ export function ReviewStep({ workspace, draft, revision, content, choose, back, 
                 />
               </Notice>
             )}
-            {storesTitles() && <TitleField value={title} set={setTitle} />}
+            {storesTitles() && <TitleField value={title} set={rename} />}
             <MoreOptions needed={!isBroadcastName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
               <div className={style.pair}>
                 <TextField

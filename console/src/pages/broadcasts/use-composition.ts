@@ -48,14 +48,19 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
 
   /** `step` is the one being shown, which stays open even if the address asked for a later one. */
   const choose = (choices: Partial<BroadcastChoices>, step: NewBroadcastRoute["step"]) => {
-    const { email = edits?.choices.email, perCustomer = content.perCustomer, ...others } = choices;
+    const {
+      email = edits?.choices.email,
+      perCustomer = content.perCustomer,
+      title = content.title,
+      ...others
+    } = choices;
     const { subjectTest, sendUntil, ...inAddress } = {
       subjectTest: content.subjectTest,
       sendUntil: content.sendUntil,
       ...others,
     };
     if (isDraft) updateEdits({ choices: completeChoices({ ...content, ...choices }), revision: String(revision) });
-    else updateEdits({ choices: { email, subjectTest, sendUntil, perCustomer } });
+    else updateEdits({ choices: { email, subjectTest, sendUntil, perCustomer, title } });
     navigate({ ...place, step, ...(!isDraft && inAddress) }, true);
   };
 

@@ -370,7 +370,7 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
     hasSteps(card) || card.stages_of !== undefined || card.metric === "conversion" || card.metric === "drop_offs";
   return (
     <>
-      <CardBody {...props} result={withTitledHeadings(card, result, titles)} untitled={result} />
+      <CardBody {...props} result={withTitledHeadings(card, result, titles)} />
       <p className={style.note}>
         {!bare && (
           <span>

@@ -22,8 +22,6 @@ import { recordsRouteForNumber } from "./places";
 export interface ComputedCard {
   card: Card;
   result: CardResult;
-  /** The result with IDs in place of titles, which downloaded files have. */
-  untitled?: CardResult;
   /** The dashboard's filters, which the result already reflects. */
   filters?: readonly DashboardFilter[];
   /** The audience that the result is limited to. */
@@ -171,7 +169,7 @@ function rankByLastColumn(rows: readonly CardRow[]): CardRow[] {
 }
 
 export function CardTable(of: ComputedCard) {
-  const { card, result, untitled = result } = of;
+  const { card, result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
     `${formatHeading(heading, axis)}${heading?.incomplete ? "*" : ""}`;
   // A cohort's periods follow its size and, for lifetime value, its total and average.
@@ -191,7 +189,7 @@ export function CardTable(of: ComputedCard) {
       title: result.rowHeading,
       main: true,
       render: ({ heading }) => <span className={style.heading}>{mark(heading, card.by)}</span>,
-      saved: exportHeadingColumns(result, untitled),
+      saved: exportHeadingColumns(result),
     },
     ...result.columns.map((heading, at): Column<CardRow> => ({
       key: String(at),
@@ -205,7 +203,7 @@ export function CardTable(of: ComputedCard) {
           <CellMetric of={of} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
-      saved: exportColumns(untitled, at),
+      saved: exportColumns(result, at),
     })),
   ];
   // An activity at which every path ends has no time until the next one.

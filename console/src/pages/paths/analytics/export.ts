@@ -20,9 +20,9 @@ export function toFileName(title: string): string {
   return words.join("-").slice(0, MAX_FILE_NAME_LENGTH);
 }
 
-/** The fields that name each row. `untitled` has IDs in place of titles. */
-export function exportHeadingColumns({ rowHeading, rows }: CardResult, untitled: CardResult): ExportColumn[] {
-  const columns: ExportColumn[] = [[rowHeading, (row) => untitled.rows[rows.indexOf(row)]?.heading?.label]];
+/** The fields that name each row. */
+export function exportHeadingColumns({ rowHeading, rows }: CardResult): ExportColumn[] {
+  const columns: ExportColumn[] = [[rowHeading, ({ heading }) => heading?.label]];
   if (rows.some(({ heading }) => heading?.previousLabel)) {
     columns.push(["Compared with", ({ heading }) => heading?.previousLabel]);
   }
@@ -55,7 +55,7 @@ export function exportColumns({ columns, rows, terms, comparison }: CardResult, 
 function exportCard(card: CardResult): Cell[][] {
   if (card.error !== "") return [[card.title], [`This card could not be computed: ${card.error}`]];
   const values = card.columns.flatMap((_, at) => exportColumns(card, at));
-  const columns = [...exportHeadingColumns(card, card), ...values];
+  const columns = [...exportHeadingColumns(card), ...values];
   const rows = card.rows.map((row) => columns.map(([, value]) => value(row)));
   return [[card.title, card.scope], columns.map(([title]) => title), ...rows];
 }

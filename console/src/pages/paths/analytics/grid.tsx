@@ -9,6 +9,7 @@ import { CardView, hasChart, OmissionNotes, ZoneNote } from "./card-view";
 import type { ComputedCard } from "./cells";
 import { exportDashboard, toFileName } from "./export";
 import { FilterBar } from "./filters";
+import { useValueTitles, withTitledHeadings } from "./titles";
 
 function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; tools: ReactNode }) {
   const [asTable, setAsTable] = useState(false);
@@ -54,6 +55,7 @@ interface CardGridProps extends CardsRequest {
 
 export function CardGrid({ title, tools, namesZone, exportTitle, select, ...run }: CardGridProps) {
   const read = useCardsOrLastResult(run);
+  const titles = useValueTitles();
   const { filters = [], selections = [] } = run;
   return (
     <>
@@ -69,6 +71,10 @@ export function CardGrid({ title, tools, namesZone, exportTitle, select, ...run 
         {({ cards, result }) => {
           // While the cards are recomputed after an edit, the previous ones stay on the screen but cannot be edited.
           const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
+          const titledCards = () =>
+            result.cards.map((computed, at) =>
+              cards[at] ? withTitledHeadings(cards[at], computed, titles) : computed,
+            );
           return (
             <>
               {read.error && <ErrorBox error={read.error} again={read.again} />}
@@ -101,7 +107,7 @@ export function CardGrid({ title, tools, namesZone, exportTitle, select, ...run 
                   Whole dashboard:
                   <SaveTable
                     file={toFileName(exportTitle)}
-                    cells={() => exportDashboard({ ...result, title: exportTitle })}
+                    cells={() => exportDashboard({ ...result, title: exportTitle, cards: titledCards() })}
                   />
                 </div>
               )}
