@@ -127,6 +127,11 @@ impl CompiledJourney {
         self.listens.contains(kind) || self.happened.contains(kind) || self.reads_facts_of(kind)
     }
 
+    /// Whether the journey has the key `reorder_within`, rather than its default.
+    pub fn sets_reorder_within(&self) -> bool {
+        self.stale_after != crate::limits::DEFAULT_STALE_AFTER
+    }
+
     /// Whether the rule at `place` waits for a reaction to this journey's emails, and the signal is
     /// about an email that something else sent.
     pub(crate) fn ignores_email_signal(&self, place: &str, signal: &Signal) -> bool {

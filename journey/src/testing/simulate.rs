@@ -81,6 +81,8 @@ pub struct Simulation<'w> {
     /// The split groups that a test has forced, each with its journey's name.
     groups: Vec<(String, GroupAssignment)>,
     level: u32,
+    /// Whether signals that arrive at the same instant may have occurred in either order.
+    has_ties: bool,
     outbox: Option<Outbox>,
     timelines: Option<Timelines>,
     group_traffic: GroupTraffic,
@@ -112,6 +114,7 @@ impl<'w> Simulation<'w> {
             entries: BTreeMap::new(),
             groups: Vec::new(),
             level: NEWEST_LEVEL,
+            has_ties: true,
             outbox: None,
             timelines: None,
             group_traffic: GroupTraffic::default(),
@@ -121,6 +124,12 @@ impl<'w> Simulation<'w> {
     /// Makes the simulation behave like a cluster at this feature level.
     pub fn set_level(&mut self, level: u32) {
         self.level = level;
+    }
+
+    /// Says whether the next signals tie with those that arrived at the same instant. If not, they
+    /// count in order of arrival, as signals without times do on a server.
+    pub(crate) fn set_ties(&mut self, has_ties: bool) {
+        self.has_ties = has_ties;
     }
 
     /// Calls `watcher` for every event from now on.

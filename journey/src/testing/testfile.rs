@@ -419,6 +419,8 @@ impl<'c> TestRun<'c> {
         history: bool,
     ) -> Result<SignalOutcome, String> {
         self.signals += 1;
+        // Steps share a second only because the test's clock stands still between them.
+        self.simulation.set_ties(step.time.is_some() || self.compiled.sets_reorder_within());
         let now = self.simulation.clock().unwrap_or(self.start);
         let source = step.source.as_deref().or(kind.split('.').next()).unwrap_or(kind);
         let id = step.id.clone().unwrap_or_else(|| format!("test-{}", self.signals));

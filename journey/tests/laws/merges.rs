@@ -34,6 +34,9 @@ fn merging_customers_sends_no_extra_messages() {
             let merge = scenario.find(&Operation::Merge).expect("a merge");
             scenario.steps.truncate(merge + 1);
 
+            // Catching up on the other side's signals can lead to further messages.
+            scenario.journey.extras.push("reorder_within: off".to_owned());
+
             // Only timers create messages once the signals have stopped.
             let stages = scenario.journey.stages.len();
             for (number, stage) in scenario.journey.stages.iter_mut().enumerate() {

@@ -293,7 +293,7 @@ impl Audiences {
             .then(|| change.at.plus(settle))
     }
 
-    /// The time of the latest change that settles by `now`, if a run with `reorder_within` follows
+    /// The time of the latest change that settles by `now`, if a run that catches up follows
     /// it. Its next visit starts then, so that it catches up on the signals from during `settle`.
     pub(crate) fn quiet_change_catch_up_time(
         &self,

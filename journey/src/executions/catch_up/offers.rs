@@ -105,7 +105,7 @@ pub(crate) fn decide_and_catch_up(
 }
 
 /// The events that would follow if an execution caught up on everything that it has missed, as it
-/// does when a migration gives it `reorder_within`. Changes nothing.
+/// does when a migration lengthens its period. Changes nothing.
 pub fn predict_catch_up(
     compiled: &CompiledJourney,
     state: &Execution,

@@ -128,7 +128,12 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         setting("Liquid tags", &journey.has_literal_tags.then(|| "sent as written".to_owned())),
         setting("currency", &journey.base.formats.currency),
         lookback.into_iter().collect(),
-        setting("reorder_within", &journey.reorder_within.map(|period| period.to_string())),
+        setting(
+            "reorder_within",
+            &journey.sets_reorder_within().then(|| {
+                journey.reorder_within.map_or_else(|| "off".to_owned(), |period| period.to_string())
+            }),
+        ),
         setting("require_consent", &journey.requires_consent.then(|| "true".to_owned())),
         Vec::from_iter(owner.map(|owner| Part::new("owner", "owner", vec![owner]))),
         action_parts("every move", &journey.on_move),

@@ -201,6 +201,7 @@ impl Simulation<'_> {
             input,
             moment,
         );
+        let window = window.filter(|window| self.has_ties || window.occurred_after < moment.at);
         let history = window.map(|window| {
             let instance = key.instance.clone();
             let mut history =
