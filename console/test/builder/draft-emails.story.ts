@@ -48,6 +48,20 @@ async function checkScreen(user: User, name: string) {
   expect(await user.accessibilityViolations(), name).toEqual([]);
 }
 
+test("a draft that is opened with a syntax error keeps its edited emails", { tags: ["slow"] }, async () => {
+  const { workspace, user } = await openOffer("unreadable");
+  const edited = { emails: [{ template: "offer", text: "Subject: 90% off\n\nHello", baseRevision: 1n }] };
+  const text = `${journeyText("trial", "Trial")}oops: [`;
+  await api.journeys.putDraft({ workspace, journey: "trial", text, edited, baseVersion: 1, actor: "Ada" });
+
+  await user.open(`/w/${workspace}/journeys/trial/edit`);
+  await button(user.page, "Publish…").waitFor();
+  // Longer than the delay of autosave.
+  await user.page.waitForTimeout(3000);
+  const { draft } = await api.journeys.getDraft({ workspace, journey: "trial" });
+  expect(draft?.edited?.emails.map(({ template }) => template)).toEqual(["offer"]);
+});
+
 test(
   "a typed subject is published with its draft, and a rollback restores the old one",
   { tags: ["slow"] },

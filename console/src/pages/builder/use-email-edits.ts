@@ -28,8 +28,10 @@ export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObj
   const currentText = () => editor.current?.text() ?? "";
 
   // The history keeps the edits of a deleted step, which may be put back.
-  const sent = listSentTemplates(journey).join("\n");
+  const sent = journey === null ? undefined : listSentTemplates(journey).join("\n");
   const edits = useMemo(() => {
+    // A draft that was opened with a syntax error may send any of them.
+    if (sent === undefined) return history.emails;
     const names = new Set(sent.split("\n"));
     return Object.fromEntries(Object.entries(history.emails).filter(([template]) => names.has(template)));
   }, [history.emails, sent]);

@@ -50,7 +50,7 @@ export function RestoreVersionDialog({ workspace, title, source, close, rollback
       wide={migration.isOffered}
       title={rollback ? `Roll ${title} back to version ${version}` : `Restore version ${version} of ${title}`}
       verb={rollback ? "Roll back" : `Restore version ${version}`}
-      ready={migration.isReady && plan.data !== undefined}
+      ready={migration.isReady && (plan.data ?? plan.error) !== undefined}
       needs={[...migration.needs, ...who.needs]}
       close={close}
       act={submit}
@@ -65,7 +65,12 @@ export function RestoreVersionDialog({ workspace, title, source, close, rollback
           <MigrationOffer {...migration.form} title={stageTitle} label={`Migrate the customers on version ${live}`} />
         )}
       </div>
-      {plan.error && <ErrorBox error={plan.error} again={plan.again} />}
+      {plan.error && !plan.data && (
+        <>
+          <p>The emails of version {version} are restored too, but the changes could not be listed.</p>
+          <ErrorBox error={plan.error} again={plan.again} />
+        </>
+      )}
       <Suspense>
         {plan.data && <RestoredEmails workspace={workspace} source={source} changes={plan.data.emailChanges} />}
       </Suspense>

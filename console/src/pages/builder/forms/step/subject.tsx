@@ -38,7 +38,11 @@ export function TemplateSubjectField({ path, name, unsavedText }: StepEmailProps
     editInDraft(name, isAsSaved ? saved.text : printTemplate({ ...parts, subject }), saved, join);
   };
   return (
-    <Field path={[...path, "subject"]} label="Subject">
+    <Field
+      path={[...path, "subject"]}
+      label="Subject"
+      hint={!hasVersionedEdits() && "Until the server’s upgrade is finished, change it with Edit email."}
+    >
       {(control) => (
         <CommittingInput
           {...control}
