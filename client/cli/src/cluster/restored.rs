@@ -4,6 +4,7 @@ use super::changed::{changed_definitions_json, describe_changed_definition};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output, sending, show};
 use sojourn_journey::customers::audience::MAX_NOTICE_DELAY;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;
@@ -17,7 +18,7 @@ const MAX_CONSENT_LOG_AGE_MICROS: i64 = 120_000_000;
 pub struct BeginArgs {
     #[command(flatten)]
     by: ActorArgs,
-    /// Do not ask about lost opt-outs
+    /// Do not ask about lost opt-outs or about pausing
     #[arg(long, short)]
     yes: bool,
     /// Accept signals, but hold outgoing messages until `sojourn sending resume --cluster`
@@ -60,6 +61,24 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
     Err(format!("opt-outs and suppressions since {time:.0} may be lost: {why}"))
 }
 
+/// Reports the messages that are about to be sent, and asks whether to pause them. `holds_overdue`
+/// says whether the cluster holds its overdue timers by itself.
+async fn offer_to_pause_sending(client: &Client, holds_overdue: bool, output: &mut Output) -> bool {
+    // The caller's permissions may not allow this.
+    let Ok(status) = client.sending_status(SendingScope::Cluster, true).await else {
+        return false;
+    };
+    if holds_overdue && status.waiting.is_empty() {
+        return false;
+    }
+
+    output.talk(format_args!(
+        "the backup has {}; the original cluster may have sent them already",
+        sending::waiting_text(&status)
+    ));
+    output.confirm("Pause sending, so that you can review them first?") == Some(true)
+}
+
 /// Names the hooks and endpoints that go back into use although they changed after the backup.
 fn warn_about_outdated_definitions(restore: &v1::RestoreInfo, output: &mut Output) {
     let outdated = Vec::from_iter(
@@ -78,8 +97,10 @@ pub(super) async fn start_restored_cluster(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
+    let mut holds_overdue = true;
     let consent = match client.cluster_status().await {
         Ok(status) => {
+            holds_overdue = Feature::RestoreHolds.is_available_at(status.feature_level);
             let restore = status.restored.filter(|restore| restore.suspended);
             if let Some(restore) = &restore
                 && !args.review_changes
@@ -93,7 +114,16 @@ pub(super) async fn start_restored_cluster(
         Err(error) => Some(Err(format!("cannot tell whether opt-outs were lost: {error}"))),
     };
 
-    let pause = args.pause_sending;
+    let is_undecided = consent.is_some() && !args.hold && !args.pause_sending && !output.json();
+    if is_undecided && !holds_overdue {
+        output.talk(
+            "warning: the backup is from before the upgrade was finished, so without --hold, its \
+             overdue timers fire at once",
+        );
+    }
+    let may_ask = is_undecided && !args.yes && output.terminal();
+    let pause = args.pause_sending
+        || (may_ask && offer_to_pause_sending(client, holds_overdue, output).await);
     match &consent {
         Some(Err(warning)) => {
             output.talk(format_args!(

@@ -99,7 +99,16 @@ pub fn has_seen_access_control_enabled(config: &Config) -> bool {
 /// The node must not start.
 pub fn check_listener_security(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
     let found = security_problems(config);
-    if guarded { require_no_security_problems(&found).map(|()| Vec::new()) } else { Ok(found) }
+    if !guarded {
+        return Ok(found);
+    }
+
+    // A new node cannot know yet whether the cluster that it joins is open.
+    let may_be_open = config.refuses_open_cluster() && !has_data(config);
+    let advice =
+        if may_be_open { "; for a cluster without a login, set access.open = true" } else { "" };
+    require_no_security_problems(&found).map_err(|why| why + advice)?;
+    Ok(Vec::new())
 }
 
 /// Checks that a node may serve an open cluster at this feature level, and returns any warning.
