@@ -42,28 +42,30 @@ pub struct SavedText {
 }
 
 impl SavedText {
+    /// A version's own pin. If that is withdrawn, a second one may follow for the text that the
+    /// rollback gave it.
     pub fn pin(&self, journey: &str, version: u32) -> Option<&TemplatePin> {
         self.pins.iter().find(|pin| pin.version == version && pin.journey == journey)
     }
 
     /// The earlier revision of this template that belongs to a version of a journey.
     pub fn pinned_revision(&self, journey: &str, version: u32) -> Option<&Arc<SavedText>> {
-        let pin = self.pin(journey, version)?;
-        self.earlier.iter().find(|earlier| earlier.revision == pin.revision)
+        self.revision_of(self.pin(journey, version)?)
     }
 
-    /// The earlier revision that a version sends instead of this template, unless a rollback has
-    /// withdrawn it.
+    /// The earlier revision that a version sends instead of this template.
     pub fn sent_revision(&self, journey: &str, version: u32) -> Option<&Arc<SavedText>> {
-        self.pin(journey, version).filter(|pin| !pin.withdrawn)?;
-        self.pinned_revision(journey, version)
+        let mut sent = self.pins.iter().filter(|pin| !pin.withdrawn);
+        self.revision_of(sent.find(|pin| pin.version == version && pin.journey == journey)?)
+    }
+
+    fn revision_of(&self, pin: &TemplatePin) -> Option<&Arc<SavedText>> {
+        self.earlier.iter().find(|earlier| earlier.revision == pin.revision)
     }
 
     /// Each pin of a template, with the earlier revision that it keeps.
     pub fn pinned_revisions(&self) -> impl Iterator<Item = (&TemplatePin, &Arc<SavedText>)> {
-        self.pins
-            .iter()
-            .filter_map(|pin| Some((pin, self.pinned_revision(&pin.journey, pin.version)?)))
+        self.pins.iter().filter_map(|pin| Some((pin, self.revision_of(pin)?)))
     }
 
     /// The bytes of what its author wrote, without earlier revisions.

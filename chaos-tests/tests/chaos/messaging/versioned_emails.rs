@@ -140,6 +140,22 @@ async fn each_version_sends_its_own_email_and_a_rollback_restores_it() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_version_that_was_rolled_back_keeps_the_restored_email_after_later_edits() -> Result<()> {
+    let shop = Shop::open().await?;
+    shop.publish_edits(edit("90%")).await?;
+    shop.signal("shop.joined", "stays").await?;
+    let text = OFFER_JOURNEY.to_owned();
+    let restore = wire::PublishRequest { text, version: 1, ..Default::default() };
+    shop.client.publish_version(restore).await?;
+
+    shop.publish_edits(edit("30%")).await?;
+    shop.publish_edits(edit("40%")).await?;
+    ensure!(shop.offer_for("stays").await? == "10%");
+    ensure!(shop.publish_edits(edit("90%")).await? == 2);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_saving_the_template_corrects_an_email_that_is_waiting() -> Result<()> {
     let shop = Shop::open().await?;
     let client = &shop.client;

@@ -87,9 +87,10 @@ pub(super) async fn rollback(
     let migration = args.mapping.migration(live, to)?;
     let filter = v1::ExecutionFilter { journeys: vec![name.clone()], ..Default::default() };
     show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
+    let reach = if to < live { ", also in later versions and waiting emails" } else { "" };
     for email in &wanted.earlier_emails {
         output.talk(format_args!(
-            "template {} goes back to its text of version {to}",
+            "template {} goes back to its text of version {to}{reach}",
             email.template
         ));
     }

@@ -6,6 +6,7 @@ use super::{email, find, read, subject_test};
 use crate::batches::BatchesService;
 use crate::batches::read::committed_catalog;
 use crate::batches::validate::authorize_sending;
+use sojourn_email::template::{own_email_as_template, subject};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, invalid_field};
@@ -98,6 +99,30 @@ async fn journey_with_subjects(
     Ok(text)
 }
 
+/// Fails if the email's own subject is corrected, but its old wording would still be sent because
+/// it is also a tested or replacement subject.
+fn check_subject_is_not_ignored(
+    old: &CatalogBroadcast,
+    new: &CatalogBroadcast,
+) -> Result<(), String> {
+    let own_subject = |broadcast: &CatalogBroadcast| {
+        subject(&own_email_as_template(broadcast)?).map(|text| text.trim().to_owned())
+    };
+    let (Some(content), Some(before)) = (&old.content, own_subject(old)) else { return Ok(()) };
+    let tested = content.subject_test.iter().flat_map(|test| &test.subjects);
+    let is_sent = tested.chain([&content.subject]).any(|sent| sent.trim() == before);
+    if !is_sent || own_subject(new).is_some_and(|after| after == before) {
+        return Ok(());
+    }
+
+    let remedy = if old.batch == 0 {
+        "give the corrected subjects too (`--subject`)"
+    } else {
+        "it has already started, so leave the `Subject:` line as it was"
+    };
+    Err(format!("broadcast {} would still be sent as \"{before}\"; {remedy}", old.name))
+}
+
 /// `old_text` is the journey from which `new_text` was derived.
 fn prepare_correction(
     state: &CatalogState,
@@ -126,6 +151,9 @@ fn prepare_correction(
             return Err(format!("someone else has edited the email of broadcast {name} meanwhile"));
         }
         email::check_layout(state, &new)?;
+        if request.subjects.is_empty() {
+            check_subject_is_not_ignored(old, &new)?;
+        }
     }
 
     if after.subject != before.subject || after.subject_test != before.subject_test {

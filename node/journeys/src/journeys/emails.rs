@@ -212,14 +212,9 @@ impl WantedEmails {
         rollout: Option<v1::Rollout>,
     ) -> Result<Option<DraftChange>, String> {
         let name = update.name();
-        let mut pins = update.current.map(|old| self.pins(state, old, version)).unwrap_or_default();
-        if self.edits.is_none() && rollout.is_none() {
-            let newer =
-                pins.iter_mut().filter(|pin| pin.journey == self.journey && pin.version > version);
-            for pin in newer {
-                pin.withdrawn = true;
-            }
-        }
+        let withdraws = self.edits.is_none() && rollout.is_none();
+        let pins =
+            update.current.map(|old| self.pins(state, old, version, withdraws)).unwrap_or_default();
 
         let new = SavedText {
             workspace: self.workspace.clone(),
@@ -244,22 +239,36 @@ impl WantedEmails {
         })
     }
 
-    /// A template's pins once `live` is the only version of the journey to send its current text.
-    fn pins(&self, state: &CatalogState, replaced: &SavedText, live: u32) -> Vec<TemplatePin> {
+    /// A template's pins once `live` is the journey's live version. If it `withdraws` the newer
+    /// versions, they send its text too.
+    fn pins(
+        &self,
+        state: &CatalogState,
+        replaced: &SavedText,
+        live: u32,
+        withdraws: bool,
+    ) -> Vec<TemplatePin> {
         let mut pins = replaced.pins.clone();
         pins.retain(|pin| pin.journey != self.journey);
 
         let journey = state.journeys.get(&(self.workspace.clone(), self.journey.clone()));
         let versions = journey.into_iter().flat_map(|journey| &journey.versions);
         for version in versions.map(|other| other.version).filter(|other| *other != live) {
-            pins.push(replaced.pin(&self.journey, version).cloned().unwrap_or_else(|| {
-                TemplatePin {
-                    journey: self.journey.clone(),
-                    version,
-                    revision: replaced.revision,
-                    withdrawn: false,
-                }
-            }));
+            let sent = replaced.sent_revision(&self.journey, version);
+            let sent = TemplatePin {
+                journey: self.journey.clone(),
+                version,
+                revision: sent.map_or(replaced.revision, |sent| sent.revision),
+                withdrawn: false,
+            };
+            let own = replaced.pin(&self.journey, version).unwrap_or(&sent).clone();
+            if withdraws && version > live {
+                pins.push(TemplatePin { withdrawn: true, ..own });
+            } else if own.withdrawn {
+                pins.extend([own, sent]);
+            } else {
+                pins.push(own);
+            }
         }
         pins
     }

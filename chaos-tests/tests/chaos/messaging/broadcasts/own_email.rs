@@ -122,6 +122,25 @@ async fn a_broadcast_with_an_inline_email_counts_link_clicks_and_is_resent_with_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_corrected_subject_line_is_refused_if_a_test_would_send_the_old_one() -> Result<()> {
+    let (shop, cli) = open_shop_with_members(setup(), 20).await?;
+    let file = shop.server.scratch().join("sale.md");
+    std::fs::write(&file, SALE_EMAIL)?;
+    let email = format!("--email {}", file.display());
+    let test = "--test-subject Sale --test-subject Ferns --test-share 90 --pick-by sender";
+    let when = "--at 2099-01-01T09:00 --at-most 20";
+    run(&cli, 0, &format!("broadcast send sale --audience pro {email} {test} {when}")).await?;
+
+    let edit = format!("broadcast edit sale {email}");
+    std::fs::write(&file, SALE_EMAIL.replace("Hats", "Caps"))?;
+    run(&cli, 0, &edit).await?;
+    std::fs::write(&file, SALE_EMAIL.replace("Sale", "Corrected"))?;
+    ensure_contains(&run(&cli, 1, &edit).await?, "would still be sent as")?;
+    run(&cli, 0, &format!("{edit} --subject Corrected --subject Ferns")).await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_review_warns_about_sample_text_in_a_replaced_subject() -> Result<()> {
     let (_shop, cli) = open_shop_with_members(setup(), 1).await?;
     let review = run(&cli, 0, &format!("{SEND_COMMAND} --subject [Replace:offer]")).await?;

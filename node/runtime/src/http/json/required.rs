@@ -48,7 +48,7 @@ const REQUIRED_FIELDS: &[(&str, &[&str])] = &[
     ("DeleteWorkspaceRequest", &["workspace"]),
     ("DisablePersonRequest", &["person"]),
     ("DiscardHookEventsRequest", &["name"]),
-    ("EditBroadcastRequest", &["name", "email"]),
+    ("EditBroadcastRequest", &["name"]),
     ("EmailSettings", &["relay", "from"]),
     ("EnableOneTimeCodesRequest", &["key", "code"]),
     ("EndPersonSessionsRequest", &["person"]),
