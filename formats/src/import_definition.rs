@@ -117,7 +117,8 @@ fn is_preserved(line: &str) -> bool {
 }
 
 /// Whether an import wrote this text of a definition.
-pub(crate) fn is_generated(definition: &Definition, text: &str) -> bool {
+#[doc(hidden)]
+pub fn is_generated(definition: &Definition, text: &str) -> bool {
     let written = String::from_iter(text.split_inclusive('\n').filter(|line| !is_preserved(line)));
     let types = definition.touchpoints.iter().collect();
     let generated = generate_definition_yaml(&definition.paths, &types);

@@ -65,7 +65,7 @@ pub use consent::{ConsentAnswers, ImportConsentReader};
 pub use course::RowOrderStats;
 pub use encoding::{EncodingError, FileError};
 pub use hook::hook_signal;
-pub use import_definition::{ImportDefinition, LogScope};
+pub use import_definition::{ImportDefinition, LogScope, is_generated};
 pub use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
 pub use memberships::{MatchedDepartures, MembershipColumns};

@@ -69,6 +69,7 @@ test("a plain list of orders is imported under one activity, and a refund with a
   await user.click(user.button("Back"));
   const buffer = Buffer.from(rows.slice(0, 2).join("\n"));
   await user.page.getByLabel("Event log").setInputFiles({ name: "refunds.csv", mimeType: "text/csv", buffer });
+  await user.click(user.button("Keep it apart"));
   await user.click(user.button("Import 1 event"));
   await user.click(user.button("Import as separate events"));
   await user.sees(/^1 event imported.$/);

@@ -92,11 +92,17 @@ test("on a new server, each month's orders reach the dashboard in their month an
     "5,ann@example.com,2026-12-01,Mug,$20.00",
     "6,bo@example.com,2026-12-01,Pen,$2.00",
   ]);
-  expect(await field(user, "Add to").inputValue()).toBe("orders_november");
-  expect(await field(user, "Activity name").inputValue()).toBe("Order placed");
+  await user.sees("Does this one record the same thing?");
+  await saveScreenshot(user, "upload-question");
+  await user.button("Add it to orders_november, as “Order placed”").click();
+  await expect.poll(() => field(user, "Activity name").inputValue(), { timeout: 15_000 }).toBe("Order placed");
   await saveScreenshot(user, "upload-next-month");
   expect(await user.accessibilityViolations()).toEqual([]);
   await importAll(user, "2 orders");
+
+  await upload(user, "default", "orders-january.csv", [headings, "7,ann@example.com,2027-01-01,Mug,$1.00"]);
+  expect(await field(user, "Add to").inputValue()).toBe("orders_november");
+  expect(await field(user, "Activity name").inputValue()).toBe("Order placed");
 
   await user.open("/w/default/analytics");
   await user.button("How much revenue did we make each month?").click();

@@ -50,25 +50,17 @@ pub(super) fn repeat_choices(
 #[derive(Clone, Debug)]
 pub struct UploadOutline {
     record: LastUpload,
-    /// The time of its earliest event, in seconds since 1970.
-    since: i64,
     types: Vec<String>,
     /// Whether the user names the activity, because no column does.
     is_list: bool,
-    has_amounts: bool,
 }
 
 impl UploadOutline {
-    /// `period` has the times of the first and last events, in microseconds since 1970.
-    pub fn new(
-        file_name: &str,
-        preview: &EventLogPreview,
-        period: Option<(i64, i64)>,
-    ) -> UploadOutline {
+    /// `until` is the time of the last event, in microseconds since 1970.
+    pub fn new(file_name: &str, preview: &EventLogPreview, until: i64) -> UploadOutline {
         let mut mapping = preview.mapping.clone().unwrap_or_default();
         let choices = lasting_choices(&mut mapping).into_iter();
         let made = choices.filter(|(_, choice)| !choice.is_empty());
-        let (since, until) = period.unwrap_or_default();
         let record = LastUpload {
             file: file_name_words(file_name).to_lowercase(),
             columns: hash_headings(&preview.columns),
@@ -78,13 +70,10 @@ impl UploadOutline {
 
         UploadOutline {
             record,
-            since: since / 1_000_000,
             types: preview.types.clone(),
             is_list: mapping.activity.is_empty()
                 && mapping.stage_columns.is_empty()
                 && preview.format != "cloudevents",
-            has_amounts: preview.orders.is_some()
-                || preview.columns.iter().any(|one| one.is_number),
         }
     }
 
@@ -101,7 +90,7 @@ impl UploadOutline {
         let continued = logs
             .iter()
             .filter(|log| self.continues(log))
-            .max_by_key(|log| (self.has_name_of(log), log.last_upload.as_ref().map(|u| u.until)));
+            .max_by_key(|log| log.last_upload.as_ref().map(|last| last.until));
 
         let describe = |log: &Definition| {
             let title = |kind: &String| {
@@ -123,10 +112,8 @@ impl UploadOutline {
     }
 
     fn has_name_of(&self, log: &Definition) -> bool {
-        match &log.last_upload {
-            Some(last) => last.file == self.record.file,
-            None => file_name_words(&log.paths) == self.record.file,
-        }
+        let last_file = log.last_upload.as_ref().map(|last| &last.file);
+        last_file == Some(&self.record.file) || file_name_words(&log.paths) == self.record.file
     }
 
     /// Mixing two logs cannot be undone, so the same columns alone are not enough.
@@ -134,13 +121,13 @@ impl UploadOutline {
         if self.has_columns_of(log) == Some(false) {
             return false;
         }
-        let end = log.last_upload.as_ref().map(|last| last.until);
-
         if self.is_list {
-            let has_later_sales = self.has_amounts && end.is_some_and(|end| self.since >= end);
-            return only_activity(log).is_some() && (self.has_name_of(log) || has_later_sales);
+            // Only its name says what a list records, and one such as `export.csv` says nothing.
+            let is_named = !self.record.file.is_empty();
+            return is_named && self.has_name_of(log) && only_activity(log).is_some();
         }
 
+        let end = log.last_upload.as_ref().map(|last| last.until);
         let known = self.types.iter().filter(|kind| log.uses_type(kind)).count();
         let reaches_its_end = end.is_none_or(|end| self.record.until >= end);
         self.has_name_of(log) && reaches_its_end && known * 2 > self.types.len()
@@ -169,8 +156,8 @@ mod tests {
         let rows = std::iter::from_fn(|| reader.next_row().unwrap());
         let signals = Vec::from_iter(rows.map(|row| row.signal.unwrap().wire));
         preview.types = signals.iter().map(|signal| signal.r#type.clone()).collect();
-        let times = || signals.iter().filter_map(|signal| signal.time);
-        UploadOutline::new(name, &preview, times().min().zip(times().max()))
+        let until = signals.iter().filter_map(|signal| signal.time).max();
+        UploadOutline::new(name, &preview, until.unwrap())
     }
 
     fn is_continued(first: (&str, &str), second: (&str, &str)) -> bool {
@@ -182,22 +169,24 @@ mod tests {
     }
 
     #[test]
-    fn a_list_continues_one_with_its_name_or_with_earlier_sales() {
+    fn a_list_continues_only_one_with_its_name_and_columns() {
         let sale = |day: &str| format!("Email,Date,Total\nann@example.com,2026-{day},5.00");
         let november = sale("11-20");
         for (name, text, expected) in [
             ("Orders December.csv", sale("12-01"), true),
             ("orders-2026-10.csv", sale("10-01"), true),
-            ("bestellungen-dezember.csv", sale("12-01"), true),
-            ("refunds.csv", sale("11-05"), false),
+            ("refunds-december.csv", sale("12-01"), false),
             ("orders.csv", "Email,Date,Plan\nann@example.com,2026-12-01,pro".to_owned(), false),
         ] {
             let found = is_continued(("orders-2026-11.csv", &november), (name, &text));
             assert_eq!(found, expected, "{name}");
         }
 
-        let signups = ("signups.csv", "Email,Date\nann@example.com,2026-11-01");
-        assert!(!is_continued(signups, ("webinar.csv", "Email,Date\nbo@example.com,2026-12-01")));
+        let signups = ("export.csv", "Email,Date\nann@example.com,2026-11-01");
+        assert!(!is_continued(
+            signups,
+            ("export (1).csv", "Email,Date\nbo@example.com,2026-12-01")
+        ));
     }
 
     #[test]

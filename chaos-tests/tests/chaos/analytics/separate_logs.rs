@@ -1,6 +1,6 @@
 //! Imported logs stay apart, even if they share activities and customers.
 
-use crate::compatibility::upgrade::start_on_fixture;
+use crate::compatibility::upgrade::{finish_upgrade, start_on_fixture};
 use crate::support::{ensure_contains, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -75,7 +75,7 @@ async fn an_upload_reads_local_times_in_the_workspaces_zone() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_definition_names_a_log_until_the_upgrade_is_finished() -> Result<()> {
+async fn logs_are_separate_once_the_upgrade_is_finished() -> Result<()> {
     let server = start_on_fixture("0.6.0").await?;
     let client = server.client()?;
     import(&server, "imported", "1,Order placed,2026-03-01").await?;
@@ -85,5 +85,10 @@ async fn no_definition_names_a_log_until_the_upgrade_is_finished() -> Result<()>
         .await?;
 
     let refused = client.publish_paths("{ paths: own, touchpoints: a, logs: [own] }", "", "").await;
-    ensure_contains(refused.err().context("it was published")?.message(), "upgrade --finish")
+    ensure_contains(refused.err().context("it was published")?.message(), "upgrade --finish")?;
+
+    finish_upgrade(&server.commands()).await?;
+    import(&server, "newer", "2,Order placed,2026-03-01").await?;
+    ensure!(orders(&client, Paths::Of("imported")).await? == json!({ "cases": 1, "events": 1 }));
+    Ok(())
 }

@@ -227,7 +227,12 @@ function LogImportForm({
                 <LogFields preview={preview} plan={plan} choices={log} choose={(next) => setLog({ ...log, ...next })} />
               )}
               <div className={style.buttons}>
-                <Button look="primary" needs={lacking} disabled={!isReady} onClick={() => run(true)}>
+                <Button
+                  look="primary"
+                  needs={lacking}
+                  disabled={!isReady || plan.needsChoice}
+                  onClick={() => run(true)}
+                >
                   Import {pluralise(Number(preview.events), noun)}
                 </Button>
                 <MutedText>

@@ -17,6 +17,24 @@ export function LogFields({ preview, plan, choices, choose }: LogFieldsProps) {
   const earlier = choices.earlier ?? (plan.isNew ? "" : plan.definition);
   const error = definitionProblem === "" ? undefined : rewordForConsole(definitionProblem);
   const similar = earlierLogs.find(({ sameColumns }) => sameColumns);
+  if (plan.needsChoice) {
+    const lists = earlierLogs.filter(({ sameColumns, activity }) => sameColumns && activity !== "");
+    return (
+      <Notice tone="warn">
+        <div className={style.buttons}>
+          <span>An earlier file had the same columns. Does this one record the same thing?</span>
+          {lists.map(({ name, activity }) => (
+            <Button key={name} small onClick={() => choose({ earlier: name })}>
+              Add it to {name}, as “{activity}”
+            </Button>
+          ))}
+          <Button small onClick={() => choose({ earlier: "" })}>
+            Keep it apart
+          </Button>
+        </div>
+      </Notice>
+    );
+  }
   return (
     <>
       {similar && earlier === "" && choices.earlier === undefined && (

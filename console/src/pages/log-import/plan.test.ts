@@ -18,5 +18,13 @@ test("a file that continues a log takes its activity, unless the user decides ot
 });
 
 test("another log with the same file name gets a name of its own", () => {
-  expect(planLog("orders.csv", {}, previewAfterOrders(false))).toEqual({ definition: "orders_3", isNew: true });
+  expect(planLog("orders.csv", {}, previewAfterOrders(false))).toMatchObject({ definition: "orders_3", isNew: true });
+});
+
+test("the user decides whether a list with another name and the same columns continues a log", () => {
+  const earlierLogs = [{ name: "orders", activity: "Order placed", sameColumns: true }];
+  const preview = create(EventLogPreviewSchema, { mapping: { constantActivity: "refunds" }, earlierLogs });
+  expect(planLog("refunds.csv", {}, preview).needsChoice).toBe(true);
+  expect(planLog("refunds.csv", { earlier: "" }, preview)).toMatchObject({ definition: "refunds", needsChoice: false });
+  expect(planLog("refunds.csv", { earlier: "orders" }, preview).activity).toBe("Order placed");
 });

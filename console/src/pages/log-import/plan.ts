@@ -19,6 +19,8 @@ export interface LogPlan {
   isNew: boolean;
   /** The earlier log's activity, if it replaces the proposed one. */
   activity?: string;
+  /** A list may be the next part of an earlier one, such as more orders, or something else, such as refunds. */
+  needsChoice?: boolean;
 }
 
 /** The name to preview a file under, before its earlier logs are known. */
@@ -50,5 +52,7 @@ export function planLog(file: string, choices: LogChoices, preview: EventLogPrev
   const first = firstDefinition(file, choices);
   if (choices.earlier || choices.name !== undefined) return { definition: first, isNew: !choices.earlier };
   const taken = [...earlierLogs.map(({ name }) => name), ...(definitionExists ? [first] : [])];
-  return { definition: unusedName(first, taken), isNew: true };
+  const resemblesList = earlierLogs.some(({ sameColumns, activity }) => sameColumns && activity !== "");
+  const needsChoice = choices.earlier === undefined && resemblesList && mapping !== undefined && isList(mapping);
+  return { definition: unusedName(first, taken), isNew: true, needsChoice };
 }

@@ -184,7 +184,7 @@ impl ConversionJob {
     ) -> Result<(), String> {
         let mut customers = HashSet::new();
         let mut types = BTreeSet::new();
-        let mut period: Option<(i64, i64)> = None;
+        let mut until = i64::MIN;
         while let Some(row) = reader.next_row()? {
             if preview.events + preview.rejected == limits::MAX_EVENT_LOG_ROWS {
                 return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
@@ -203,9 +203,7 @@ impl ConversionJob {
 
             preview.events += 1;
             customers.insert(customer);
-            let time = signal.time.unwrap_or_default();
-            let (first, last) = period.unwrap_or((time, time));
-            period = Some((first.min(time), last.max(time)));
+            until = until.max(signal.time.unwrap_or_default());
             if !types.contains(&signal.r#type) {
                 if types.len() == limits::MAX_TITLES_PER_WORKSPACE {
                     return Err(
@@ -246,7 +244,7 @@ impl ConversionJob {
         // A shop's orders are recorded without a path definition.
         let is_export = preview.mapping.as_ref().is_some_and(|used| !used.orders_of.is_empty());
         if !types.is_empty() && !is_export {
-            self.plan_definition(&types, period, preview);
+            self.plan_definition(&types, until, preview);
         }
         Ok(())
     }
@@ -255,10 +253,10 @@ impl ConversionJob {
     fn plan_definition(
         &self,
         types: &BTreeSet<String>,
-        period: Option<(i64, i64)>,
+        until: i64,
         preview: &mut v1::EventLogPreview,
     ) {
-        let outline = UploadOutline::new(&self.request.file_name, preview, period);
+        let outline = UploadOutline::new(&self.request.file_name, preview, until);
         preview.earlier_logs = outline.earlier_logs(&self.definition_texts, &self.titles);
 
         let record = self.has_separate_logs.then(|| outline.to_record());

@@ -2,6 +2,7 @@
 //! owner.
 
 use crate::limits::MAX_PATH_DEFINITIONS;
+use sojourn_formats::is_generated;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -9,6 +10,7 @@ use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::wait_for_shards;
 use sojourn_paths::Definition;
+use sojourn_paths::definition::LogSelection;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogPaths, PathsChange, PathsText, paths_change};
 use sojourn_proto::v1::{self, DefinitionChange};
@@ -121,6 +123,20 @@ pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
 pub(crate) fn texts(api: &ApiContext, space: &str) -> Vec<String> {
     let all = api.catalog.paths();
     all.in_workspace(space).filter_map(|paths| Some(paths.versions.last()?.text.clone())).collect()
+}
+
+/// Keeps other logs out of one that was imported before logs were separate. Selecting logs reads the
+/// signals' data, so it waits until the workspace has another.
+pub(super) fn leave_out_newer_logs(
+    api: &ApiContext,
+    space: &str,
+    definition: &mut Definition,
+    text: &str,
+) {
+    let has_logs = || texts(api, space).iter().any(|other| other.contains("logs:"));
+    if definition.logs.is_all() && is_generated(definition, text) && has_logs() {
+        definition.logs = LogSelection(vec![Some(definition.paths.clone()), None]);
+    }
 }
 
 /// A definition with its text.

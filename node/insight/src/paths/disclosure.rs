@@ -90,8 +90,11 @@ impl ShownProperties {
         let types = api.shards.signal_types.types(space).types;
         let fields = types.iter().flat_map(|kind| &kind.identifiers);
         let identifiers = Vec::from_iter(fields.map(|field| squash(&field.path)));
+        let is_personal = |property: &&Property| {
+            names_customers(property, query, &identifiers) || is_contact_name(property, &types)
+        };
         let shown = Vec::from_iter(query.grouping_properties().cloned());
-        match shown.iter().find(|property| names_customers(property, query, &identifiers)) {
+        match shown.iter().find(is_personal) {
             Some(property) => Err(refusal(std::slice::from_ref(property))),
             None => Ok(ShownProperties(shown)),
         }
@@ -137,6 +140,17 @@ fn names_customers(property: &Property, query: &Query, identifiers: &[String]) -
         }
         Property::Group { .. } | Property::FirstTime | Property::Earlier(_) => false,
     }
+}
+
+/// Whether a property is the `name` in signals that have an `email` too, or come from a form.
+fn is_contact_name(property: &Property, types: &[v1::SignalType]) -> bool {
+    let has_field = |kind: &v1::SignalType, name: &str| {
+        kind.data.iter().any(|field| squash(&field.path) == name)
+    };
+    let is_about_person =
+        |kind: &v1::SignalType| has_field(kind, "email") || has_field(kind, "form");
+    matches!(property, Property::Event(field) if squash(field) == "name")
+        && types.iter().any(|kind| has_field(kind, "name") && is_about_person(kind))
 }
 
 /// Whether a text has an email address or an international phone number.

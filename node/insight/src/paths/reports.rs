@@ -438,7 +438,9 @@ pub(super) async fn load_definition(
     } else {
         return Ok(None);
     };
-    Ok(Some(Arc::new(parse_definition(&text, field).await?)))
+    let mut definition = parse_definition(&text, field).await?;
+    definitions::leave_out_newer_logs(api, space, &mut definition, &text);
+    Ok(Some(Arc::new(definition)))
 }
 
 /// A warning if `start`, in microseconds since 1970, is before the history that a workspace keeps.

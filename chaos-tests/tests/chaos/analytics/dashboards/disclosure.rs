@@ -22,7 +22,7 @@ cards:
 
 async fn record_purchase(admin: &Client) -> Result<()> {
     admin.publish_paths("{ paths: shop, touchpoints: paid }", "", "").await?;
-    let data = json!({ "plan": "pro", "buyer": ADDRESS, "member": "m-17" });
+    let data = json!({ "plan": "pro", "buyer": ADDRESS, "member": "m-17", "name": "Ann", "email": ADDRESS });
     let paid = Signal::new("paid").customer("email", ADDRESS).customer("member", "m-17");
     send(admin, paid.data(&data)?).await.map(drop)
 }
@@ -40,6 +40,7 @@ async fn a_developer_gets_figures_but_no_customers() -> Result<()> {
         ("summary,journeys", "{}"),
         ("pivot", r#"{ "pivot": { "rows": "event.buyer" } }"#),
         ("pivot", r#"{ "pivot": { "rows": "activity", "columns": "event.member" } }"#),
+        ("pivot", r#"{ "pivot": { "rows": "event.name" } }"#),
         ("activities", r#"{ "step_name": "event.buyer" }"#),
         ("funnel", r#"{ "funnel": { "steps": ["paid", "paid"], "by": "event.buyer" } }"#),
     ] {
