@@ -227,7 +227,7 @@ stages:
     post(&url, &[], &json!({ "id": "1" })).await?.with_status(401)?;
 
     let unsigned = [&update[..], &["--unsigned"]].concat();
-    ensure_contains(&commands.expect_exit(0, &unsigned).await?, "no longer checks signatures")?;
+    commands.expect_exit(0, &unsigned).await?;
     post(&url, &[], &json!({ "id": "1" })).await?.with_status(200)?;
     commands.expect_exit(0, &["hook", "delete", "desk"]).await?;
     ensure!(put_document(&server, "desk", TICKETS, "--secret-env DESK").await? != url);

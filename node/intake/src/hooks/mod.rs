@@ -249,12 +249,12 @@ impl HooksService {
             visitor_warnings::check_form(&self.api, space, &hook)?;
         }
 
-        let stored = self
-            .api
-            .catalog
-            .hooks()
-            .get(space, &hook.name)
-            .and_then(|stored| hook_settings(stored).check);
+        let stored = self.api.catalog.hooks().get(space, &hook.name).map(|h| hook_settings(h));
+        if let Some(stored) = stored.as_ref().filter(|_| !request.unsigned) {
+            validate::require_signature_check_kept(stored, &hook)?;
+        }
+
+        let stored = stored.and_then(|stored| stored.check);
         if let Some(v1::HookCheck { secret_env, secret_file, .. }) = &mut hook.check {
             let kept = stored.is_some_and(|old| {
                 old.secret_env == *secret_env && old.secret_file == *secret_file
@@ -284,11 +284,6 @@ impl HooksService {
         let mut warnings = Vec::from_iter(validate::jwt_audience_warning(&hook).await);
         let state = self.api.catalog.state();
         let before = state.hooks.get(space, &hook.name).map(|h| hook_settings(h));
-        let drops_check =
-            before.as_ref().is_some_and(validate::is_verified) && !validate::is_verified(&hook);
-        if drops_check {
-            warnings.push(validate::confirm_unsigned(&hook.name, request.unsigned)?);
-        }
         warnings.extend(forms::validate::unconfirmed_removal_warning(before.as_ref(), &hook));
         if let Some(key) = &hook.write_key {
             let view = self.api.catalog.newest_view();

@@ -303,17 +303,18 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
     })
 }
 
-/// Refuses an update that removes a hook's signature check, unless the request allows it. Returns a
-/// warning if it does.
-pub(super) fn confirm_unsigned(name: &str, is_allowed: bool) -> Result<String, Status> {
-    if is_allowed {
-        return Ok(format!(
-            "hook {name} no longer checks signatures, so anyone who knows its URL can send signals"
-        ));
+/// Refuses an update that removes a hook's signature check.
+pub(super) fn require_signature_check_kept(
+    stored: &v1::Hook,
+    new: &v1::Hook,
+) -> Result<(), Status> {
+    if !is_verified(stored) || is_verified(new) {
+        return Ok(());
     }
     let text = format!(
-        "hook {name} would stop checking signatures, so anyone who knows its URL could send signals; \
-         an update replaces all settings, so repeat those of the check, or add --unsigned (`unsigned` in the API)"
+        "hook {} would stop checking signatures, so anyone who knows its URL could send signals; an update replaces \
+         all settings, so repeat those of the check, or add --unsigned (for an integration, to `hook put`)",
+        new.name
     );
     Err(with_reason(tonic::Code::FailedPrecondition, "refused", text))
 }

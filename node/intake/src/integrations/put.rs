@@ -319,9 +319,7 @@ impl IntegrationsService {
         let mut put_hook = v1::PutHookRequest {
             workspace: space.to_owned(),
             actor: by.to_owned(),
-            hook: None,
-            // An integration keeps its secret unless the request replaces its whole hook.
-            unsigned: true,
+            ..Default::default()
         };
         if record.incoming {
             self.require_hook_permission(call, space)?;

@@ -136,12 +136,21 @@ impl UpgradeImpact {
                 );
 
                 if info.version == journey.live_version {
-                    let problems = client.validate(&text).await?.problems;
+                    let problems = self.problems_of(client, &journey.name, &text).await;
                     self.record(corrections::for_next_edit(&checked.compiled, &problems), affected);
                 }
             }
         }
         Ok(())
+    }
+
+    /// The server's findings about a journey's text, which need a permission of their own.
+    async fn problems_of(&mut self, client: &Client, name: &str, text: &str) -> Vec<v1::Problem> {
+        let validated = client.validate(text).await.inspect_err(|error| {
+            let workspace = client.workspace();
+            self.unchecked.push(format!("the forms of journey {name} in {workspace}: {error}"));
+        });
+        validated.unwrap_or_default().problems
     }
 
     /// A broadcast that exists keeps its behaviour, so it only shows how this workspace sends
