@@ -36,7 +36,7 @@ pub enum RelayCommand {
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
     },
-    /// Delete a saved relay and its password; without a default relay, all emails are skipped
+    /// Delete a saved relay and its password; without a default relay, no email is sent
     Delete(DeleteArgs),
 }
 

@@ -7,6 +7,7 @@ use crate::catalog::address::Recipients;
 use crate::catalog::{CatalogState, View};
 use crate::messages::recipients;
 use crate::shard::decision::Decision;
+use sojourn_journey::customers::contact::addressed::is_written_to_customer;
 use sojourn_journey::customers::contact::message;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::customer::Customer;
@@ -169,7 +170,8 @@ impl<'a> AddressBook<'a> {
                 (list, Recipients::read(&action.to).addresses)
             }
             Destination::Endpoint | Destination::Worker => {
-                let mut addresses = self.recipients_of(action);
+                let mut addresses =
+                    self.recipients_of(action, defined.is_some_and(is_written_to_customer));
                 // An address that is hard-coded in the journey is the same for every customer, so
                 // it is not this customer's.
                 let source = journey.and_then(|journey| journey.versions.get(&version));
@@ -187,9 +189,9 @@ impl<'a> AddressBook<'a> {
     }
 
     /// The addresses that a webhook or call goes to, if it is a message.
-    fn recipients_of(&self, action: &Action) -> Vec<String> {
+    fn recipients_of(&self, action: &Action, is_to_customer: bool) -> Vec<String> {
         let Definitions { workspace, state, view } = self.definitions;
-        let is_channel = state.is_contact_channel(workspace, &action.to);
+        let is_channel = is_to_customer || state.is_contact_channel(workspace, &action.to);
         match recipients::declared_recipient(view, workspace, action) {
             Some(to) => Recipients::read(&to).addresses,
             None if is_channel => recipients::addresses_in_body(action).into_iter().collect(),

@@ -27,6 +27,7 @@ use sojourn_journey::data::signal::{FEEDBACK, REPLIED};
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::{Action, ActionOutcome, Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::reports::tally::skips_action;
 use sojourn_proto::stored::{cause::Cause, link_step::Step};
@@ -213,9 +214,10 @@ impl<'a> MessageTracker<'a> {
             message.subject = text("subject").chars().take(MAX_SUBJECT_CHARS).collect();
         } else {
             let shard = self.shard.filter(|_| action.kind.can_be_message())?;
-            // A skipped message has no body that would name its operation.
+            // A request that lacks an address was to go to the customer, but has no body to show it.
             let is_skipped_message = lacks_address
-                && recipients::has_message_operations(&shard.view(), workspace, action);
+                && (Feature::WebhookMessages.is_available_at(shard.level())
+                    || recipients::has_message_operations(&shard.view(), workspace, action));
             if is_skipped_message || is_on_channel(shard, workspace, action) {
                 message.channel.clone_from(&action.to);
             }

@@ -86,7 +86,7 @@ export function EmailPanel({ delivery }: { delivery: EmailDeliveryMode }) {
             <Tag tone="quiet" icon="blocked">
               Not configured
             </Tag>
-            <span>Emails are skipped until an administrator connects a provider.</span>
+            <span>No email is sent until an administrator connects a provider.</span>
             {maySetUp && <Link to={{ page: "settings", part: "sending" }}>Set up sending</Link>}
           </>
         )}

@@ -23,18 +23,21 @@ use crate::language::lint::templates;
 /// The fields that name a recipient.
 const RECIPIENT_FIELDS: &str = "to recipient recipients tonumber tophone toemail toaddresses recipientphone recipientemail dst";
 /// The fields in which providers wrap a message or its recipients.
-const ENVELOPE_FIELDS: &str = "message messages sms personalizations destination destinations";
+const ENVELOPE_FIELDS: &str =
+    "message messages sms personalizations destination destinations data payload params";
 /// The fields that hold a phone number, which may be a recipient or a part of a record.
 const PHONE_FIELDS: &str =
     "phone phonenumber number mobile mobiles mobilenumber mobilephone msisdn";
 /// The same for an email address.
 const EMAIL_FIELDS: &str = "email emailaddress";
-/// The fields that make a phone number beside them a recipient.
-const TEXT_FIELDS: &str = "text message msg body content sms template templateid";
-/// The same for an email address. A ticket has an address and a text too, so a text is not enough.
+/// The fields that make a phone number beside them a recipient, unless there is an email address too.
+const TEXT_FIELDS: &str = "text msg sms template templateid";
+/// The same, unless there is a name too. A lead or a request to call back has these as well.
+const VAGUE_TEXT_FIELDS: &str = "message body content";
+/// The fields that make an email address beside them a recipient. A ticket has an address and a text
+/// too, so a text is not enough.
 const EMAIL_CONTENT_FIELDS: &str = "html template templateid";
-/// The fields that show that a phone number is a part of a person's record.
-const RECORD_FIELDS: &str = "email emailaddress firstname lastname";
+const NAME_FIELDS: &str = "firstname lastname";
 /// The fields that a recipient may have besides its address.
 const RECIPIENT_DETAIL_FIELDS: &str = "name type";
 
@@ -97,10 +100,14 @@ fn recipient_values<T: Tree>(body: &T) -> Vec<&T> {
 
 fn recipients_among<'a, T: Tree>(fields: &[(&str, &'a T)]) -> Vec<&'a T> {
     let has = |list| fields.iter().any(|(name, _)| is_listed(list, name));
+    let is_text_message = || {
+        (has(TEXT_FIELDS) || (has(VAGUE_TEXT_FIELDS) && !has(NAME_FIELDS))) && !has(EMAIL_FIELDS)
+    };
+
     let mut found = Vec::new();
     for &(name, value) in fields {
         let is_recipient = is_listed(RECIPIENT_FIELDS, name)
-            || (is_listed(PHONE_FIELDS, name) && has(TEXT_FIELDS) && !has(RECORD_FIELDS))
+            || (is_listed(PHONE_FIELDS, name) && is_text_message())
             || (is_listed(EMAIL_FIELDS, name) && has(EMAIL_CONTENT_FIELDS));
         if is_recipient {
             found.extend(address_values(value));
@@ -138,6 +145,19 @@ fn is_request(kind: ActionKind) -> bool {
 pub fn rendered_recipients(action: &event::Action) -> Vec<String> {
     let body = Value::from_json(&action.body).unwrap_or(Value::Null);
     recipient_values(&body).into_iter().map(Value::to_text).collect()
+}
+
+/// Whether a message may go to a phone, because it does not name only email addresses.
+pub(super) fn may_reach_phone(action: &event::Action) -> bool {
+    if !is_request(action.kind) {
+        return false;
+    }
+    let recipients = rendered_recipients(action);
+    // WhatsApp and gateways write a number like an email address.
+    let is_email = |to: &String| {
+        to.split_once('@').is_some_and(|(local, _)| local.contains(char::is_alphabetic))
+    };
+    recipients.is_empty() || !recipients.iter().all(is_email)
 }
 
 /// Whether a webhook or call is written to go to the customer's own address.

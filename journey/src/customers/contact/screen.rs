@@ -5,7 +5,7 @@ use super::message::{self, SendStatus};
 use super::permission::{MessageOrigin, MissingConsent};
 use super::queue::postponed_until;
 use super::request::{ConfirmationRequest, ConfirmationRequestCandidate, TemplateTextLookup};
-use super::{EMAIL_CHANNEL, consent, message_only, unconfirmed};
+use super::{EMAIL_CHANNEL, addressed, consent, message_only, unconfirmed};
 use crate::customers::address::{ADDRESS_NAMES, is_blank};
 use crate::customers::customer::Customer;
 use crate::customers::form::form_of_journey;
@@ -220,9 +220,7 @@ impl SendScreen<'_> {
     fn missing_consent(&self, action: &event::Action) -> Option<&'static str> {
         if consent::unsubscribed_at(self.customer).is_some() {
             Some("the customer has unsubscribed")
-        } else if !action.kind.has_destination(Destination::Relay)
-            && self.customer.has_phone_opt_out()
-        {
+        } else if self.customer.has_phone_opt_out() && addressed::may_reach_phone(action) {
             Some("the customer has opted out of text messages")
         } else if message_only::blocks_journey_messages(self.customer, Some(self.execution)) {
             Some("the customer is known only from transactional email, and has not subscribed")

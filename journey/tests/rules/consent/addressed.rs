@@ -40,6 +40,8 @@ fn an_opt_out_stops_a_request_whose_recipient_is_the_customer() {
         "{ To: 'whatsapp:{{ customer.phone }}', Body: Hi }",
         "{ recipients: [PHONE], body: Hi }",
         "{ phone: PHONE, message: Hi }",
+        "{ phone: PHONE, first_name: Ann, text: Hi }",
+        "{ payload: { to: PHONE, text: Hi } }",
         "{ PhoneNumber: PHONE, Message: Hi }",
         "{ messages: [{ destinations: [{ to: PHONE }], text: Hi }] }",
         "[{ to: PHONE, text: Hi }]",
@@ -59,6 +61,7 @@ fn an_opt_out_stops_a_request_whose_recipient_is_the_customer() {
 fn an_opt_out_does_not_stop_a_record_a_message_to_someone_else_or_a_login_code() {
     for body in [
         "{ email: EMAIL, phone: PHONE, stage: lead }",
+        "{ phone: PHONE, first_name: Ann, message: Please call me }",
         "{ phone: PHONE, status: churned }",
         "{ email: EMAIL, phone: PHONE, message: Please call me }",
         "{ email: EMAIL, subject: Refund, body: Where is it }",
@@ -73,6 +76,18 @@ fn an_opt_out_does_not_stop_a_record_a_message_to_someone_else_or_a_login_code()
 
     let code = "webhook: { to: api, required: true, body: { to: PHONE, text: Your code } }";
     assert!(!is_stopped(code, NEWEST_LEVEL));
+}
+
+#[test]
+fn an_opt_out_of_text_messages_does_not_stop_an_email_by_webhook() {
+    for (body, is_sent) in [("{ to: PHONE }", false), ("{ to: EMAIL }", true)] {
+        let mut world = World::new(&[&journey(&webhook(body))]);
+        world.simulation.use_outbox(ContactPolicy::default());
+        world.step("0s", &SIGNAL.replace("unsubscribed", "phone_opted_out"));
+
+        let [message] = world.simulation.messages() else { panic!("{body} is no message") };
+        assert_eq!(message.withdrawn.is_none(), is_sent, "{body}");
+    }
 }
 
 #[test]
