@@ -23,6 +23,12 @@ fn recipients_text(content: &v1::BroadcastContent) -> String {
     }
 }
 
+/// A broadcast's content. One from before feature level 13 can send per customer without saying so.
+fn effective_content(broadcast: &v1::Broadcast) -> v1::BroadcastContent {
+    let content = broadcast.content.clone().unwrap_or_default();
+    v1::BroadcastContent { per_customer: !content.once_per_address, ..content }
+}
+
 /// `own`, which is an object, with the fields of a broadcast's content.
 fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) -> Value {
     let content = content.cloned().unwrap_or_default();
@@ -119,7 +125,7 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "continues_at": json::time_to_json(broadcast.continues_at),
         "subject_test_result": broadcast.subject_test.as_ref().map(subject_test::result_json),
     });
-    add_content_fields(own, broadcast.content.as_ref())
+    add_content_fields(own, Some(&effective_content(broadcast)))
 }
 
 fn draft_json(draft: &v1::BroadcastDraft) -> Value {
@@ -200,7 +206,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("continues", format!("{time}, when the relay's daily limit allows"));
     }
     row("audience", format!("{} (at most {ceiling})", recipients_text(&content)));
-    for (name, value) in content_rows(&content) {
+    for (name, value) in content_rows(&effective_content(broadcast)) {
         row(name, value);
     }
     row("web version", broadcast.web_version.as_ref().map(web_version_text).unwrap_or_default());

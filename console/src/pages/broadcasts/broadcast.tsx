@@ -83,7 +83,8 @@ function ControlDialog({
     (signal) =>
       call(
         Audiences.method.previewBroadcast,
-        { workspace, content: content && { ...content, at: "", local: false, sendUntil: "" } },
+        // The broadcast may be older than the workspace's topics.
+        { workspace, content: content && { ...content, noTopic: !content.topic, at: "", local: false, sendUntil: "" } },
         signal,
         COUNT_TIMEOUT_MS,
       ),

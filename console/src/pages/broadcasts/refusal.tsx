@@ -35,7 +35,7 @@ export function RefusalNotice({ workspace, code, reach }: RefusalNoticeProps) {
   const [dialog, setDialog] = useState<"record" | "leave out">();
   const close = () => setDialog(undefined);
   const isUndecided = code === "consent_undecided";
-  const lacksConsent = reach.excluded.some((reason) => reason.code === "no_consent");
+  const lacksConsent = isUndecided || reach.excluded.some((reason) => reason.code === "no_consent");
   return (
     <>
       <Notice tone="bad">

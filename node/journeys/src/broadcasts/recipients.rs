@@ -47,16 +47,18 @@ pub(super) fn refusal(
     broadcast: &CatalogBroadcast,
     reach: &AudienceReach,
 ) -> Option<BroadcastRefusal> {
-    // An empty audience may fill up before a scheduled broadcast starts.
-    let may_fill_up = reach.members == 0 && broadcast.starts_at > broadcast.created_at;
-    if !broadcast.strict_consent || may_fill_up {
+    if !broadcast.strict_consent {
         return None;
     }
 
+    // An empty audience may fill up with anyone before a scheduled broadcast starts.
+    let may_fill_up = reach.members == 0 && broadcast.starts_at > broadcast.created_at;
     let never_asked = count_excluded(reach, MissingConsent::NeverAsked.code());
-    let (code, message) = if never_asked > 0 && is_consent_undecided(state, &broadcast.workspace) {
+    let may_do_less = never_asked > 0 || may_fill_up;
+
+    let (code, message) = if may_do_less && is_consent_undecided(state, &broadcast.workspace) {
         (CONSENT_UNDECIDED, describe_undecided_consent(never_asked, reach.members))
-    } else if reach.reached == 0 {
+    } else if reach.reached == 0 && !may_fill_up {
         (NO_RECIPIENTS, describe_no_recipients(reach))
     } else {
         return None;
@@ -79,9 +81,13 @@ fn count_excluded(reach: &AudienceReach, code: &str) -> u64 {
 }
 
 fn describe_undecided_consent(never_asked: u64, members: u64) -> String {
+    let how_many = match members {
+        0 => "it has no members yet".to_owned(),
+        _ => format!("{never_asked} of {members}"),
+    };
     format!(
         "since the upgrade, broadcasts go only to subscribers, so this one would leave out members \
-         who were never asked ({never_asked} of {members}). {RECORD_CONSENT} Otherwise, save \
+         who were never asked ({how_many}). {RECORD_CONSENT} Otherwise, save \
          `require_consent: broadcasts` in the contact policy to leave them out, or \
          `require_consent: none` to include them"
     )

@@ -119,8 +119,12 @@ async fn an_upgrade_keeps_scheduled_broadcasts_and_refuses_new_ones_that_would_d
 
     ensure_contains(&run(&cli, 0, &scheduled).await?, "not sent again")?;
     run(&cli, 0, "broadcast reschedule old --now").await?;
-    run(&cli, 0, "broadcast show old --wait").await?;
+    ensure_contains(&run(&cli, 0, "broadcast show old --wait").await?, "one email per customer")?;
     assert_eq!(recipients(&relay), addresses([0, 0, 1, 2]));
+
+    let empty =
+        send_command("empty", "--no-topic --at 2099-01-05T09:00").replace("reader", "later");
+    ensure_contains(&run(&cli, 1, &empty).await?, "it has no members yet")?;
 
     run(&cli, 0, "customer subscribe crm=1").await?;
     let new = send_command("new", "--no-topic");
