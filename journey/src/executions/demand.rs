@@ -28,8 +28,8 @@ pub const ANSWER_WAIT_PLACE: &str = "answer_wait";
 const OWN_SIGNAL_SOURCE: &str = "sojourn";
 
 /// The endings of signal types and statuses that report a setback.
-const SETBACK_ENDINGS: [&str; 7] =
-    ["failed", "declined", "overdue", "past_due", "unpaid", "abandoned", "missed"];
+const SETBACK_ENDINGS: [&str; 6] =
+    ["failed", "overdue", "past_due", "unpaid", "abandoned", "missed"];
 
 /// A wait for the customer, and the messages that are due because they did not act.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,8 +94,15 @@ pub(crate) fn reports_setback(signal: &Signal) -> bool {
 
 fn names_setback(text: &str) -> bool {
     SETBACK_ENDINGS.iter().any(|ending| {
-        let start = text.len().saturating_sub(ending.len());
-        text.as_bytes()[start..].eq_ignore_ascii_case(ending.as_bytes())
+        let (before, end) = text.as_bytes().split_at(text.len().saturating_sub(ending.len()));
+        // `PaymentFailed` ends in the word, and `dismissed` does not.
+        let starts_word = || {
+            before.last().is_none_or(|last| {
+                !last.is_ascii_alphabetic()
+                    || (last.is_ascii_lowercase() && end[0].is_ascii_uppercase())
+            })
+        };
+        end.eq_ignore_ascii_case(ending.as_bytes()) && starts_word()
     })
 }
 

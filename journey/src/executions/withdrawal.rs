@@ -17,7 +17,7 @@ pub enum MessageWithdrawalReason {
     /// level 13, catching up uses this mark too.
     Overtaken,
     /// The actions belong to a stage that catching up has only passed, or follow a value that has
-    /// been replaced. Only requests for payment and messages that are tied to their stage lapse.
+    /// been replaced. Messages lapse only if they are tied to their stage or named as demands.
     /// A [demand](crate::executions::demand) is withdrawn by its answer instead.
     Passed,
 }
@@ -32,7 +32,7 @@ impl MessageWithdrawalReason {
                 options.can_lapse() || options.lapses_if_overtaken
             }
             MessageWithdrawalReason::Passed => {
-                options.only_in_stage.unwrap_or(options.asks_for_payment)
+                options.only_in_stage.unwrap_or(options.is_named_as_demand)
                     || options.lapses_if_overtaken
             }
         }

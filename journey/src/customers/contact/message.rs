@@ -91,9 +91,9 @@ pub struct MessageOptions {
     /// Set instead of `only_in_stage: true` for a message that is sent between stages. It is
     /// withdrawn, even if `required`, when its move leads into a stage that is only passed.
     pub lapses_if_overtaken: bool,
-    /// Whether the message's template or subject asks for a payment, so that it is withdrawn from a
-    /// stage that is only passed.
-    pub asks_for_payment: bool,
+    /// Whether the message's template or subject calls it a reminder or a request for payment, so
+    /// that it is withdrawn from a stage that is only passed.
+    pub is_named_as_demand: bool,
     /// The message's own topic, or else its journey's. Required and internal messages have none.
     pub topic: Option<String>,
     /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that

@@ -398,7 +398,7 @@ fn options_field(action: &Action) -> Field {
         internal,
         only_in_stage,
         lapses_if_overtaken,
-        asks_for_payment: _,
+        is_named_as_demand: _,
         topic: _,
         call_topic: _,
         has_extras: _,

@@ -8,16 +8,25 @@ use crate::language::document::{Node, NodeKind};
 use crate::language::place::{Part, Place};
 use std::collections::BTreeMap;
 
-/// The words that mark a request for payment. One that follows an order has the same place in a
-/// journey as a welcome, so only its name tells them apart.
-const PAYMENT_REQUEST_WORDS: [&str; 4] = ["pay", "unpaid", "overdue", "demand"];
+/// A request for payment that follows an order has the same place in a journey as a welcome, so only
+/// its name tells them apart. A word of the second list outweighs those of the first.
+const DEMAND_WORDS: [&str; 7] =
+    ["pay", "unpaid", "due", "overdue", "outstanding", "demand", "reminder"];
+const COURTESY_WORDS: [&str; 6] = ["welcome", "thank", "thanks", "receipt", "paid", "confirmation"];
 
-fn asks_for_payment(entries: &BTreeMap<&str, (&Node, Location)>) -> bool {
-    ["template", "subject"].into_iter().filter_map(|key| entries.get(key)).any(|(node, _)| {
-        let NodeKind::Text(name) = &node.kind else { return false };
-        name.split(|c: char| !c.is_alphanumeric())
-            .any(|word| PAYMENT_REQUEST_WORDS.iter().any(|known| word.eq_ignore_ascii_case(known)))
-    })
+fn is_named_as_demand(entries: &BTreeMap<&str, (&Node, Location)>) -> bool {
+    let names =
+        ["template", "subject"].into_iter().filter_map(|key| match &entries.get(key)?.0.kind {
+            NodeKind::Text(name) => Some(name),
+            _ => None,
+        });
+    let outside_tags =
+        names.flat_map(|name| name.split('}')).filter_map(|part| part.split('{').next());
+    let words = outside_tags.flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
+    let words = Vec::from_iter(words.map(str::to_ascii_lowercase));
+
+    let has_any = |known: &[&str]| words.iter().any(|word| known.contains(&word.as_str()));
+    has_any(&DEMAND_WORDS) && !has_any(&COURTESY_WORDS)
 }
 
 impl JourneyCompiler<'_> {
@@ -50,7 +59,7 @@ impl JourneyCompiler<'_> {
             required: flag("required") == Some(true),
             internal: kind.has_destination(Destination::Relay).then(|| flag("internal")).flatten(),
             only_in_stage: flag("only_in_stage"),
-            asks_for_payment: asks_for_payment(entries),
+            is_named_as_demand: is_named_as_demand(entries),
             ..MessageOptions::default()
         };
         self.add_message_topic(kind, entries, &mut options);

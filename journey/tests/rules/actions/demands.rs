@@ -233,6 +233,8 @@ stages:
         ("invoice.updated, data: { Status: PAST_DUE }", "invoice.paid", ""),
         ("invoice.updated, data: { Status: sent }", "invoice.paid", "Notice"),
         ("invoice.updated, data: { status: due }", "invoice.paid", "Notice"),
+        ("invoice.updated, data: { status: dismissed }", "invoice.paid", "Notice"),
+        ("invoice.updated, data: { status: PaymentFailed }", "invoice.paid", ""),
         ("invoice.overdue", "invoice.failed", "Notice"),
     ] {
         let steps = format!(

@@ -211,7 +211,10 @@ fn a_passed_stage_sends_its_welcome_but_not_its_request_for_payment() {
     for (email, expected) in [
         ("Welcome", "Welcome"),
         ("Thanks for your payment details", "Thanks for your payment details"),
+        ("Your Apple Pay receipt", "Your Apple Pay receipt"),
+        ("'Order {{ customer.due | default: 1 }}'", "Order 1"),
         ("Please pay, required: true", ""),
+        ("payment_reminder", ""),
         ("Please pay, only_in_stage: false", "Please pay"),
     ] {
         let order = journey(&format!(
