@@ -96,7 +96,7 @@ async fn a_live_journey_catches_up_only_on_signals_that_arrive_after_the_upgrade
 
     server.commands().expect_exit(0, &words("cluster upgrade --finish")).await?;
     send_all(&client, "parcel", "running", "shipped3 paid2").await?;
-    server.restart().await?;
+    server.kill_and_restart().await?;
     let client = server.client()?;
     send_all(&client, "parcel", "halfway", "paid2").await?;
     send_all(&client, "parcel", "newcomer", "shipped3 paid2 placed1").await?;

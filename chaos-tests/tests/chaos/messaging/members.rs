@@ -153,15 +153,18 @@ async fn no_reader_shows_the_values_that_a_member_got_before_the_upgrade() -> Re
 
     for command in [
         "customer export id=vera",
-        "customer timeline id=vera --json",
+        "execution timeline --customer id=vera --json",
         "execution show --customer id=vera --journey members.team --json",
         "execution timeline --customer id=vera --journey members.team --json",
         "export signals --type customer.member_email",
-        "export executions --journey members.team",
+        "export executions",
     ] {
         let shown = shop.run(&Vec::from_iter(command.split(' '))).await?;
-        ensure!(shown.contains("vera") || shown.contains("team"), "{command}: {shown}");
-        ensure!(!shown.contains("no discount"), "{command}: {shown}");
+        ensure!(shown.contains("vera") || shown.contains("members.team"), "{command}: {shown}");
+        // An exported table has the account's own rows too.
+        let is_table = command.starts_with("export");
+        let mut lines = shown.lines().filter(|line| !is_table || line.contains("vera"));
+        ensure!(!lines.any(|line| line.contains("no discount")), "{command}: {shown}");
     }
     Ok(())
 }
