@@ -115,7 +115,7 @@ async fn a_pulled_directory_can_be_edited_but_does_not_undo_later_changes() -> R
     }
     bench.run(0, &format!("pull {site}")).await?;
 
-    edit(files, "templates/a.md", "One", "Two")?;
+    files.write("site/templates/a.md", "Subject: Two\n\nHello\n")?;
     ensure_contains(&bench.run(0, &apply).await?, "updated template a")?;
 
     // Someone returns to the text that was pulled, which is as much their choice as a new text.
@@ -127,7 +127,7 @@ async fn a_pulled_directory_can_be_edited_but_does_not_undo_later_changes() -> R
     }
 
     bench.run(0, &format!("pull {site} --force")).await?;
-    edit(files, "templates/b.md", "One", "Three")?;
+    files.write("site/templates/b.md", "Subject: Three\n\nHello there\n")?;
     ensure_contains(&bench.run(0, &apply).await?, "1 change applied")?;
     let saved = bench.server.client()?.template("b").await?;
     ensure!(saved.is_some_and(|saved| saved.text == "Subject: Three\n\nHello there\n"));
@@ -227,7 +227,7 @@ async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
         files.write("site/journeys/trial.yaml", &TRIAL_JOURNEY.replace("NAME", variable))?;
         let text = "Layout: brand\nSubject: {{ VALUE }}\n\n{{ vars.days }} days\n";
         files.write("site/templates/bye.md", &text.replace("VALUE", value))?;
-        bench.run(0, &format!("apply {site}")).await
+        bench.run(0, &format!("apply {site} --on-drift overwrite")).await
     };
     let is_quiet = |printed: String| !printed.contains("does not provide");
     ensure!(is_quiet(deploy("kind", "vars.kind").await?));

@@ -14,7 +14,7 @@ const CUSTOMERS: &str = "Kundennummer;Vorname;E-Mail;Handy
 3;Clara;clara@example.org;0171 5550103";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_request_stops_at_a_household_with_german_headings_but_covers_orders() -> Result<()> {
+async fn a_request_stops_at_records_that_differ_whatever_their_headings() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let files = Files::new()?;
     let file = files.write("kunden.csv", CUSTOMERS)?;
@@ -32,8 +32,13 @@ async fn a_request_stops_at_a_household_with_german_headings_but_covers_orders()
 
     let found = erase(&shop, "phone=+491715550102 --dry-run").await?;
     ensure!(keys(&found, "possible") == "kundennummer=2", "{found}");
-    let receipt = erase(&shop, "email=clara@example.org").await?;
-    ensure!(keys(&receipt, "own") == "kundennummer=3 order=1 order=2", "{receipt}");
+
+    // Orders of different items look like a household too, until someone says that they are hers.
+    let refusal = run(&shop, 1, "customer erase email=clara@example.org --reason asked").await?;
+    ensure_contains(&refusal, "use --all")?;
+    let receipt = erase(&shop, "email=clara@example.org --all").await?;
+    ensure!(keys(&receipt, "possible") == "kundennummer=3 order=1 order=2", "{receipt}");
+    run(&shop, 1, "customer show order=2").await?;
 
     // With one of the couple gone, the other is still not assumed to be the same person.
     erase(&shop, "kundennummer=1").await?;
