@@ -8,7 +8,7 @@ mod retry;
 mod searched;
 
 pub(super) use consent::MAX_CLOCK_SKEW_MICROS;
-pub(super) use customer::{lacks_phone_number, submit_own_signal};
+pub(super) use customer::submit_own_signal;
 pub(crate) use retry::{OptOutBacklog, PendingOptOuts, retry_backlog};
 pub(crate) use searched::SearchCache;
 

@@ -55,7 +55,7 @@ fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
 }
 
 /// Whether someone has refused text messages in an event that does not give their number.
-pub(in crate::hooks) fn lacks_phone_number(opt_out: &OptOut) -> bool {
+fn lacks_phone_number(opt_out: &OptOut) -> bool {
     opt_out.channel == Some("phone")
         && opt_out.address.is_none()
         && matches!(opt_out.reason, Reason::Unsubscribed | Reason::Complaint)
@@ -170,6 +170,21 @@ impl OptOutRecorder<'_> {
         let attributes = json!({ MATCHED_ATTRIBUTE: true });
         let key = std::slice::from_ref(key);
         self.send_signal(key, MATCHED_SIGNAL, Some(since), &json!({}), &attributes).await
+    }
+
+    /// Keeps an opt-out of text messages without a number once its event has been delivered, also
+    /// if that event has created no customer.
+    pub(in crate::hooks) async fn keep_phone_opt_out(
+        &self,
+        opt_out: &OptOut,
+    ) -> Result<(), Status> {
+        let Some(key) = opt_out.identifiers.first().filter(|_| lacks_phone_number(opt_out)) else {
+            return Ok(());
+        };
+        match self.get(key).await? {
+            Some(_) => self.apply(opt_out).await.map(drop),
+            None => self.store_phone_opt_out(key, true, opt_out.time).await,
+        }
     }
 
     /// Stores or lifts an opt-out of text messages for which there was no number.
