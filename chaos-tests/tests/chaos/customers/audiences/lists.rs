@@ -70,6 +70,7 @@ fn news_for(audience: &str) -> wire::BroadcastContent {
     wire::BroadcastContent {
         audience: audience.to_owned(),
         template: "news".to_owned(),
+        no_topic: true,
         ..Default::default()
     }
 }
@@ -215,8 +216,8 @@ async fn a_list_follows_a_topic_before_the_records_are_updated() -> Result<()> {
         let policy = format!("topics: [{{ topic: news, default: {default} }}]");
         client.put_contact_policy(&policy, "test").await
     };
-    set_default("unsubscribed").await?;
     prepare(client).await?;
+    set_default("unsubscribed").await?;
     save_audience(&shop.server, "readers", &format!("{PRO_CONDITION} && subscribed(news)")).await?;
     ensure_members(client, "readers", &[]).await?;
 
