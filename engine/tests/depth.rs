@@ -179,7 +179,8 @@ fn values_beyond_the_depth_limit_are_refused_everywhere() {
         [nested_lists(MAX_VALUE_DEPTH + 1), nested_maps(MAX_VALUE_DEPTH + 1), nested_maps(60)]
     {
         let made = build_fixture(&journey, &value);
-        assert!(made.state.facts.is_empty(), "{:?}", made.state.facts);
+        // The only fact is the run's own note that its entry had a time.
+        assert_eq!(Vec::from_iter(made.state.facts.keys()), ["vars.start/stated"]);
         assert!(made.state.vars.is_empty(), "{:?}", made.state.vars);
         assert!(made.state.kept.is_empty(), "{:?}", made.state.kept);
         assert!(made.customer.attributes.is_empty());
