@@ -97,8 +97,12 @@ fn a_signal_must_pass_the_conditions_and_be_for_the_same_instance() {
 
 #[test]
 fn a_signal_that_changes_a_tested_audience_answers_too() {
-    let journey =
-        journey(&PAYMENT_OR_TIMEOUT.replace("on: shop.paid", "when: in_audience(buyers)"), "");
+    let journey = journey(
+        &PAYMENT_OR_TIMEOUT
+            .replace("1h", "1h, when: '!in_audience(buyers)'")
+            .replace("shop.paid", "shop.gifted"),
+        "",
+    );
     let audiences = "audiences: [{ audience: buyers, when: happened(shop.paid) }]";
     for (kind, sent) in [("shop.paid", ""), ("shop.viewed", "Reminder")] {
         let steps = format!(

@@ -436,6 +436,8 @@ fn without_round_numbers(state: &Execution) -> Execution {
 /// Imports the rows `later` hours after the last of them, and compares the result with a
 /// simulation.
 fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
+    // A live run that catches up dates a timer's visit differently, and an import never catches up.
+    let journey = &format!("{journey}\nreorder_within: off\n");
     let first = r#"a.start {"n":1} attributes={"tier":4}"#;
     let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);
     let mut world = World::new(&[journey]);
