@@ -69,6 +69,8 @@ test("a privacy search finds records by email address, and erasure keeps records
   await user.click(user.button("Continue"));
   await user.click(user.button("Export"));
   await user.sees(/Left out order=landlord/);
+  await user.click(user.button("Include uncertain records"));
+  await user.sees(/Exported order=landlord/);
   await user.click(user.button("Erase…"));
   await user.sees(/Keep order=landlord/);
   await user.page.getByLabel("Also erase the records").check();

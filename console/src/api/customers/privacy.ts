@@ -1,7 +1,7 @@
 // Exports and erasures of customers.
 import type { Identifier } from "../../routing";
 import { call } from "../core/client";
-import { type FoundRecord, Privacy } from "../generated/sojourn/v1/privacy_pb";
+import { type FoundRecord, Privacy, type RecordScope } from "../generated/sojourn/v1/privacy_pb";
 import { collectPages } from "../core/pages";
 import { useApiQuery } from "../core/read";
 
@@ -33,10 +33,10 @@ export const usePersonalDataSearch = (workspace: string, { name, value }: Identi
   );
 
 /** Everything stored about a customer as JSON Lines, and the records that carry their identifier. */
-export async function exportCustomer(workspace: string, { name, value }: Identifier) {
+export async function exportCustomer(workspace: string, { name, value }: Identifier, scope: RecordScope) {
   const [records, notes]: [FoundRecord[], string[]] = [[], []];
   const { items } = await collectPages(Infinity, async (pageToken) => {
-    const page = await call(Privacy.method.export, { workspace, customer: { name, value }, pageToken });
+    const page = await call(Privacy.method.export, { workspace, customer: { name, value }, scope, pageToken });
     records.push(...page.records);
     notes.push(...page.notes);
     return { items: page.lines.map((line) => `${line}\n`), next: page.nextPageToken };

@@ -2,8 +2,9 @@
 import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
 import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useTitleLookup } from "../../api/journeys/titles";
 import { ComboboxField } from "../../components/combobox-field";
-import { Checkbox, SelectField, TextField } from "../../components";
+import { Checkbox, Notice, SelectField, TextField } from "../../components";
 import { Journeys, useRead } from "../../api";
 import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/journeys/alerts";
 import { DurationField, SaveDialog, draftToSeconds, type SettingsProps, toDurationDraft } from "./save";
@@ -68,6 +69,23 @@ function useAlertTargetNames({ workspace, current }: SettingsProps, kind: AlertK
   return journeys.map(({ name }) => name);
 }
 
+/** Returns a function that names what a rule applies to. Stage titles are loaded only for `rules`. */
+export function useSubjectTitles(workspace: string, rules: readonly RuleKey[]): (rule: RuleKey) => string {
+  const forStages = rules.filter(({ kind, subject }) => kind === AlertKind.STALLED && subject.includes("/"));
+  const withStages = forStages.map(({ subject }) => subject.split("/")[0] ?? "");
+  const titles = useTitleLookup(workspace, withStages);
+  const signalTitles = useSignalTitles(workspace);
+
+  return ({ kind, subject }) => {
+    if (subject === "" || kind === AlertKind.FAILURES) return subject;
+    if (kind === AlertKind.SILENCE) return signalTitles.of(subject);
+
+    const [journey = "", stage = ""] = subject.split("/");
+    if (stage === "") return titles.journey(journey);
+    return kind === AlertKind.STALLED ? `${titles.journey(journey)} / ${titles.stage(journey, stage)}` : subject;
+  };
+}
+
 export function RuleDialog({ given, close, ...props }: SettingsProps & { given?: RuleKey; close: () => void }) {
   const saved = given && props.current.settings?.rules.find((rule) => isSameRule(rule, given));
   const [kind, setKind] = useState(given?.kind ?? AlertKind.STALLED);
@@ -76,7 +94,14 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   const [threshold, setThreshold] = useState(saved?.threshold ? String(saved.threshold) : "");
   const [period, setPeriod] = useState(toDurationDraft(Number(saved?.periodSeconds) || undefined));
   const subjects = useAlertTargetNames(props, kind);
-  const titles = useSignalTitles(props.workspace);
+  const subjectTitle = useSubjectTitles(props.workspace, given ? [given] : []);
+  // Saving adds the new rule to the settings while the dialog is still open.
+  const [existing] = useState(props.current.settings?.rules ?? []);
+  const replaces = subject !== "" && existing.some((other) => isSameRule(other, { kind, subject: subject.trim() }));
+  const chooseKind = (next: AlertKind) => {
+    setKind(next);
+    setSubject("");
+  };
   const words = labelsByKind.get(kind);
   const inherited = subject === "" ? "Leave empty for the default" : "Leave empty to follow the general rule";
   const rule = () =>
@@ -90,7 +115,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   return (
     <SaveDialog
       {...props}
-      title={given ? `${words?.name}: ${given.subject || words?.all.toLowerCase()}` : "Add a rule"}
+      title={given ? `${words?.name}: ${subjectTitle(given) || words?.all.toLowerCase()}` : "Add a rule"}
       verb="Save rule"
       close={close}
       edit={(settings) => {
@@ -100,7 +125,12 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
     >
       {!given && (
         <>
-          <SelectField label="Alert" data-first value={kind} onChange={({ target }) => setKind(Number(target.value))}>
+          <SelectField
+            label="Alert"
+            data-first
+            value={kind}
+            onChange={({ target }) => chooseKind(Number(target.value))}
+          >
             {[...labelsByKind]
               .filter(([, one]) => one.subject !== "")
               .map(([value, { name }]) => (
@@ -114,10 +144,11 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
             hint={words?.subject}
             required
             value={subject}
-            choices={subjects.map((value) => ({ value, title: kind === AlertKind.SILENCE ? titles.of(value) : value }))}
+            choices={subjects.map((value) => ({ value, title: subjectTitle({ kind, subject: value }) }))}
             toValue={String}
             choose={setSubject}
           />
+          {replaces && <Notice tone="warn">There is already a rule for this. Saving replaces it.</Notice>}
         </>
       )}
       <Checkbox label="Alert is on" checked={enabled} onChange={({ target }) => setEnabled(target.checked)} />

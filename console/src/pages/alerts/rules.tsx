@@ -6,7 +6,7 @@ import { formatDuration } from "../../format/times";
 import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { isSameRule, labelsByKind, type RuleKey } from "./rule-dialog";
+import { isSameRule, labelsByKind, type RuleKey, useSubjectTitles } from "./rule-dialog";
 import { DurationField, SaveDialog, draftToSeconds, type SettingsProps, toDurationDraft } from "./save";
 
 /** Describes a rule with what it inherits. `rules` has the defaults last. */
@@ -58,9 +58,10 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
   const [isDelayOpen, setDelayOpen] = useState(false);
   const rows = [...defaults.filter((rule) => !own.some((other) => isSameRule(rule, other))), ...own];
   const delays = effectiveDelays(props.current);
+  const subjectTitle = useSubjectTitles(props.workspace, own);
   const columns: Column<AlertRule>[] = [
     { key: "kind", title: "Alert", main: true, render: ({ kind }) => labelsByKind.get(kind)?.name },
-    { key: "subject", title: "Applies to", render: ({ kind, subject }) => subject || labelsByKind.get(kind)?.all },
+    { key: "subject", title: "Applies to", render: (rule) => subjectTitle(rule) || labelsByKind.get(rule.kind)?.all },
     {
       key: "condition",
       title: "Condition",
@@ -126,7 +127,7 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
       {resetting && (
         <SaveDialog
           {...props}
-          title={resetting.subject ? `Delete the rule for ${resetting.subject}?` : "Reset this rule?"}
+          title={resetting.subject ? `Delete the rule for ${subjectTitle(resetting)}?` : "Reset this rule?"}
           verb={resetting.subject ? "Delete rule" : "Reset rule"}
           close={() => setResetting(undefined)}
           edit={(settings) => {

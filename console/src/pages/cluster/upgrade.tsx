@@ -21,6 +21,11 @@ function FinishUpgradeDialog({ level, close }: { level: number; close: () => voi
         This turns on the new features. It can’t be undone: earlier releases will refuse the data folders, so you can no
         longer roll back.
       </p>
+      <p>
+        It can also change defaults, such as who gets a broadcast. This command names the journeys, broadcasts and
+        integrations that will behave differently. Run it first:
+      </p>
+      <CopyableCommand>sojourn cluster upgrade --check</CopyableCommand>
       {who.fields}
     </ConfirmDialog>
   );

@@ -22,7 +22,13 @@ import { type Execution, isInProgress, listExecutions, useApiQuery, useCount } f
 import { useJourneys } from "../../api/journeys/journey";
 import { useTitleLookup } from "../../api/journeys/titles";
 import { BulkDialog } from "./bulk";
-import { ManualOperationDialog, type ManualOperation, operationPermission, operationLabels } from "./byhand";
+import {
+  availableOperations,
+  ManualOperationDialog,
+  type ManualOperation,
+  operationPermission,
+  operationLabels,
+} from "./byhand";
 import style from "./executions.module.css";
 import {
   type ExecutionsRoute,
@@ -103,6 +109,8 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
   const show = (next: Filter) => navigate({ ...place, filter: next });
   const chosen = rows.filter((row) => ticked.has(row.id));
   const inside = chosen.filter(isInProgress);
+  const targetsOf = (operation: ManualOperation) =>
+    inside.filter((execution) => availableOperations(execution).includes(operation));
   const withIncident = chosen.filter(({ incident }) => incident);
   const oneVersion = new Set(inside.map(({ journey, version }) => `${journey} ${version}`)).size === 1;
   const [first] = inside;
@@ -185,9 +193,9 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
               needs={operationPermission(one)}
               key={one}
               small
-              disabled={inside.length === 0 || (one === "move" && !oneVersion)}
+              disabled={targetsOf(one).length === 0 || (one === "move" && !oneVersion)}
               title={one === "move" && !oneVersion ? "Select records from a single journey version" : undefined}
-              onClick={() => setDeed({ deed: one, executions: inside })}
+              onClick={() => setDeed({ deed: one, executions: targetsOf(one) })}
             >
               {operationLabels[one]}
             </Button>

@@ -155,18 +155,21 @@ export function PersonalData(props: Props) {
   const [mayExport, mayErase] = [useCan("customers.export"), useCan("customers.erase")];
   const [erasing, setErasing] = useState(false);
   const [exported, setExported] = useState<SearchResult>();
-  const exporting = useWrite(async () => {
-    const { file, ...found } = await exportCustomer(props.workspace, props.customer);
+  const exporting = useWrite(async (scope: RecordScope) => {
+    const { file, ...found } = await exportCustomer(props.workspace, props.customer, scope);
     downloadBlob(`customer-${dayKey(nowMicros())}.jsonl`, file);
     setExported(found);
   }, toApiError);
+  const exportAgain = () => exporting.run(exporting.input ?? RecordScope.UNSPECIFIED);
+  const omitsPossibleMatches = exported?.records.some((record) => isPossibleMatch(record) && !record.covered);
+
   if (!mayExport && !mayErase) return null;
   return (
     <Panel title="Personal data">
-      {exporting.error && <ErrorBox error={exporting.error} again={exporting.submit} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={exportAgain} />}
       <div className={style.buttons}>
         {mayExport && (
-          <Button small disabled={exporting.busy} onClick={exporting.submit}>
+          <Button small disabled={exporting.busy} onClick={() => exporting.run(RecordScope.UNSPECIFIED)}>
             {exporting.busy ? "Exporting…" : "Export"}
           </Button>
         )}
@@ -177,6 +180,13 @@ export function PersonalData(props: Props) {
         )}
       </div>
       {exported && <MatchingRecords found={exported} label={({ covered }) => (covered ? "Exported" : "Left out")} />}
+      {omitsPossibleMatches && (
+        <div className={style.buttons}>
+          <Button small disabled={exporting.busy} onClick={() => exporting.run(RecordScope.ALL)}>
+            Include uncertain records
+          </Button>
+        </div>
+      )}
       {erasing && <EraseDialog {...props} close={() => setErasing(false)} />}
     </Panel>
   );

@@ -31,19 +31,19 @@ interface HookDialogProps {
   close: () => void;
 }
 
-export function RenewDialog({ workspace, name, isKey, close }: HookDialogProps) {
+export function RenewDialog({ workspace, name, title = name, isKey, close }: HookDialogProps & { title?: string }) {
   const noun = isKey ? "key" : "URL";
   const who = useActorFields({ why: false });
   const [now, setNow] = useState(false);
   return (
     <ConfirmDialog
-      title={`Regenerate the ${noun} of ${name}`}
+      title={`Regenerate the ${noun} of ${title}`}
       verb={`Regenerate ${noun}`}
       danger={now}
       needs={who.needs}
       close={close}
       act={() => callWrite(Hooks.method.renew, { workspace, name, now, actor: who.actor() }).finally(refreshAll)}
-      done={`${name} has a new ${noun}`}
+      done={`${title} has a new ${noun}`}
     >
       <p>
         {now

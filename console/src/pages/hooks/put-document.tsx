@@ -113,7 +113,8 @@ export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: 
   const dropsCheck = hook !== undefined && verifiesSignature(hook.document) && !verifiesSignature(document);
   const submit = async () => {
     const saving = secrets.begin(name.trim(), who.actor());
-    const { env, file } = await saving.locate(secret, "webhook_secret");
+    // The server refuses a secret that the document does not use.
+    const { env, file } = dropsCheck ? { env: "", file: "" } : await saving.locate(secret, "webhook_secret");
     const check = env + file === "" ? undefined : { secretEnv: env, secretFile: file };
     const next = { name: name.trim(), document, check, rate: Number(rate || 0) };
     await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor(), unsigned: dropsCheck });
@@ -142,17 +143,18 @@ export function PutDocumentDialog({ workspace, hook, taken = [], last, close }: 
         value={document}
         onChange={({ target }) => setDocument(target.value)}
       />
-      {dropsCheck && (
+      {dropsCheck ? (
         <Notice tone="warn">Without its verify section, anyone who knows the URL can send signals.</Notice>
+      ) : (
+        <SecretField
+          label="Secret"
+          hint="The sender’s secret or public key, if the document has a verify section."
+          optional
+          secrets={secrets}
+          draft={secret}
+          set={setSecret}
+        />
       )}
-      <SecretField
-        label="Secret"
-        hint="The sender’s secret or public key, if the document has a verify section."
-        optional
-        secrets={secrets}
-        draft={secret}
-        set={setSecret}
-      />
       <div className={style.pair}>
         <TextField
           label="Signals per second, per node"

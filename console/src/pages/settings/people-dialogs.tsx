@@ -4,6 +4,7 @@ import { callWrite, refreshAll, useRead } from "../../api";
 import { Access } from "../../api/generated/sojourn/v1/access_pb";
 import { type InviteResponse, isProfileForPeople, People, type Person, profileTitle } from "../../api/access/people";
 import { useSession } from "../../api/access/session";
+import { useWorkspaces, workspaceDisplayName } from "../../api/workspaces/workspaces";
 import { Button, CopyableCommand, ConfirmDialog, Dialog, Notice, SelectField, TextField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bindInput } from "../../components/submit";
@@ -47,13 +48,15 @@ function GrantFields({
     permissions.every((name) => can(name, value.workspace)),
   );
   const unique = [...new Set(places)];
+  const workspaces = useWorkspaces().data?.workspaces ?? [];
+  const titles = new Map(workspaces.map((one) => [one.name, workspaceDisplayName(one)]));
   return (
     <>
       {unique.length > 1 && (
         <SelectField label="Workspace" {...bindInput(value.workspace, (workspace) => set({ ...value, workspace }))}>
           {unique.map((place) => (
             <option key={place} value={place}>
-              {place === "*" ? "All workspaces" : place}
+              {place === "*" ? "All workspaces" : (titles.get(place) ?? place)}
             </option>
           ))}
         </SelectField>

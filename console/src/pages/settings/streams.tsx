@@ -2,6 +2,7 @@
 import { useState } from "react";
 import { useRead } from "../../api";
 import { type EventStreamInfo, EventStreams, EventStreamState } from "../../api/integrations/event-streams";
+import { useTitleLookup } from "../../api/journeys/titles";
 import {
   CliEquivalent,
   Button,
@@ -66,6 +67,7 @@ type OpenDialog = { kind: "put"; info?: EventStreamInfo } | { kind: "rewind" | S
 
 export default function StreamsSection({ workspace }: SectionProps) {
   const read = useRead(EventStreams.method.list, { workspace }, { every: 2_000 });
+  const titles = useTitleLookup(workspace);
   const [dialog, setDialog] = useState<OpenDialog>();
   const close = () => setDialog(undefined);
   const button = (label: string, opens: OpenDialog) => (
@@ -81,7 +83,9 @@ export default function StreamsSection({ workspace }: SectionProps) {
       render: ({ stream }) => (
         <span>
           {stream?.endpoint}{" "}
-          <MutedText>{stream?.journeys.length ? formatList(stream.journeys) : "all journeys"}</MutedText>
+          <MutedText>
+            {stream?.journeys.length ? formatList(stream.journeys.map((name) => titles.journey(name))) : "all journeys"}
+          </MutedText>
         </span>
       ),
     },

@@ -207,7 +207,9 @@ export function FormView({ workspace, name }: { workspace: string; name: string 
         }
       </ReadResult>
       {hook && dialog === "edit" && <PutFormDialog workspace={workspace} hook={hook} close={close} />}
-      {dialog === "renew" && <RenewDialog workspace={workspace} name={name} isKey={false} close={close} />}
+      {dialog === "renew" && (
+        <RenewDialog workspace={workspace} name={name} title={title} isKey={false} close={close} />
+      )}
       {hook && dialog === "delete" && <DeleteFormDialog workspace={workspace} hook={hook} close={close} />}
     </Page>
   );
