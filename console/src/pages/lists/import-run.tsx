@@ -2,6 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../components";
+import { RunningJobGuard } from "../../components/running-job-guard";
 import type { ApiError } from "../../format/api-error";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { formatDateTime } from "../../format/times";
@@ -78,7 +79,7 @@ function useImport(file: ImportFileRequest) {
     }
   };
 
-  const { begin, stop } = useAbortableJob(check, state.phase === "importing");
+  const { begin, stop } = useAbortableJob(check);
 
   const run = async () => {
     const contacts = state.contacts.map((one) => (state.phase === "review" ? { row: one.row } : one));
@@ -233,6 +234,7 @@ export function ImportRun({ file, lacksConsentColumn, back }: ImportRunProps) {
     const total = contacts.length;
     return (
       <Panel title={headingsByPhase[phase]}>
+        {phase === "importing" && <RunningJobGuard />}
         <div className={style.stack}>
           {error ? (
             <ErrorBox error={error} again={checkAgain} />

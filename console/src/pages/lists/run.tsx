@@ -2,6 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
+import { RunningJobGuard } from "../../components/running-job-guard";
 import { missingFieldsWarning } from "../../components/signal-data";
 import { LiveJourneyEmails } from "../../email/journey-emails";
 import { pluralise, formatNumber } from "../../format/numbers";
@@ -68,7 +69,7 @@ function useEnrolment(file: FileRequest, campaign: EnrolmentTarget & { workspace
     }
   };
 
-  const { begin, stop } = useAbortableJob(check, state.phase === "enrolling");
+  const { begin, stop } = useAbortableJob(check);
 
   const enrol = async () => {
     const signal = begin();
@@ -144,6 +145,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
     const done = total - waiting.length;
     return (
       <Panel title={label}>
+        {phase === "enrolling" && <RunningJobGuard />}
         <div className={style.stack}>
           {error ? (
             <ErrorBox error={error} again={checkAgain} />

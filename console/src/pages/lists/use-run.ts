@@ -1,7 +1,7 @@
 import { useEffect, useEffectEvent, useRef } from "react";
 
-/** Runs one job at a time, starting with `first`, until the page closes. While `isWriting`, the browser asks before leaving. */
-export function useAbortableJob(first: (signal: AbortSignal) => Promise<void>, isWriting: boolean) {
+/** Runs one job at a time, starting with `first`, until the page closes. */
+export function useAbortableJob(first: (signal: AbortSignal) => Promise<void>) {
   const running = useRef<AbortController>(undefined);
   const startJob = () => {
     running.current?.abort();
@@ -13,11 +13,5 @@ export function useAbortableJob(first: (signal: AbortSignal) => Promise<void>, i
     void start();
     return () => running.current?.abort();
   }, []);
-  useEffect(() => {
-    if (!isWriting) return undefined;
-    const leaving = new AbortController();
-    window.addEventListener("beforeunload", (event) => event.preventDefault(), { signal: leaving.signal });
-    return () => leaving.abort();
-  }, [isWriting]);
   return { begin: startJob, stop: () => running.current?.abort() };
 }

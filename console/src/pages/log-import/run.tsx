@@ -2,6 +2,7 @@
 import { useEffect, useEffectEvent, useRef, useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
+import { RunningJobGuard } from "../../components/running-job-guard";
 import type { ApiError } from "../../format/api-error";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { refreshAll, toApiError } from "../../api";
@@ -69,12 +70,6 @@ function useImport(request: LogRequest) {
     void start();
     return () => running.current?.abort();
   }, []);
-  useEffect(() => {
-    if (state.phase !== "running") return undefined;
-    const leaving = new AbortController();
-    window.addEventListener("beforeunload", (event) => event.preventDefault(), { signal: leaving.signal });
-    return () => leaving.abort();
-  }, [state.phase]);
   return { ...state, run, importConflicting, stop: () => running.current?.abort() };
 }
 
@@ -90,6 +85,7 @@ export function ImportRun({ request, back }: { request: LogRequest; back: () => 
   if (phase === "running") {
     return (
       <Panel title="Importing">
+        <RunningJobGuard />
         <div className={style.stack}>
           <progress aria-label="Importing" max={total || 1} value={preview && done} />
           <p>
