@@ -321,7 +321,7 @@ fn customer_text(customer: &v1::GetCustomerResponse) -> String {
     lines.extend(customer.tracking.as_deref().and_then(tracking::summary_line));
     lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
         _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
-        None if is_left_out => "  journeys can still email them".to_owned(),
+        None if is_left_out => "  can be emailed by journeys".to_owned(),
         None => "  can be emailed".to_owned(),
         at => format!("  can be emailed from {}", show::time(at)),
     }));
