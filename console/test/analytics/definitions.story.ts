@@ -115,6 +115,14 @@ test("saving a path definition overwrites neither a colleague's draft nor anothe
   await user.sees("The text does not define shared");
   await user.click(user.button("Cancel"));
   await user.click(user.button("Discard draft…"));
+  const [shared] = (await api().listDefinitionDrafts({ workspace, name })).drafts;
+  const expectedRevision = shared?.revision ?? 0n;
+  await api().putDefinitionDraft({ workspace, name, text: `${theirs}# Later\n`, expectedRevision, actor: "Ada" });
+  await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Discard draft" }));
+  await user.sees("The draft was not discarded");
+  await user.click(user.button("Cancel"));
+  await user.click(user.button("Use their version"));
+  await user.click(user.button("Discard draft…"));
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Discard draft" }));
   await user.sees("Not published · No changes");
   expect((await api().listDefinitionDrafts({ workspace, name })).drafts).toEqual([]);

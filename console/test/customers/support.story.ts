@@ -262,6 +262,11 @@ describe("a support person", () => {
     await user.sees("zip set to 01234");
     const { attributes } = await api.customers.get({ workspace: own, customer: email("lea") });
     expect(attributes.zip?.value?.kind).toEqual({ case: "string", value: "01234" });
+
+    await user.click(user.button("Add attribute"));
+    await user.type("zip");
+    await user.sees("Saving replaces “01234”.");
+    await user.button("Replace value").waitFor();
     expect(user.errors).toEqual([]);
   });
 

@@ -75,19 +75,31 @@ interface EditedAttribute {
   value?: Value;
 }
 
+interface EditAttributeDialogProps extends CustomerRef, EditedAttribute {
+  /** The customer's attributes. */
+  current: GetCustomerResponse["attributes"];
+  isUnconfirmed: boolean;
+  close: () => void;
+}
+
 function EditAttributeDialog({
   workspace,
   customer,
   close,
   isUnconfirmed,
+  current,
   ...initial
-}: CustomerRef & EditedAttribute & { isUnconfirmed: boolean; close: () => void }) {
+}: EditAttributeDialogProps) {
   const [name, setName] = useState(initial.name ?? "");
   const [type, setType] = useState(valueTypeOf(initial.value));
   const [text, setText] = useState(
     initial.value && initial.value.kind.case !== "null" ? formatProtoValue(initial.value) : "",
   );
   const reserved = isConsentAttribute(name.trim());
+  // Saving reloads the customer while the dialog is still open.
+  const [before] = useState(current);
+  const existing = initial.name === undefined ? before[name.trim()]?.value : undefined;
+  const replaces = existing !== undefined && existing.kind.case !== "null";
   const json = toJson(type, text);
   const attributes = `{${JSON.stringify(name.trim())}:${json}}`;
   const { act } = useBatch([{ item: attributes, key: attributes, label: name }], async (item, id) => {
@@ -104,7 +116,7 @@ function EditAttributeDialog({
   return (
     <ConfirmDialog
       title={initial.name === undefined ? "Add attribute" : `Edit ${initial.name}`}
-      verb="Save attribute"
+      verb={replaces ? "Replace value" : "Save attribute"}
       ready={json !== undefined && !reserved}
       needs={name.trim() === "" ? ["a name"] : []}
       close={close}
@@ -119,6 +131,11 @@ function EditAttributeDialog({
           value={name}
           onChange={({ target }) => setName(target.value)}
         />
+      )}
+      {replaces && (
+        <Notice tone="warn">
+          This customer already has this attribute. Saving replaces “{formatProtoValue(existing)}”.
+        </Notice>
       )}
       <SelectField label="Type" value={type} onChange={({ target }) => setType(target.value as ValueType)}>
         {Object.entries(valueTypeLabels).map(([key, label]) => (
@@ -232,6 +249,7 @@ export function AttributesPanel({ record: { identifiers, attributes, consent }, 
         <EditAttributeDialog
           {...owner}
           {...editing}
+          current={attributes}
           isUnconfirmed={isUnconfirmed}
           close={() => setEditing(undefined)}
         />

@@ -100,13 +100,15 @@ function NameDialog({ workspace, all, close }: DialogProps) {
 export function DashboardSettingsDialog({
   workspace,
   all,
-  dashboard,
+  dashboard: latest,
   close,
   remove,
 }: DialogProps & { dashboard: Dashboard; remove: () => void }) {
+  // The fields start from this revision, so saving must not replace a later one.
+  const [dashboard] = useState(latest);
   const definition = parseDashboardDefinition(dashboard);
-  const index = all.findIndex(({ name }) => name === dashboard.name);
-  const others = all.toSpliced(index, 1);
+  const [index] = useState(() => all.findIndex(({ name }) => name === dashboard.name));
+  const others = all.filter(({ name }) => name !== dashboard.name);
   const [title, setTitle] = useState(dashboard.title);
   const [period, setPeriod] = useState<string | undefined>(definition.period ?? "all");
   const [zone, setZone] = useState(definition.time_zone);

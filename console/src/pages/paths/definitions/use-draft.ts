@@ -2,7 +2,7 @@
 import { useEffect, useState, useSyncExternalStore } from "react";
 import { callWrite } from "../../../api/core/client";
 import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
-import { type ApiError, OperationError } from "../../../format/api-error";
+import { type ApiError, OperationError, clientSideError } from "../../../format/api-error";
 import { currentUserName } from "../../../format/me";
 
 const SAVE_DELAY_MS = 800;
@@ -94,9 +94,15 @@ export class DraftAutosaver {
     void this.save();
   }
 
-  discard(): Promise<void> {
+  /** Rejects with `OperationError` if the server still has a draft. */
+  async discard(): Promise<void> {
     this.update({ text: this.state.base, generation: this.state.generation + 1 });
-    return this.save();
+    await this.save();
+
+    const { saved, base, conflict, error } = this.state;
+    if (saved === base) return;
+    const why = conflict ? "Someone else has just changed it." : "You don’t have permission to change it.";
+    throw new OperationError(error ?? clientSideError("The draft was not discarded", why));
   }
 
   /** Records that this text is live, which makes a draft of it unnecessary. */
