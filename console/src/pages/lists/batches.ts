@@ -1,5 +1,6 @@
 // Reads all rows of a file and enrols or imports them in batches. Every request is safe to repeat.
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { call, Customers, type ImportResult, ImportStatus, toApiError } from "../../api";
 import {
   type AudienceRow,
@@ -31,6 +32,12 @@ const backOff = (attempt: number) =>
   new Promise((resume) => {
     setTimeout(resume, 500 * attempt);
   });
+
+/** Fails a review that has an undecided row, because it would count too few people. */
+export function requireAllChecked<T>(rows: T[], isUndecided: (row: T) => boolean): T[] {
+  if (!rows.some(isUndecided)) return rows;
+  throw new ConnectError("the server was too busy to check every row", Code.ResourceExhausted);
+}
 
 export async function readAllRows(request: FileRequest, signal: AbortSignal): Promise<AudienceRow[]> {
   let rows: AudienceRow[] = [];

@@ -21,6 +21,7 @@ import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
 import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { useJourneys } from "../../api/journeys/journey";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import style from "./lists.module.css";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
 import { EnrolmentRun } from "./run";
@@ -43,6 +44,7 @@ function EnrolForm({
     : [];
   const toEnrolled = wantsLaterSignal && laterTypes.length > 0;
   const types = toEnrolled ? laterTypes : [...new Set(definition?.entry.flatMap(({ signals }) => signals))];
+  const signalTitles = useSignalTitles(workspace);
   const [chosenType, setType] = useState("");
   const type = types.includes(chosenType) ? chosenType : (types[0] ?? "");
 
@@ -84,7 +86,7 @@ function EnrolForm({
             <SelectField
               label="Journey"
               value={journey}
-              hint={!toEnrolled && types.length === 1 && `Each person gets the signal ${type}.`}
+              hint={!toEnrolled && types.length === 1 && `Each person gets the signal “${signalTitles.of(type)}”.`}
               onChange={({ target }) => navigate({ ...place, journey: target.value }, true)}
             >
               <option value="" disabled>
@@ -115,7 +117,9 @@ function EnrolForm({
                 onChange={({ target }) => setType(target.value)}
               >
                 {types.map((one) => (
-                  <option key={one}>{one}</option>
+                  <option key={one} value={one}>
+                    {signalTitles.of(one)}
+                  </option>
                 ))}
               </SelectField>
             )}

@@ -9,6 +9,7 @@ import { formatDateTime } from "../../format/times";
 import { ImportStatus, refreshAll, toApiError } from "../../api";
 import { ConsentState } from "../../api/generated/sojourn/v1/types_pb";
 import { useTitleLookup } from "../../api/journeys/titles";
+import { useTopics } from "../../api/messaging/topics";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,
@@ -18,6 +19,7 @@ import {
   isPending,
   optsOut,
   readAllRows,
+  requireAllChecked,
   countOccurrences,
 } from "./batches";
 import { RowProblems } from "./columns";
@@ -73,7 +75,7 @@ function useImport(file: ImportFileRequest) {
     try {
       const contacts = (await readAllRows(file, signal)).map((row) => ({ row }));
       await send("checking", contacts, signal);
-      if (!signal.aborted) setState({ phase: "review", contacts, done: 0 });
+      if (!signal.aborted) setState({ phase: "review", contacts: requireAllChecked(contacts, isPending), done: 0 });
     } catch (thrown) {
       if (!signal.aborted) setState({ ...initialState, error: toApiError(thrown) });
     }
@@ -111,6 +113,7 @@ function ImportEffects({
   isReview: boolean;
 }) {
   const titles = useTitleLookup(workspace);
+  const topics = new Map(useTopics(workspace));
   const results = contacts.flatMap(({ result }) => result ?? []);
   const people = contacts.flatMap(({ row, result }) => (row.combined ? [] : (result ?? [])));
   const countWith = (state: ConsentState) => people.filter(({ consent }) => consent === state).length;
@@ -130,9 +133,9 @@ function ImportEffects({
   const combined = contacts.filter(({ row }) => row.combined).length;
   const lostItems = results.flatMap((result) => result.lostItems);
   const topicChanges = (change: TopicChange, verb: string) =>
-    countOccurrences(results.flatMap(({ topics }) => topics?.[change] ?? [])).map(([topic, count]) => (
+    countOccurrences(results.flatMap((result) => result.topics?.[change] ?? [])).map(([topic, count]) => (
       <li key={topic}>
-        {formatCustomerCount(count)} {verb} the topic “{topic}”.
+        {formatCustomerCount(count)} {verb} the topic “{topics.get(topic) ?? topic}”.
       </li>
     ));
   return (

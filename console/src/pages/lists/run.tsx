@@ -10,6 +10,7 @@ import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
 import { useTitleLookup } from "../../api/journeys/titles";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,
@@ -22,6 +23,7 @@ import {
   type EnrolmentRow,
   readAllRows,
   recordOptOuts,
+  requireAllChecked,
   submitBatch,
   countOccurrences,
 } from "./batches";
@@ -56,12 +58,13 @@ function useEnrolment(file: FileRequest, campaign: EnrolmentTarget & { workspace
       const checked = all.filter(({ row }) => !row.member && !row.combined);
       let done = 0;
       for (const batch of splitIntoBatches(members)) {
-        checked.push(...(await submitBatch(campaign, batch, true)));
+        checked.push(...requireAllChecked(await submitBatch(campaign, batch, true), isUndecided));
         if (signal.aborted) return;
         done += batch.length;
         setState({ phase: "checking", waiting: members.slice(done), settled: [], total: members.length });
       }
-      setOptOuts((await recordOptOuts(campaign.workspace, all, true)).filter(optsOut));
+      const contacts = await recordOptOuts(campaign.workspace, all, true);
+      setOptOuts(requireAllChecked(contacts, isPending).filter(optsOut));
       const waiting = checked.filter(isEnrolled);
       setState({ phase: "review", waiting, settled: checked.filter((one) => !isEnrolled(one)), total: waiting.length });
     } catch (thrown) {
@@ -137,6 +140,7 @@ interface Props {
 export function EnrolmentRun({ file, campaign, missing, back }: Props) {
   const { phase, waiting, settled, total, error, optOuts, checkAgain, enrol, stop } = useEnrolment(file, campaign);
   const titles = useTitleLookup(campaign.workspace);
+  const signalTitles = useSignalTitles(campaign.workspace);
   const journey = titles.journey(campaign.journey);
   const words = campaign.toEnrolled ? SIGNAL_WORDS : ENROLMENT_WORDS;
 
@@ -189,7 +193,7 @@ export function EnrolmentRun({ file, campaign, missing, back }: Props) {
             {enrolled.length > 0 && `${contacted === 0 ? "Nobody" : formatPeopleCount(contacted)} will be contacted.`}
           </p>
           <ul className={style.details}>
-            {campaign.toEnrolled && <li>The signal is {campaign.type}.</li>}
+            {campaign.toEnrolled && <li>The signal is “{signalTitles.of(campaign.type ?? "")}”.</li>}
             {contacted > 0 && (
               <li>
                 Recipients by consent: {formatNumber(subscribed)} subscribed, {formatNumber(contacted - subscribed)}{" "}
