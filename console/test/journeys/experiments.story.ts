@@ -212,7 +212,7 @@ test("a sandbox workspace shows its captured messages, and its journey can be co
   await user.pick("More actions", "Copy to workspace…");
   await chooseOption(dialog, "Workspace", real);
   await button(dialog, "Copy as draft").click();
-  await user.sees("Copied templates: thanks.");
+  await user.sees("Copied templates: Thanks.");
   await user.sees("Missing endpoints: warehouse.");
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.button("Open draft").click();

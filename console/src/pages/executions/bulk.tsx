@@ -13,6 +13,7 @@ import {
 } from "../../api/executions/batches";
 import { useJourneys } from "../../api/journeys/journey";
 import { type TitleLookup, useTitleLookup } from "../../api/journeys/titles";
+import { useTitledJourney, useWording } from "../../api/signals/wording";
 import {
   Checkbox,
   type Column,
@@ -27,8 +28,9 @@ import {
 } from "../../components";
 import { bindInput } from "../../components/submit";
 import { newIdempotencyId } from "../../format/ids";
-import { pluralise, formatNumber } from "../../format/numbers";
+import { pluralise, formatList, formatNumber } from "../../format/numbers";
 import { formatDuration } from "../../format/times";
+import { describeActions, describeMove, optionalActions } from "./move-effects";
 
 const bulkOperations = {
   hold: { label: "Pause", verb: "Pause", hint: "Signals, deadlines and unsent messages wait until you resume." },
@@ -78,8 +80,8 @@ function DryRunSummary({
   );
 }
 
-/** The stages that records can be moved to, if they are all in one journey. */
-function useStages(workspace: string, filter: Filter, preview: PreviewBatchResponse | undefined) {
+/** The journey that records can be moved in, if they are all in one. */
+function useSharedJourney(workspace: string, filter: Filter, preview: PreviewBatchResponse | undefined) {
   const names = [...new Set(preview?.stages.map((stage) => stage.journey))];
   const name = names.length === 1 ? names[0] : undefined;
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys;
@@ -87,7 +89,7 @@ function useStages(workspace: string, filter: Filter, preview: PreviewBatchRespo
   const version = filter.version?.length === 1 ? Number(filter.version[0]) : live;
   const wanted = useMemo(() => (name && version ? [{ name, version }] : []), [name, version]);
   const textOf = useJourneys(workspace, wanted);
-  return { several: names.length > 1, stages: (wanted[0] && textOf(wanted[0])?.stages) ?? [] };
+  return { several: names.length > 1, journey: useTitledJourney(workspace, wanted[0] && textOf(wanted[0])) };
 }
 
 export function BulkDialog({ workspace, filter, close }: { workspace: string; filter: Filter; close: () => void }) {
@@ -106,9 +108,18 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
   const counted: Operation = { case: kind === "retry" || kind === "skip" ? "skip" : "hold", value: {} };
   const request = { workspace, filter: selected, operation: { operation: counted } };
   const dryRun = useRead(Batches.method.preview, request, { every: 15_000 });
-  const { several, stages } = useStages(workspace, filter, dryRun.data);
+  const { several, journey } = useSharedJourney(workspace, filter, dryRun.data);
+  const stages = journey?.stages ?? [];
+  const wording = useWording(workspace, journey?.definition);
+  const from = dryRun.data?.stages.map(({ stage }) => stage) ?? [];
+  const onTheWay = stages
+    .filter(({ name }) => from.includes(name))
+    .map((stage) => (journey ? describeActions(stage, optionalActions(journey, stage.name, to), wording) : []));
+  // A batch asks the same of every record, and one whose stage has no such steps could be refused.
+  const canRunSteps = onTheWay.length > 0 && onTheWay.every((steps) => steps.length > 0);
+  const [runsSteps, setRunsSteps] = useState(true);
   const operation = (): Operation => {
-    if (kind === "override") return { case: kind, value: { to } };
+    if (kind === "override") return { case: kind, value: { to, runActions: canRunSteps && runsSteps } };
     if (kind === "signal") return { case: kind, value: { type: type.trim(), data: data.trim() } };
     return kind === "retry" ? { case: kind, value: { newKey } } : { case: kind, value: {} };
   };
@@ -159,6 +170,20 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
             </option>
           ))}
         </SelectField>
+      )}
+      {kind === "override" && journey && to !== "" && <p>{describeMove(journey, from, to, wording)}</p>}
+      {kind === "override" && canRunSteps && (
+        <Checkbox
+          label="Also run the steps on the way"
+          hint={formatList(onTheWay.flat())}
+          checked={runsSteps}
+          onChange={(event) => setRunsSteps(event.target.checked)}
+        />
+      )}
+      {kind === "override" && !canRunSteps && onTheWay.flat().length > 0 && (
+        <Notice tone="warn">
+          This skips the steps on the way: {formatList(onTheWay.flat())}. To run them, filter by one stage first.
+        </Notice>
       )}
       {kind === "signal" && (
         <>

@@ -13,7 +13,7 @@ export const describeEnd = (outcome: string) =>
 /** The actions on the direct transition between two stages. They are the only ones that a move can leave out. */
 export function optionalActions(journey: Journey, from: string, to: string): Action[] {
   const stage = findStageByName(journey, from);
-  const way = stage?.ways.find((one) => one.to === to && one.path[2] === "transitions");
+  const way = stage?.ways.find((one) => !one.stays && one.to === to && one.path[2] === "transitions");
   return stage && way ? transitionActions(stage, way) : [];
 }
 

@@ -8,6 +8,8 @@ import { currentUserName } from "../../format/me";
 import { formatList, pluralise } from "../../format/numbers";
 import { type CopyJourneyResponse, Journeys, callWrite, refreshAll, useRead } from "../../api";
 import { useSession } from "../../api/access/session";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
+import { templateTitle } from "../../email/language";
 import { workspaceDisplayName, useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";
 
 interface Props {
@@ -18,8 +20,17 @@ interface Props {
   close: () => void;
 }
 
-function CopyResult({ journey, to, result }: { journey: string; to: string; result: CopyJourneyResponse }) {
+interface CopyResultProps {
+  from: string;
+  journey: string;
+  to: string;
+  result: CopyJourneyResponse;
+}
+
+function CopyResult({ from, journey, to, result }: CopyResultProps) {
+  const audienceTitle = useAudienceTitles(from);
   const { missingTemplates: templates, missingEndpoints: endpoints, problems, draft } = result;
+  const listTemplates = (names: readonly string[]) => formatList(names.map((name) => templateTitle(name)));
   const errors = problems.filter(({ warning }) => !warning).length;
   const builder: WorkspaceRoute = { page: "builder", workspace: to, [draft?.baseVersion ? "name" : "draft"]: journey };
   return (
@@ -27,15 +38,18 @@ function CopyResult({ journey, to, result }: { journey: string; to: string; resu
       <div className={dialog.body}>
         <p>The draft is saved. Nobody enters it until you publish it.</p>
         {result.missingAudiences.length > 0 && (
-          <p>Create these audiences before you publish: {formatList(result.missingAudiences)}.</p>
+          <p>
+            Create these audiences before you publish:{" "}
+            {formatList(result.missingAudiences.map((name) => audienceTitle(name)))}.
+          </p>
         )}
-        {result.copiedTemplates.length > 0 && <p>Copied templates: {formatList(result.copiedTemplates)}.</p>}
+        {result.copiedTemplates.length > 0 && <p>Copied templates: {listTemplates(result.copiedTemplates)}.</p>}
         {result.keptTemplates.length > 0 && (
           <Notice tone="warn">
-            These templates differ in this workspace, and were not changed: {formatList(result.keptTemplates)}.
+            These templates differ in this workspace, and were not changed: {listTemplates(result.keptTemplates)}.
           </Notice>
         )}
-        {templates.length > 0 && <Notice tone="warn">Missing templates: {formatList(templates)}.</Notice>}
+        {templates.length > 0 && <Notice tone="warn">Missing templates: {listTemplates(templates)}.</Notice>}
         {endpoints.length > 0 && <Notice tone="warn">Missing endpoints: {formatList(endpoints)}.</Notice>}
         {templates.length + endpoints.length === 0 && (
           <Notice tone="good">No templates or endpoints are missing.</Notice>
@@ -84,7 +98,7 @@ export default function CopyToWorkspaceDialog({ workspace, journey, version, tit
   if (result && target) {
     return (
       <Dialog title={`Copied to ${workspaceDisplayName(target)}`} close={close}>
-        <CopyResult journey={journey} to={to} result={result} />
+        <CopyResult from={workspace} journey={journey} to={to} result={result} />
       </Dialog>
     );
   }

@@ -2,12 +2,16 @@
 import { useState } from "react";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { Members } from "../../api/generated/sojourn/v1/members_pb";
-import { type Offboarding, type OffboardingItem, People, type Person, workspaceTitle } from "../../api/access/people";
+import { type Offboarding, type OffboardingItem, People, type Person } from "../../api/access/people";
+import { Dashboards } from "../../api/generated/sojourn/v1/dashboards_pb";
+import { useTitleLookup } from "../../api/journeys/titles";
 import { Checkbox, ConfirmDialog, ErrorBox, Notice, SelectField, ReadResult, Time } from "../../components";
 import { bindInput } from "../../components/submit";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { formatList, pluralise } from "../../format/numbers";
+import { humaniseId } from "../../format/states";
 import type { Props as Shared } from "./people-dialogs";
+import { useWorkspaceTitles } from "./use-workspace-titles";
 
 type Props = Shared & { person: Person };
 
@@ -27,24 +31,35 @@ function listNames(items: OffboardingItem[], name: (item: OffboardingItem) => st
   return formatList([...items.slice(0, MAX_LISTED_NAMES).map(name), ...more]);
 }
 
-function OffboardingConsequences({ offboarding }: { offboarding: Offboarding }) {
+function OffboardingConsequences({ workspace: here, offboarding }: { workspace: string; offboarding: Offboarding }) {
+  const workspaceTitle = useWorkspaceTitles();
+  const titles = useTitleLookup(here);
+  const dashboards = useRead(Dashboards.method.list, { workspace: here }, { every: false }).data?.dashboards;
+  const elsewhere = ({ id, workspace }: OffboardingItem) => `${humaniseId(id)} in ${workspaceTitle(workspace)}`;
+  const journeyTitle = (item: OffboardingItem) => (item.workspace === here ? titles.journey(item.id) : elsewhere(item));
+  const dashboardTitle = (item: OffboardingItem) =>
+    item.workspace === here
+      ? dashboards?.find(({ name }) => name === item.id)?.title || humaniseId(item.id)
+      : elsewhere(item);
   const { reports, alerts, invitations, tasks, tasksIncomplete, journeys, externalReports } = offboarding;
   return (
     <>
-      {reports.length > 0 && <p>They stop getting the scheduled reports of {listNames(reports, ({ id }) => id)}.</p>}
-      {alerts.length > 0 && <p>They stop getting the alerts of {listNames(alerts, ({ workspace }) => workspace)}.</p>}
+      {reports.length > 0 && <p>They stop getting the scheduled reports of {listNames(reports, dashboardTitle)}.</p>}
+      {alerts.length > 0 && (
+        <p>They stop getting the alerts of {listNames(alerts, ({ workspace }) => workspaceTitle(workspace))}.</p>
+      )}
       {invitations.length > 0 && <p>Their invitations to {listNames(invitations, ({ id }) => id)} are withdrawn.</p>}
       {journeys.length > 0 && (
         <Notice tone="warn">
-          Their address is in {pluralise(journeys.length, "journey")}: {listNames(journeys, ({ id }) => id)}. Emails and
+          Their address is in {pluralise(journeys.length, "journey")}: {listNames(journeys, journeyTitle)}. Emails and
           new tasks for them fail until you name someone else.
         </Notice>
       )}
       {externalReports.length > 0 && (
         <Notice tone="warn">
           Reports still go to external addresses:{" "}
-          {listNames(externalReports, ({ id, title }) => (title ? `${id} (${title})` : id))}. Check that none of them is
-          theirs.
+          {listNames(externalReports, (item) => dashboardTitle(item) + (item.title && ` (${item.title})`))}. Check that
+          none of them is theirs.
         </Notice>
       )}
       {tasks.length > 0 && (
@@ -79,6 +94,7 @@ function RevokeTokensOption({
 }
 
 export function RemovePersonDialog({ workspace, scope, person, close }: Props) {
+  const workspaceTitle = useWorkspaceTitles();
   const places = person.grants.map((grant) => grant.workspace);
   const [from, setFrom] = useState(places.includes(workspace) ? workspace : (places[0] ?? scope));
   const [deleteAccount, setDeleteAccount] = useState(places.length === 0);
@@ -131,7 +147,7 @@ export function RemovePersonDialog({ workspace, scope, person, close }: Props) {
       )}
       {preview?.offboarding && (
         <>
-          <OffboardingConsequences offboarding={preview.offboarding} />
+          <OffboardingConsequences workspace={workspace} offboarding={preview.offboarding} />
           <RevokeTokensOption tokens={preview.offboarding.tokens} value={revokeTokens} set={setRevokeTokens} />
         </>
       )}

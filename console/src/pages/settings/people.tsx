@@ -35,6 +35,7 @@ import {
 } from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
+import { useWorkspaceTitles } from "./use-workspace-titles";
 
 function PersonStatus({ person }: { person: Person }) {
   if (person.status === "disabled")
@@ -83,8 +84,8 @@ export default function PeopleSection({ workspace }: SectionProps) {
   const mayWrite = session.can("members.write", workspace);
   const mayChange = ({ grants }: Person) =>
     session.can("members.write") || (mayWrite && grants.every((grant) => grant.workspace !== "*"));
-  const workspaceSuffix = (name: string) =>
-    name === "*" ? " in all workspaces" : name === workspace ? "" : ` in ${name}`;
+  const workspaceTitle = useWorkspaceTitles();
+  const workspaceSuffix = (name: string) => (name === workspace ? "" : ` in ${workspaceTitle(name)}`);
   const columns: Column<Person>[] = [
     {
       key: "name",
