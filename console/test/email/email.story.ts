@@ -541,6 +541,7 @@ test("a rejected template shows the error at its field, and Duplicate does not o
 
   await user.open(`/w/${workspace}/templates/offer`);
   await user.click(user.button("Duplicate…"));
+  await user.page.getByRole("dialog").getByLabel("Name", { exact: true }).fill("Offer copy");
   await user.click(user.button("Create copy"));
   await user.sees("You have an unsaved draft with the ID offer_copy");
   await user.open(`/w/${workspace}/templates/offer_copy`);
