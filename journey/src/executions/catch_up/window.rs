@@ -168,7 +168,7 @@ impl CatchUpWindow {
         // its arrival, so the period counts back from there.
         let arrival = Moment { at: if was_queued { latest } else { moment.at }, ..moment };
         let mut window = CatchUpWindow::for_signals_after(catalog, compiled, latest, arrival)?;
-        window.step = Some(occurred).filter(|_| !was_queued);
+        window.step = (!was_queued).then_some(occurred);
 
         if window.offers_ties() && !is_date_only(compiled, occurred) {
             // An exact time ties only with times in whole seconds.
