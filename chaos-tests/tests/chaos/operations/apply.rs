@@ -207,7 +207,7 @@ async fn edits_are_kept_and_copied(bench: &EndpointFixture) -> Result<()> {
     bench.run(0, &put).await?;
     let document = "type: '\"pay.\" + body.type'\ncustomer: { email: body.email }\n";
     let file = bench.files.write("hook.yaml", document)?;
-    bench.run(0, &format!("hook put stripe --file {file}")).await?;
+    bench.run(0, &format!("hook put stripe --file {file} --unsigned")).await?;
     let again = bench.run(0, "integration add stripe --rate 5").await?;
     ensure_contains(&again, "kept your changes to the hook and the endpoint's URL")?;
     ensure_contains(&bench.run(0, "hook show stripe --document").await?, "pay.")?;
