@@ -15,7 +15,7 @@ use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::executions::decide::ACTION_FAILED;
-use crate::executions::execution::{Execution, RecentSignal, Timer};
+use crate::executions::execution::{Execution, RecentSignal, Status, Timer};
 use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::action_kind::ActionKind;
 use crate::language::compiled::{CompiledJourney, Stage, Transition, Trigger};
@@ -199,13 +199,18 @@ impl Execution {
     }
 
     /// Why the message with this event number is withdrawn, if it is a demand that has been
-    /// answered.
+    /// answered, or whose execution someone has stopped.
     pub(crate) fn answered_reason(&self, number: u64, options: &MessageOptions) -> Option<String> {
         if options.only_in_stage == Some(false) {
             return None;
         }
         let mut messages = self.demands().into_iter().flat_map(|demand| demand.messages);
-        Some(match messages.find(|message| message.number == number)?.answer? {
+        let message = messages.find(|message| message.number == number)?;
+        if self.status == Status::Stopped && message.answer.is_none() {
+            return Some("the execution was stopped".to_owned());
+        }
+
+        Some(match message.answer? {
             Answer::Signal(kind) => {
                 format!("the customer has acted in the meantime ({})", describe_signal_type(&kind))
             }

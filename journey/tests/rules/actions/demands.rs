@@ -179,6 +179,17 @@ fn a_required_demand_is_withdrawn_by_a_payment_that_was_queued_behind_its_timer(
 }
 
 #[test]
+fn stopping_a_run_withdraws_a_required_demand() {
+    // The required email waits behind the first one.
+    let journey = journey(PAYMENT_OR_TIMEOUT, "").replace(
+        "], end: reminded",
+        ", { email: { MAIL Demand, required: true } }], transitions: [{ to: bought, on: shop.paid }]",
+    );
+    assert_sent(&journey, "{ stop: waived, expect: { sent: [] } }", "");
+    assert_sent(&journey, "{ signal: shop.viewed }", "Reminder, Demand");
+}
+
+#[test]
 fn a_round_is_withdrawn_once_its_condition_is_false() {
     let round = "when: '!happened(shop.paid)', do: [{ email: { MAIL Again } }]";
     for rounds in [

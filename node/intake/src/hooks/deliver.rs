@@ -414,14 +414,14 @@ impl HookIntake {
         let backdated = self.pending_opt_outs(backdated.collect());
         backdated.record(&mut recorder).await;
 
-        personal.retain(|(index, _)| results[*index].is_applied_or_erased());
         for (index, opt_out) in &personal {
             if !results[*index].is_erased() {
                 let kept = Box::pin(recorder.keep_phone_opt_out(opt_out)).await;
                 recorder.ok_or_note_failure(kept);
             }
         }
-        personal.retain(|(_, one)| one.address.is_some());
+        personal
+            .retain(|(index, one)| one.address.is_some() && results[*index].is_applied_or_erased());
         recorder.apply_to_new_customers(&personal).await;
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);
