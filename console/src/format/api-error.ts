@@ -46,6 +46,7 @@ const fieldLabels = new Map([
   ["at", "Time"],
   ["at_most", "Limit"],
   ["exclude", "Excluded audiences"],
+  ["filter.where", "Condition"],
   ["resend_of", "Original broadcast"],
   ["send_until", "End time"],
 ]);

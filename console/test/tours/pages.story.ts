@@ -172,7 +172,11 @@ test("a journey expression filters the list, and an invalid one shows its error"
   await user.sees(/^0 of \d+ records$/);
   await user.page.getByRole("listitem").filter({ hasText: "Remove filter" }).getByText("8 records").waitFor();
   await user.open(`${basePath}/executions#where=vars.amount >`);
-  await user.sees("filter.where");
+  await user.page
+    .getByRole("alert")
+    .getByText(/^Condition: \S/)
+    .first()
+    .waitFor();
   expect(user.errors).toEqual([]);
 });
 
