@@ -46,7 +46,7 @@ test("a journey catches up in its test and for a customer, whose timeline marks 
   await button(page, "Edit data").nth(2).click();
   await fillField(page, "Happened earlier by", "10");
   await user.sees("Caught up on “order.shipped”, which arrived early: Paid → Shipped");
-  await user.sees(/“Packing” .* is skipped \(withdrawn: overtaken/);
+  await user.sees(/“Packing” .* is skipped \(withdrawn: the customer has left the stage/);
 
   await sendSwapped("bo@example.com");
   await user.open(`/w/${workspace}/customers#email=bo@example.com`);

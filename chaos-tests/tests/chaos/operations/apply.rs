@@ -272,7 +272,8 @@ async fn only_prune_deletes(bench: &EndpointFixture, site: &str) -> Result<()> {
     let kept = cli.json(&["apply", site]).await?;
     ensure!(kept["changes"] == json!([]), "{kept}");
     ensure!(kept["unlisted"].as_array().map(Vec::len) == Some(3), "{kept}");
-    let prune = format!("apply {site} --prune");
+    // The journey `busy` was published outside `apply`, so deleting it needs a choice.
+    let prune = format!("apply {site} --prune --on-drift overwrite");
     ensure_contains(&bench.run(1, &prune).await?, "busy still has 1 active")?;
     bench.run(0, "hook show form").await?;
     let stop = "execution stop --customer id=ann --journey busy --reason test";
@@ -280,7 +281,7 @@ async fn only_prune_deletes(bench: &EndpointFixture, site: &str) -> Result<()> {
     let misnamed = files.write("site/hooks/form.yam", "")?;
     ensure_contains(&bench.run(1, &prune).await?, "form.yam: error: skipped")?;
     std::fs::remove_file(misnamed)?;
-    let pruned = changes(&cli.json(&["apply", site, "--prune"]).await?);
+    let pruned = changes(&cli.json(&["apply", site, "--prune", "--on-drift", "overwrite"]).await?);
     let deleted = ["hook form", "journey busy", "template hello.de"];
     ensure!(pruned == deleted.map(|one| format!("applied delete {one}")), "{pruned:?}");
     ensure_contains(&bench.run(0, &prune).await?, "no changes")
