@@ -69,7 +69,7 @@ pub struct CatchUpWindow {
     ties: Option<TiedTimes>,
     pub(super) purpose: Purpose,
     /// The event time of the step that the window follows, unless signals may have been queued
-    /// since. A signal that is no newer has not overtaken that step.
+    /// since. Only a signal with a later time can have overtaken that step.
     pub(super) step: Option<Time>,
     /// Only decisions with a later processing time matter.
     pub decided_after: Time,

@@ -161,8 +161,8 @@ impl DecisionBuilder<'_> {
         !self.compiled.can_be_interrupted_in(stage) && !has_branched
     }
 
-    /// Answers the demands that a signal makes unnecessary, and returns whether there were any. Call
-    /// it before the signal sets its values.
+    /// Marks the reminders that a signal makes unnecessary, so that they are withdrawn, and returns
+    /// whether it found any. Call it before the signal sets its values.
     pub(super) fn answer_demands(&mut self, signal: &Signal) -> bool {
         self.state.may_have_open_demands()
             && self.try_signal_on_demands(signal, self.occurred, self.order_context)
@@ -228,8 +228,8 @@ impl DecisionBuilder<'_> {
         has_answered
     }
 
-    /// Answers the demands among these events, whose step an early signal's value has overtaken. The
-    /// later messages of that step follow from the value, and are no demands.
+    /// Marks the reminders in the `overtaken` events for withdrawal, because an early signal had
+    /// already set the value that they ask for. Later messages of the step are still sent.
     pub(crate) fn answer_demands_by_early_value(&mut self, overtaken: &Range<u64>) {
         let is_overtaken = |message: &DemandMessage| overtaken.contains(&message.number);
         let mut demands = self.state.demands();

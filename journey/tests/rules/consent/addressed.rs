@@ -85,7 +85,7 @@ fn an_opt_out_of_text_messages_does_not_stop_an_email_by_webhook() {
         world.simulation.use_outbox(ContactPolicy::default());
         world.step("0s", &SIGNAL.replace("unsubscribed", "phone_opted_out"));
 
-        let [message] = world.simulation.messages() else { panic!("{body} is no message") };
+        let [message] = world.simulation.messages() else { panic!("expected a message: {body}") };
         assert_eq!(message.withdrawn.is_none(), is_sent, "{body}");
     }
 }
