@@ -48,6 +48,14 @@ pub enum Feature {
     VersionedEmails,
     /// Uploaded event logs stay apart.
     SeparateEventLogs,
+    /// A customer's record holds their purchases and goal results, and each shard holds the sums.
+    PurchaseLedger,
+    /// Links in a journey's marketing emails carry UTM tags.
+    JourneyLinkTags,
+    /// An answer that may mean "never asked" withholds marketing without being an opt-out.
+    UnclearConsent,
+    /// A signal about a checkout, invoice or booking reaches its execution under any address.
+    FollowedRecords,
 }
 
 impl Feature {
@@ -76,6 +84,10 @@ impl Feature {
             Self::MergedTrackingAnswers => "merged answers about tracking",
             Self::VersionedEmails => "emails that are published with their journey",
             Self::SeparateEventLogs => "separate event logs",
+            Self::PurchaseLedger => "the ledger of purchases",
+            Self::JourneyLinkTags => "UTM tags in journeys",
+            Self::UnclearConsent => "unclear answers about consent",
+            Self::FollowedRecords => "following a record across addresses",
         }
     }
 
