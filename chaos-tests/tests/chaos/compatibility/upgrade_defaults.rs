@@ -2,6 +2,7 @@
 //! what will change, and afterwards its customers get the emails that its owner would expect.
 
 use crate::compatibility::recordings;
+use crate::consent::restores::backup;
 use crate::support::mailing::{eventually, with_relay};
 use crate::support::mock_api::Files;
 use crate::support::{ensure_contains, execution, publish, send, signal, until_execution};
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
 
@@ -176,5 +178,30 @@ async fn an_upgraded_shop_sends_what_its_owner_expects() -> Result<()> {
     // A stopping node waits for the emails in flight.
     server.stop().await?;
     ensure!(received(&relay) == expected, "{:?}", received(&relay));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_backup_from_before_the_upgrade_holds_its_overdue_reminders() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = || with_relay(Setup::default().with_faults(), &relay.url());
+    let (mut lost, _) = recordings::open("defaults", setup()).await?;
+    let place = lost.scratch().join("backups").display().to_string();
+    backup(&lost, &place).await?;
+    lost.kill()?;
+
+    // Cy's, Di's and Ed's reminders fall due in the gap.
+    let (server, _) = restore_server(&place, setup()).await?;
+    let client = server.client()?;
+    skip_to(&server, "12:50")?;
+    let begun = server.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
+    ensure_contains(&begun, "wait for `sojourn cluster release`: 3")?;
+    ensure!(client.cluster_status().await?.feature_level == 12);
+
+    report(&client, "cy", "order.paid", "12:35").await?;
+    server.commands().expect_exit(0, &["cluster", "release"]).await?;
+    until_reminder_waits(&client, "di").await?;
+    ensure!(execution(&client, &shopper("cy")?, "cart").await?.stage == "bought");
     Ok(())
 }

@@ -4,7 +4,6 @@ use super::changed::{changed_definitions_json, describe_changed_definition};
 use crate::exit::CliError;
 use crate::{ActorArgs, Output, sending, show};
 use sojourn_journey::customers::audience::MAX_NOTICE_DELAY;
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;
@@ -61,14 +60,13 @@ pub fn restored_consent(restore: &v1::RestoreInfo, now: i64) -> Result<String, S
     Err(format!("opt-outs and suppressions since {time:.0} may be lost: {why}"))
 }
 
-/// Reports the messages that are about to be sent, and asks whether to pause them. `holds_overdue`
-/// says whether the cluster holds its overdue timers by itself.
-async fn offer_to_pause_sending(client: &Client, holds_overdue: bool, output: &mut Output) -> bool {
+/// Reports the messages that are about to be sent, and asks whether to pause them.
+async fn offer_to_pause_sending(client: &Client, output: &mut Output) -> bool {
     // The caller's permissions may not allow this.
     let Ok(status) = client.sending_status(SendingScope::Cluster, true).await else {
         return false;
     };
-    if holds_overdue && status.waiting.is_empty() {
+    if status.waiting.is_empty() {
         return false;
     }
 
@@ -97,10 +95,8 @@ pub(super) async fn start_restored_cluster(
     client: &Client,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let mut holds_overdue = true;
     let consent = match client.cluster_status().await {
         Ok(status) => {
-            holds_overdue = Feature::RestoreHolds.is_available_at(status.feature_level);
             let restore = status.restored.filter(|restore| restore.suspended);
             if let Some(restore) = &restore
                 && !args.review_changes
@@ -115,15 +111,8 @@ pub(super) async fn start_restored_cluster(
     };
 
     let is_undecided = consent.is_some() && !args.hold && !args.pause_sending && !output.json();
-    if is_undecided && !holds_overdue {
-        output.talk(
-            "warning: the backup is from before the upgrade was finished, so without --hold, its \
-             overdue timers fire at once",
-        );
-    }
     let may_ask = is_undecided && !args.yes && output.terminal();
-    let pause = args.pause_sending
-        || (may_ask && offer_to_pause_sending(client, holds_overdue, output).await);
+    let pause = args.pause_sending || (may_ask && offer_to_pause_sending(client, output).await);
     match &consent {
         Some(Err(warning)) => {
             output.talk(format_args!(

@@ -1,6 +1,7 @@
 //! The Setup service for a node that belongs to a cluster. Before that,
 //! `sojourn_node_runtime::identity::newcomer` serves it.
 
+use super::upgrade;
 use sojourn_engine::access::ALL_WORKSPACES;
 use sojourn_engine::catalog::undecided::is_same_definition;
 use sojourn_engine::clock;
@@ -101,7 +102,11 @@ impl SetupService {
         let catalog = &self.api.catalog;
         // In a held or paused cluster, every message already waits for the operator.
         let is_paused = catalog.state().sending.get(ALL_WORKSPACES).is_some();
-        if is_paused || !catalog.level().has(Feature::RestoreHolds) {
+        // The previous release's backup keeps its level. That release ignores the hold, so the
+        // folder still opens in it.
+        let can_hold = catalog.level().has(Feature::RestoreHolds)
+            || upgrade::are_all_nodes_upgraded(&self.api.membership);
+        if is_paused || !can_hold {
             return Ok(0);
         }
 

@@ -41,6 +41,12 @@ pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
     Err(with_reason(Code::FailedPrecondition, "refused", text))
 }
 
+/// Whether every node is known to run this release, even if the upgrade is not finished.
+pub(super) fn are_all_nodes_upgraded(membership: &ClusterContext) -> bool {
+    let status = status::cluster_status(membership);
+    upgrade_blockers(status.feature_level, &status.nodes).is_empty()
+}
+
 /// What keeps a cluster at `level` from reaching the highest level that any of its nodes supports.
 /// That may be above this node's own, while a later version is being rolled out.
 fn upgrade_blockers(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
