@@ -19,6 +19,20 @@ fn without_merge(scenario: &Scenario) -> Scenario {
     scenario.without(|step| step.what == Operation::Merge)
 }
 
+/// Whether a merge lets an execution take a transition on a signal that the other record received.
+/// The messages that follow are wanted, because a customer with one record would have had them.
+fn catches_up_in_merge(scenario: &Scenario, merge: usize) -> bool {
+    let world = World::new(scenario).run_steps(&scenario.steps[..=merge]);
+    let merged_at = time(scenario.steps[merge].at);
+
+    let log = world.log.borrow();
+    let events = log.events.iter().filter(|(_, event)| event.at == merged_at);
+    let mut caught_up = events
+        .map(|(_, event)| &event.what)
+        .skip_while(|what| !matches!(what, EventKind::CaughtUp(_)));
+    caught_up.any(|what| matches!(what, EventKind::Moved { .. } | EventKind::Acted { .. }))
+}
+
 #[test]
 fn merging_customers_sends_no_extra_messages() {
     let allowed = AllowedFeatures {
@@ -34,8 +48,9 @@ fn merging_customers_sends_no_extra_messages() {
             let merge = scenario.find(&Operation::Merge).expect("a merge");
             scenario.steps.truncate(merge + 1);
 
-            // Catching up on the other side's signals can lead to further messages.
-            scenario.journey.extras.push("reorder_within: off".to_owned());
+            if random.one_in(4) {
+                scenario.journey.extras.push("reorder_within: off".to_owned());
+            }
 
             // Only timers create messages once the signals have stopped.
             let stages = scenario.journey.stages.len();
@@ -54,6 +69,10 @@ fn merging_customers_sends_no_extra_messages() {
             let Some(index) = scenario.find(&Operation::Merge) else {
                 return Ok(false);
             };
+            if catches_up_in_merge(scenario, index) {
+                return Ok(false);
+            }
+
             let from = time(scenario.steps[index].at);
             let mut alone = World::run(&without_merge(scenario)).subjects_created_since(from);
             let applies = !alone.is_empty();
