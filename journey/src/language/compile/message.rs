@@ -1,5 +1,7 @@
 //! The keys that control when a message may be sent.
 
+mod wording;
+
 use super::JourneyCompiler;
 use crate::customers::contact::message::MessageOptions;
 use crate::language::action_kind::{ActionKind, Destination};
@@ -8,25 +10,13 @@ use crate::language::document::{Node, NodeKind};
 use crate::language::place::{Part, Place};
 use std::collections::BTreeMap;
 
-/// A request for payment that follows an order has the same place in a journey as a welcome, so only
-/// its name tells them apart. A word of the second list outweighs those of the first.
-const DEMAND_WORDS: [&str; 7] =
-    ["pay", "unpaid", "due", "overdue", "outstanding", "demand", "reminder"];
-const COURTESY_WORDS: [&str; 6] = ["welcome", "thank", "thanks", "receipt", "paid", "confirmation"];
-
 fn is_named_as_demand(entries: &BTreeMap<&str, (&Node, Location)>) -> bool {
     let names =
         ["template", "subject"].into_iter().filter_map(|key| match &entries.get(key)?.0.kind {
-            NodeKind::Text(name) => Some(name),
+            NodeKind::Text(name) => Some(name.as_str()),
             _ => None,
         });
-    let outside_tags =
-        names.flat_map(|name| name.split('}')).filter_map(|part| part.split('{').next());
-    let words = outside_tags.flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
-    let words = Vec::from_iter(words.map(str::to_ascii_lowercase));
-
-    let has_any = |known: &[&str]| words.iter().any(|word| known.contains(&word.as_str()));
-    has_any(&DEMAND_WORDS) && !has_any(&COURTESY_WORDS)
+    wording::is_request(names)
 }
 
 impl JourneyCompiler<'_> {

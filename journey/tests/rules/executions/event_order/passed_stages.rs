@@ -215,6 +215,17 @@ fn a_passed_stage_sends_its_welcome_but_not_its_request_for_payment() {
         ("'Order {{ customer.due | default: 1 }}'", "Order 1"),
         ("Please pay, required: true", ""),
         ("payment_reminder", ""),
+        ("Verify your address", ""),
+        ("Complete your purchase", ""),
+        ("Your order is complete", "Your order is complete"),
+        ("Zahlungserinnerung", ""),
+        ("Ihre Rechnung ist FÄLLIG", ""),
+        ("Bestellbestätigung", "Bestellbestätigung"),
+        ("Merci de régler votre facture", ""),
+        ("Merci pour votre commande", "Merci pour votre commande"),
+        ("Prosimy o wpłatę", ""),
+        ("お支払いください", ""),
+        ("Bienvenida y recordatorio", "Bienvenida y recordatorio"),
         ("Please pay, only_in_stage: false", "Please pay"),
     ] {
         let order = journey(&format!(
