@@ -32,6 +32,7 @@ pub(crate) fn rows_for_change(
                 | Change::QuotaUsage(_)
                 | Change::ReserveEntry(_)
                 | Change::MessageJourney(_)
+                | Change::PurchaseRules(_)
         ) =>
         {
             return Vec::new();
@@ -354,6 +355,7 @@ fn describe_catalog_change(row: &mut Row, state: &CatalogState, change: &Change)
         | Change::Key(_)
         | Change::AuditOnly(_)
         | Change::MessageJourney(_)
+        | Change::PurchaseRules(_)
         | Change::QuotaUsage(_)
         | Change::ReserveEntry(_)
         | Change::ReserveEntries(_)

@@ -91,6 +91,8 @@ pub struct CatalogState {
     pub integrations: SavedTexts,
     /// Each workspace's own meanings of signal types.
     pub meanings: SavedTexts,
+    /// How each workspace's signals report purchases.
+    pub purchase_rules: SavedTexts,
     pub audiences: SavedTexts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
@@ -148,6 +150,7 @@ impl CatalogState {
             TextKind::ContactPolicy => &self.contact_policies,
             TextKind::Integration => &self.integrations,
             TextKind::Meanings => &self.meanings,
+            TextKind::PurchaseRules => &self.purchase_rules,
             TextKind::PrivacySetting => &self.privacy_settings,
             TextKind::Audience => &self.audiences,
         }

@@ -48,6 +48,8 @@ text_kinds! {
     Integration,
     /// The meanings of signal types, one file for each workspace.
     Meanings,
+    /// How signals report purchases, one for each workspace. A job derives them from the meanings.
+    PurchaseRules,
     /// Audiences. Unlike the other texts, they affect decisions, and so are part of the view.
     Audience,
     /// Retention periods and the download restriction.
@@ -67,6 +69,7 @@ impl TextKind {
             TextKind::ContactPolicy => Change::ContactPolicy(change),
             TextKind::Integration => Change::Integration(change),
             TextKind::Meanings => Change::Meanings(change),
+            TextKind::PurchaseRules => Change::PurchaseRules(change),
             TextKind::PrivacySetting => Change::PrivacySetting(change),
             TextKind::Audience => Change::Audience(change),
         }

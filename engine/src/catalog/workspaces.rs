@@ -151,6 +151,7 @@ impl CatalogState {
         names.extend(places.filter(|place| *place != crate::access::ALL_WORKSPACES));
         names.extend(self.broadcasts.all().map(|b| b.workspace.as_str()));
         names.extend(self.suppressions.workspaces());
+        names.extend(self.purchase_rules.workspaces());
         names
     }
 

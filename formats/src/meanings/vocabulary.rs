@@ -75,6 +75,11 @@ impl MeaningKind {
         self.fields.iter().find(|field| field.name == name)
     }
 
+    /// Whether it only corrects revenue. Journeys and cards are not offered such a meaning.
+    pub fn is_ledger_only(&self) -> bool {
+        matches!(self.name, "order.updated" | "payment.refunded")
+    }
+
     pub fn to_proto(&self) -> v1::MeaningKind {
         let fields = self.fields.iter().map(|field| v1::MeaningField {
             name: field.name.to_owned(),
@@ -87,6 +92,7 @@ impl MeaningKind {
             title: self.title.to_owned(),
             sentence: self.sentence.to_owned(),
             fields: fields.collect(),
+            ledger_only: self.is_ledger_only(),
         }
     }
 }

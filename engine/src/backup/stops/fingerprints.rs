@@ -71,6 +71,7 @@ fn fingerprint_kind(state: &CatalogState, kind: DefinitionKind) -> Vec<Fingerpri
         cluster: _,
         audit: _,
         applied: _,
+        purchase_rules: _,
         resumed: _,
         corrected: _,
         workspaces_before_consent_default: _,

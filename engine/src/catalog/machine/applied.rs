@@ -163,6 +163,7 @@ impl CatalogState {
             | Change::BroadcastLimitUse(_)
             | Change::Sending(_)
             | Change::MessageJourney(_)
+            | Change::PurchaseRules(_)
             | Change::Batch(_)
             | Change::Broadcast(_) => return Vec::new(),
         }]

@@ -97,6 +97,9 @@ impl CatalogState {
             Change::Meanings(c) => {
                 self.meanings.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
+            Change::PurchaseRules(c) => {
+                self.purchase_rules.apply_change(index, at, actor, c.into()).map(|_| Advance)?
+            }
             Change::Integration(c) => {
                 self.integrations.apply_change(index, at, actor, c.into()).map(|_| Keep)?
             }
@@ -470,6 +473,7 @@ impl CatalogState {
                 self.secrets.remove_workspace(&workspace.name);
                 self.named_relays.remove_workspace(&workspace.name);
                 self.meanings.remove_workspace(&workspace.name);
+                self.purchase_rules.remove_workspace(&workspace.name);
                 self.pictures.remove_workspace(&workspace.name);
                 self.broadcast_drafts.remove_workspace(&workspace.name);
                 self.workspaces_before_consent_default.remove(&workspace.name);
