@@ -66,6 +66,7 @@ fn table_request(since: Option<i64>, goal: Option<v1::TableGoal>) -> v1::TableRe
         since,
         goal,
         repeatable_types: vec![ORDER_TYPE.to_owned()],
+        orders: false,
     }
 }
 

@@ -370,6 +370,7 @@ impl TableRequirements {
             goal: self.goal.clone().map(|(journey, types)| v1::TableGoal { journey, types }),
             since: self.since,
             repeatable_types: self.repeatable_types.iter().cloned().collect(),
+            orders: false,
         }
     }
 }
