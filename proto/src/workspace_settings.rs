@@ -110,6 +110,7 @@ settings! {
     AllowedOrigins: allowed_origins, Origins, FileWithEditor;
     Brand: brand, Brand, File;
     AttachmentHosts: attachment_hosts, Hosts, File;
+    UtmSites: utm_sites, Hosts, File;
     AuditReads: audit_reads, Flag, Api;
 }
 

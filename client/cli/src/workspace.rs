@@ -82,6 +82,9 @@ pub struct UpdateArgs {
     /// Stop fetching email attachments from this host; can be repeated
     #[arg(long, value_name = "HOST")]
     remove_attachment_host: Vec<String>,
+    /// Stop adding UTM tags to links to this website; can be repeated
+    #[arg(long, value_name = "DOMAIN")]
+    remove_utm_site: Vec<String>,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -122,6 +125,10 @@ struct SettingsArgs {
     /// be repeated
     #[arg(long, value_name = "HOST")]
     allow_attachment_host: Vec<String>,
+    /// Add UTM tags to marketing emails' links to this website, such as `shop.example`; can be
+    /// repeated
+    #[arg(long, value_name = "DOMAIN")]
+    utm_site: Vec<String>,
     /// Whether the audit trail records who views customers
     #[arg(long, value_name = "BOOL")]
     audit_reads: Option<bool>,
@@ -152,8 +159,11 @@ impl SettingsArgs {
         let attachment_hosts = (!self.allow_attachment_host.is_empty()).then(|| AllowList {
             entries: [current.attachment_hosts, self.allow_attachment_host].concat(),
         });
+        let utm_sites = (!self.utm_site.is_empty())
+            .then(|| AllowList { entries: [current.utm_sites, self.utm_site].concat() });
         WorkspaceSettings {
             attachment_hosts,
+            utm_sites,
             title: self.title,
             time_zone: self.time_zone,
             locale: self.locale,
@@ -322,6 +332,17 @@ async fn update(
         listed.remove(place);
     }
 
+    for site in &args.remove_utm_site {
+        let listed = &mut current.utm_sites;
+        let Some(place) = listed.iter().position(|one| one.eq_ignore_ascii_case(site)) else {
+            return Err(CliError::failure(format!(
+                "{site} is not a UTM site of workspace {name}; `sojourn workspace show {name}` lists them"
+            )));
+        };
+        listed.remove(place);
+    }
+
+    let sites = current.utm_sites.clone();
     let origins = current.allowed_origins.clone();
     let entries = current.attachment_hosts.clone();
     let mut settings = args.settings.into_settings_update(current);
@@ -330,6 +351,9 @@ async fn update(
     }
     if !args.remove_attachment_host.is_empty() {
         settings.attachment_hosts.get_or_insert(AllowList { entries });
+    }
+    if !args.remove_utm_site.is_empty() {
+        settings.utm_sites.get_or_insert(AllowList { entries: sites });
     }
     if settings == WorkspaceSettings::default() {
         return Err(CliError::usage(

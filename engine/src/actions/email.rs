@@ -51,7 +51,6 @@ use smtp::SendError;
 use sojourn_email::address::parse_mailbox;
 use sojourn_email::template::brand::BrandSettings;
 use sojourn_email::template::{Library, Recipient, normalise_template_name};
-use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
@@ -299,14 +298,6 @@ pub fn tracks_reader(
         && policy.unwrap_or_default().tracking_mode().tracks(choice, relay.is_tracking_enabled())
 }
 
-/// The name of the broadcast that sends an email, if it adds UTM tags.
-fn utm_campaign(attempt: &Attempt) -> Option<String> {
-    let name = broadcast_of_journey(&attempt.key.journey)?;
-    let view = attempt.shard.as_ref()?.view();
-    let broadcast = view.workspace(&attempt.customer.workspace)?.broadcasts.get(name)?;
-    broadcast.content.as_ref()?.utm_tags.then(|| name.to_owned())
-}
-
 fn compose(
     context: &ActionContext,
     attempt: &Attempt,
@@ -337,6 +328,7 @@ fn compose(
     let is_required = audience == RecipientKind::Required;
     action.is_required = is_required;
 
+    let utm_tags = utm::tags_for_attempt(context, attempt, audience, &templates);
     let hooks = context.endpoints.hooks();
     let reader = attempt.email_reader();
     let may_track = known.as_ref().is_some_and(|known| {
@@ -360,7 +352,8 @@ fn compose(
             cluster_key,
             tracking: may_track && !extras.is_untracked && reader != EmailReader::Other,
             link: links::link_for_attempt(attempt, reader, signal_data(attempt))
-                .with_sign_up(sign_up),
+                .with_sign_up(sign_up)
+                .with_utm_tags(utm_tags.is_some()),
         }),
     };
 
@@ -376,7 +369,7 @@ fn compose(
 
     let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
     broadcast::set_tested_subject(attempt, &mut action);
-    action.utm_campaign = utm_campaign(attempt);
+    action.utm_tags = utm_tags;
     action.web_version_url = links
         .as_ref()
         .and_then(|base| links::web_version::url_for_attempt(attempt, base.url, base.cluster_key));

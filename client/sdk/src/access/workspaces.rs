@@ -1,6 +1,7 @@
 //! The `Workspaces` service. These methods name their workspace, and ignore the client's own.
 
 use crate::client::Client;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
@@ -33,6 +34,7 @@ impl Client {
         settings: v1::WorkspaceSettings,
         actor: &str,
     ) -> Result<v1::Workspace, Error> {
+        self.require_features_of_settings(&settings).await?;
         let request = v1::CreateWorkspaceRequest {
             workspace: name.to_owned(),
             settings: Some(settings),
@@ -51,12 +53,24 @@ impl Client {
         settings: v1::WorkspaceSettings,
         actor: &str,
     ) -> Result<v1::Workspace, Error> {
+        self.require_features_of_settings(&settings).await?;
         let request = v1::UpdateWorkspaceRequest {
             workspace: name.to_owned(),
             settings: Some(settings),
             actor: actor.to_owned(),
         };
         self.call_patiently(rpc::workspaces::Update, request).await
+    }
+
+    /// Refuses the settings that an older server would ignore.
+    async fn require_features_of_settings(
+        &self,
+        settings: &v1::WorkspaceSettings,
+    ) -> Result<(), Error> {
+        if settings.utm_sites.as_ref().is_some_and(|sites| !sites.entries.is_empty()) {
+            self.require_feature(Feature::JourneyLinkTags).await?;
+        }
+        Ok(())
     }
 
     /// Changes the quotas that are present in the request. A quota of 0 means no limit.

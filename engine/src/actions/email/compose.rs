@@ -10,6 +10,7 @@ use super::extras::ExtraParts;
 use super::headers::{address_header, cc_header, header, subject_header};
 use super::links::{self, LinkBuilder};
 use super::relay::{Relay, is_local_host};
+use super::utm::UtmTags;
 use crate::shard::decision::delivery::Delivery;
 use lettre::Message;
 use lettre::address::{Address, Envelope};
@@ -47,8 +48,7 @@ pub(super) struct EmailAction {
     round: Option<u32>,
     /// The stage change that triggered the email, if it comes from `on_move`.
     moved: Option<Value>,
-    /// The broadcast whose UTM tags the links get.
-    pub utm_campaign: Option<String>,
+    pub utm_tags: Option<UtmTags>,
     /// Whether the email ignores opt-outs.
     pub is_required: bool,
     pub extras: EmailExtras,
@@ -114,7 +114,7 @@ impl EmailAction {
             template: text("template")?,
             round: body.get(ROUND_VARIABLE).and_then(|round| round.to_text().parse().ok()),
             moved: body.remove(MOVE_KEY),
-            utm_campaign: None,
+            utm_tags: None,
             is_required: body.get("required") == Some(&Value::Bool(true)),
             extras,
             files: Vec::new(),
@@ -237,8 +237,8 @@ impl EmailAction {
     ) -> Result<(v1::Email, Vec<String>, Delivery), RenderError> {
         let budget = &Budget::default();
         let mut content = self.render_content(templates, to, budget)?;
-        if let Some(broadcast) = &self.utm_campaign {
-            super::utm::tag_links(&mut content, broadcast);
+        if let Some(tags) = &self.utm_tags {
+            tags.add_to(&mut content);
         }
         link_pictures(&mut content, templates, Some(relay))?;
         let header = AddressHeaders {

@@ -25,6 +25,8 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
 const SENT_AT_KEY: &str = "sent_at";
+/// The key in [`MailLink::about`] that says that the email's links were given UTM tags.
+pub const UTM_TAGS_KEY: &str = "utm";
 /// The keys in [`MailLink::about`] that hold a [`LinkedSignUp`].
 const FORM_KEY: &str = "form";
 const FORM_TOPICS_KEY: &str = "form_topics";
@@ -179,13 +181,22 @@ impl MailLink {
         self
     }
 
-    /// The destination without a broadcast's UTM tags, so that conditions and reports see the same
-    /// link in every email.
+    pub(super) fn with_utm_tags(mut self, is_tagged: bool) -> MailLink {
+        if is_tagged {
+            self.about.insert(UTM_TAGS_KEY.to_owned(), Value::Bool(true));
+        }
+        self
+    }
+
+    /// The destination without the UTM tags that were added to it, so that conditions and reports see
+    /// the same link in every email.
     pub fn url_without_utm_tags(&self) -> String {
         let destination = self.destination();
         let journey = self.metadata_text("journey");
         let broadcast = sojourn_journey::customers::broadcast::broadcast_of_journey(&journey);
+        // The links of older broadcasts do not say whether they were tagged.
         broadcast
+            .or_else(|| self.about.contains_key(UTM_TAGS_KEY).then_some(journey.as_str()))
             .and_then(|name| super::utm::without_utm_tags(&destination, name))
             .unwrap_or(destination)
     }
@@ -219,6 +230,9 @@ impl LinkBuilder<'_> {
             LinkKind::Unsubscribe => SENT_AT_KEY,
             LinkKind::Opened | LinkKind::Clicked | LinkKind::WebVersion => "to",
         });
+        if kind != LinkKind::Clicked {
+            link.about.remove(UTM_TAGS_KEY);
+        }
         let token = link.token(self.cluster_key, kind);
         format!("{}/mail/{}/{token}", self.url, kind.path_segment())
     }

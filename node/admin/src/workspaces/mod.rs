@@ -15,6 +15,7 @@ use sojourn_engine::catalog::workspaces::{DEFAULT, is_closed, with_defaults};
 use sojourn_engine::clock;
 use sojourn_engine::quota::Allowance;
 use sojourn_journey::data::time::Span;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::access;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
@@ -90,6 +91,31 @@ impl WorkspacesService {
             && view.workspace(name).is_none_or(|space| space.journeys.is_empty())
             && state.dashboards.in_workspace(name).next().is_none()
             && self.api.shards.signal_types.types(name).types.is_empty()
+    }
+
+    pub(super) async fn check_create(
+        &self,
+        _: &CallContext,
+        request: &v1::CreateWorkspaceRequest,
+    ) -> Result<(), Status> {
+        self.require_features_of(request.settings.as_ref())
+    }
+
+    pub(super) async fn check_update(
+        &self,
+        _: &CallContext,
+        request: &v1::UpdateWorkspaceRequest,
+    ) -> Result<(), Status> {
+        self.require_features_of(request.settings.as_ref())
+    }
+
+    /// Refuses the settings that an older node would ignore.
+    fn require_features_of(&self, settings: Option<&v1::WorkspaceSettings>) -> Result<(), Status> {
+        let sites = settings.and_then(|settings| settings.utm_sites.as_ref());
+        if sites.is_some_and(|sites| !sites.entries.is_empty()) {
+            self.api.require_feature(Feature::JourneyLinkTags)?;
+        }
+        Ok(())
     }
 
     pub(super) async fn create(

@@ -11,8 +11,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => workspaces {
         List => WorkspacesService::list, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
         Get => WorkspacesService::get, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;
-        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
-        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, limit MAX_SMALL_MESSAGE_BYTES;
+        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, check WorkspacesService::check_create, limit MAX_SMALL_MESSAGE_BYTES;
+        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, check WorkspacesService::check_update, limit MAX_SMALL_MESSAGE_BYTES;
         SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, limit MAX_SMALL_MESSAGE_BYTES;
         Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, limit MAX_SMALL_MESSAGE_BYTES;
         ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;

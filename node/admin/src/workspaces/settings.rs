@@ -3,6 +3,7 @@
 use crate::limits;
 use jiff::tz::TimeZone;
 use sojourn_email::template::brand;
+use sojourn_engine::actions::email::utm::parse_site;
 use sojourn_engine::actions::restrictions::{AllowedSenders, parse_attachment_host};
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
@@ -11,6 +12,7 @@ use tonic::Status;
 use url::Url;
 
 const MAX_ATTACHMENT_HOSTS: usize = 100;
+const MAX_UTM_SITES: usize = 100;
 
 /// Applies the settings that are present.
 pub(super) fn apply(
@@ -54,6 +56,10 @@ fn normalise(
         Setting::AttachmentHosts => {
             let list = new.attachment_hosts.get_or_insert_default();
             list.entries = validate_attachment_hosts(&list.entries)?;
+        }
+        Setting::UtmSites => {
+            let list = new.utm_sites.get_or_insert_default();
+            list.entries = validate_utm_sites(&list.entries)?;
         }
         Setting::Sandbox | Setting::RecordEverything | Setting::AuditReads => {}
     }
@@ -233,4 +239,27 @@ fn validate_attachment_hosts(given: &[String]) -> Result<Vec<String>, Status> {
         }
     }
     Ok(hosts)
+}
+
+/// Normalises the sites whose links get UTM tags, and removes duplicates.
+fn validate_utm_sites(given: &[String]) -> Result<Vec<String>, Status> {
+    const FIELD: &str = "settings.utm_sites";
+    if given.len() > MAX_UTM_SITES {
+        return Err(invalid_field(FIELD, format!("expected at most {MAX_UTM_SITES} sites")));
+    }
+
+    let mut sites = Vec::new();
+    for text in given {
+        let text = validate_line(FIELD, text)?;
+        let site = parse_site(&text).ok_or_else(|| {
+            let why = format!(
+                "{text:?} is not a website: expected a domain without a path, such as shop.example"
+            );
+            invalid_field(FIELD, why)
+        })?;
+        if !sites.contains(&site) {
+            sites.push(site);
+        }
+    }
+    Ok(sites)
 }

@@ -23,7 +23,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use origin::EmailOrigin;
-use sojourn_engine::actions::email::links::{LinkKind, MailLink};
+use sojourn_engine::actions::email::links::{LinkKind, MailLink, UTM_TAGS_KEY};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to_proto;
 use sojourn_journey::customers::contact::reader::EmailReader;
@@ -120,6 +120,7 @@ async fn send_tracking_signals(
 
     let agent = user_agent(headers);
     let mut data = link.about.clone();
+    data.remove(UTM_TAGS_KEY);
     // Repeats have the same id and count once. A scanner must not use up the id of the reader's own
     // visit, so the id also depends on who visits, and on whether the message has only just
     // arrived.
