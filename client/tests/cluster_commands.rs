@@ -201,6 +201,7 @@ async fn verify_exits_with_code_1_if_replicas_differ_and_0_if_they_match() {
                 at: Some(v1::Position { shard: 3, index: 8 }),
                 replicas: vec![hash(1, "aa"), hash(2, other)],
                 equal,
+                sums_problem: String::new(),
             }],
             equal,
         };

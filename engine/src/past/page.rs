@@ -122,6 +122,7 @@ fn new_page(record: &CustomerState, request: &PastRequest) -> PastPage {
                 occurred,
                 signal: None,
                 expired: true,
+                at: 0,
             }));
         }
     }
@@ -163,6 +164,7 @@ pub(super) fn from_trace(
                 occurred: step.time,
                 signal: None,
                 expired: false,
+                at: 0,
             });
         }
     }
@@ -303,6 +305,7 @@ fn replay_page(
                     occurred,
                     signal: with_data.then_some(sent),
                     expired: false,
+                    at: if with_data { decision.at.0 } else { 0 },
                 };
                 bytes += past.encoded_len();
                 page.signals.push(past);

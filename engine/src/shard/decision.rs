@@ -100,6 +100,8 @@ pub struct CounterInputs {
     /// Set from feature level 12 for the result of an untracked email, which the hourly counts then
     /// count as untracked.
     pub hourly_untracked: bool,
+    /// Set from feature level 13 for the first click on a link in a broadcast's email.
+    pub link_click: Option<Box<stored::LinkClick>>,
 }
 
 // Debug builds compare this with the state that the events produce. In release builds, only
@@ -235,6 +237,7 @@ impl Decision {
                 manual_skips: counted.manual_skips,
                 subscribed: counted.subscribed,
                 hourly_untracked: counted.hourly_untracked,
+                link_click: counted.link_click.map(Box::new),
             }),
             outcome: None,
         })

@@ -219,6 +219,7 @@ impl AwakeCustomer {
                 manual_skips,
                 subscribed,
                 hourly_untracked,
+                link_click: None,
             }),
             outcome: Some(outcome),
         };

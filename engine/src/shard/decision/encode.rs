@@ -152,6 +152,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         manual_skips,
         subscribed,
         hourly_untracked,
+        link_click,
     } = counted;
     if let Some(engagement) = engagement {
         out.message(1, &engagement_to_proto(engagement));
@@ -167,6 +168,9 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         prost::encoding::bool::encode(80, subscribed, out.buffer());
     }
     out.varint(81, u64::from(*hourly_untracked));
+    if let Some(click) = link_click {
+        out.message(82, &**click);
+    }
 }
 
 #[cfg(test)]
@@ -243,6 +247,7 @@ mod tests {
                 manual_skips: true,
                 subscribed: Some(false),
                 hourly_untracked: true,
+                link_click: Some(stored::LinkClick { broadcast: "may".into(), link: "/".into() }),
             }),
         }
     }

@@ -35,11 +35,20 @@ fn client(membership: &ClusterContext, node: NodeId) -> Result<NodesClient<Chann
     channel.map(NodesClient::new).map_err(|e| e.to_string())
 }
 
-/// Has the owner propose a verification entry, and returns its position and the group's members.
+/// A verification that a shard's owner has begun.
+struct Verification {
+    /// The position of the entry at which the replicas hash their state.
+    index: u64,
+    members: BTreeSet<NodeId>,
+    /// How the shard's sums of results differ from its records; empty if they match.
+    sums_problem: String,
+}
+
+/// Has the owner check its sums, and propose a verification entry.
 async fn propose_verification(
     membership: &ClusterContext,
     shard: u16,
-) -> Result<(u64, BTreeSet<NodeId>), String> {
+) -> Result<Verification, String> {
     let owner = match membership.topology.owner(shard) {
         Owner::Here(_) => membership.me,
         Owner::There(node) => node,
@@ -69,7 +78,8 @@ async fn propose_verification(
         .into_iter()
         .find(|g| g.group == id)
         .ok_or_else(|| format!("{} no longer has a replica of it", membership.node_label(owner)))?;
-    Ok((answer.index, group.voters.into_iter().chain(group.learners).collect()))
+    let members = group.voters.into_iter().chain(group.learners).collect();
+    Ok(Verification { index: answer.index, members, sums_problem: answer.sums_problem })
 }
 
 async fn verify_shard(
@@ -84,7 +94,7 @@ async fn verify_shard(
             Err(_) => tokio::time::sleep(RETRY_DELAY).await,
         }
     };
-    let (index, members) = match begun {
+    let Verification { index, members, sums_problem } = match begun {
         Ok(begun) => begun,
         Err(why) => {
             return v1::ShardVerdict {
@@ -92,6 +102,7 @@ async fn verify_shard(
                 at: None,
                 replicas: vec![v1::ReplicaHash { node: 0, hash: String::new(), why }],
                 equal: false,
+                sums_problem: String::new(),
             };
         }
     };
@@ -102,11 +113,13 @@ async fn verify_shard(
     record_comparison(membership, shard, index, &replicas);
 
     let first = replicas.first().map(|r| r.hash.clone()).unwrap_or_default();
+    let replicas_agree = !first.is_empty() && replicas.iter().all(|r| r.hash == first);
     v1::ShardVerdict {
         shard: shard.into(),
         at: Some(v1::Position { shard: shard.into(), index }),
-        equal: !first.is_empty() && replicas.iter().all(|r| r.hash == first),
+        equal: replicas_agree && sums_problem.is_empty(),
         replicas,
+        sums_problem,
     }
 }
 

@@ -143,6 +143,7 @@ fn verification_distinguishes_differing_replicas_from_unresponsive_ones() {
         at: Some(v1::Position { shard: number, index: 5 }),
         replicas,
         equal,
+        sums_problem: String::new(),
     };
 
     let answer = v1::VerifyResponse {
