@@ -1,5 +1,6 @@
 // A menu that inserts a value such as {{ customer.name }} at the cursor, and the fields that pickers offer.
 import { pathTitle } from "../document/field-paths";
+import { describePurchaseValue } from "../document/purchases";
 import { type Choice, Combobox } from "./combobox";
 import style from "./combobox.module.css";
 
@@ -72,9 +73,10 @@ export function typeInto(control: TextControl, from: number, to: number, text: s
   control.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
-/** Attributes get a default, because a message fails for every customer who lacks one of its values. */
+/** Attributes and the dates of orders get a default, because a message fails for every customer who lacks one of its values. */
 export function fieldPlaceholder(expression: string, groups: readonly FieldGroup[] = []): string {
   const format = findField(groups, expression)?.format;
+  if (describePurchaseValue(expression)?.kind === "date") return `{{ ${expression} | date: "long" | default: "" }}`;
   if (format) return `{{ ${expression} | ${format} }}`;
   if (!/^(?:customer|account)\b/.test(expression) || /^customer\.(?:id|email)$/.test(expression))
     return `{{ ${expression} }}`;

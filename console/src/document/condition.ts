@@ -4,6 +4,7 @@
  */
 import { negatedOperators, parseCaselessComparison } from "./caseless-tests";
 import { dateOperators, dateComparisons, isDateOperator, isDay, printDateComparison } from "./date-tests";
+import { PURCHASE_PERIOD_PATTERN } from "./purchases";
 
 export const operatorLabels = {
   is: "is",
@@ -108,7 +109,7 @@ export function operandKindOf(operator: Operator): "none" | "number" | "text" | 
   return operator in operatorSymbols ? "number" : operator in operatorMethods ? "text" : "none";
 }
 
-const FIELD_PATTERN = String.raw`(?:[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\["[^"\\\n]*"\])+|round)`;
+const FIELD_PATTERN = String.raw`(?:${PURCHASE_PERIOD_PATTERN}|[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\["[^"\\\n]*"\])+|round)`;
 const STRING_PATTERN = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
 
 export const isField = (text: string) => new RegExp(`^${FIELD_PATTERN}$`).test(text);

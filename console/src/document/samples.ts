@@ -1,5 +1,9 @@
 /** Replaces the `{{ … }}` in a message with sample values, for lists and cards. */
 
+import { describePurchaseValue } from "./purchases";
+
+const purchaseSamples = { number: "3", amount: "120", date: "5 January" };
+
 /** By the last part of a field's name. */
 const samplesByFieldName = new Map([
   ["email", "alex@example.com"],
@@ -15,6 +19,8 @@ function sampleForExpression(expression: string): string {
   if (field === undefined) return "…";
   if (/^customer\.(?:first_)?name$/.test(field)) return "Alex";
   if (field === "account.name") return "Acme";
+  const ofOrders = describePurchaseValue(field);
+  if (ofOrders) return purchaseSamples[ofOrders.kind];
   // The builder's name for a signal's field starts with where it comes from.
   const name = field.slice(field.lastIndexOf(".") + 1).replace(/^(?:trigger_+|on_\w+?__)/, "");
   const fallback = /\|\s*default:\s*(["'])(.+?)\1/.exec(expression)?.[2];

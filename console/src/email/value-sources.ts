@@ -12,7 +12,9 @@ export interface ValueSources extends Pick<PreviewTemplateResponse, "examples" |
  */
 export function lacksOnlySamples({ missing, providedVars }: Pick<PreviewTemplateResponse, "missing" | "providedVars">) {
   const isProvided = (name: string) => providedVars.includes(/^vars\.(\w+)/.exec(name)?.[1] ?? "");
-  return missing.length > 0 && missing.every((name) => /^(?:vars|customer)\b/.test(name) && !isProvided(name));
+  return (
+    missing.length > 0 && missing.every((name) => /^(?:vars|customer|purchases)\b/.test(name) && !isProvided(name))
+  );
 }
 
 /** The fields in the `{{ … }}` of a text, such as `vars.total` and `signal.data.id`. */

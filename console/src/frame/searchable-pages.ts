@@ -76,7 +76,11 @@ const searchablePages: readonly SearchablePage[] = [
     "brand",
     "company details, branding, logo, colours, colors, fonts, sender, postal address, footer, privacy policy",
   ),
-  settings("Workspace settings", "company", "locale, language, allowed origins, delete workspace"),
+  settings(
+    "Workspace settings",
+    "company",
+    "locale, language, allowed origins, UTM tags, Google Analytics, delete workspace",
+  ),
   settings("Frequency caps and quiet hours", "messaging", "messaging, subscription topics"),
   settings(
     "Email sending (SMTP)",

@@ -36,6 +36,12 @@ export const clusterFeatureLevel = () => currentFeatureLevel;
 /** Whether a draft can hold edits to emails, and a scheduled broadcast's subjects can change. */
 export const hasVersionedEdits = () => currentFeatureLevel >= 13;
 
+/** Whether conditions and emails can read a customer's orders. */
+export const hasPurchaseValues = () => currentFeatureLevel >= 13;
+
+/** Whether a workspace can add UTM tags to all of its marketing emails. */
+export const hasUtmSites = () => currentFeatureLevel >= 13;
+
 export const sessionKey = ["session"];
 export const refreshSession = () => queryClient.invalidateQueries({ queryKey: sessionKey });
 

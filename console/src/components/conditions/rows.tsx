@@ -1,5 +1,6 @@
 // A condition as rows in all/any groups, for journeys and audiences. The expression is the only state.
 import type { ComponentType } from "react";
+import { hasPurchaseValues } from "../../api/access/session";
 import {
   type Condition,
   type ConditionGroup,
@@ -9,7 +10,6 @@ import {
   canIncludeMissing,
   emailVerbs,
   isField,
-  isNumber,
   matchesUntracked,
   operandKindOf,
   operatorLabels,
@@ -18,7 +18,7 @@ import {
 } from "../../document/condition";
 import { negatedOperators } from "../../document/caseless-tests";
 import { blankHistoryCondition, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
-import { isDateOperator, isDay } from "../../document/date-tests";
+import { isDateOperator } from "../../document/date-tests";
 import { withKnownSpelling } from "../../document/field-spelling";
 import { type FieldType, editRow } from "../../document/field-types";
 import {
@@ -29,6 +29,7 @@ import {
   parseMeasure,
   printMeasure,
 } from "../../document/measure";
+import { parsePurchaseField } from "../../document/purchases";
 import { canIgnoreCase, withDefaultOptions } from "../../document/row-options";
 import { validateSignalType } from "../../document/signal-type";
 import {
@@ -43,8 +44,10 @@ import { type FieldGroup, fieldChoices, groupFields } from "../field-picker";
 import { Icon } from "../icon";
 import { DurationInput, CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import { OperatorSelect } from "./operator-select";
+import { PurchaseFields, blankPurchaseRow } from "./purchase-fields";
 import style from "./rows.module.css";
 import { SubscriberFields } from "./subscriber-fields";
+import { ValueInput, checkNumber } from "./value-input";
 
 /** What a bare field name refers to: a property of the signal, or an attribute of the customer. */
 export type FieldScope = "signal.data" | "customer";
@@ -92,8 +95,6 @@ const expressionCondition = (source: string): Condition => ({ kind: "expression"
 const newSubscriberRow = (call: SubscriberCondition["call"], name = "", negated = false) =>
   expressionCondition(printSubscriberCondition({ call, name, negated }));
 const isUntouchedRow = (item: Condition) => printCondition(item) === printCondition(blankRow);
-const checkNumber = (value: string) =>
-  value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
 
 interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
   label: string;
@@ -127,50 +128,16 @@ function FieldInput({ item: field, subject, known, label, commit }: FieldInputPr
   );
 }
 
-interface ValueInputProps {
-  row: FieldCondition;
-  examples: readonly string[] | undefined;
-  commit: (value: string, join?: boolean) => void;
-}
-
-/** Splits a list field's sample value into items. The sample may be truncated JSON, so it cannot simply be parsed. */
-const sampleListItems = (example: string) =>
-  example.startsWith("[") ? [...new Set(example.match(/(?<=[[,]")[^"\\]+(?="[,\]])/g))] : [example];
-
-function ValueInput({ row: { operator, value }, examples, commit }: ValueInputProps) {
-  const operand = operandKindOf(operator);
-  const input = { "aria-label": "Value", value, commit };
-  switch (operand) {
-    case "none":
-      return null;
-    case "duration":
-      return <DurationInput control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
-    case "day":
-      return (
-        <CommittingInput
-          {...input}
-          type="date"
-          validate={(day) => (day === "" || isDay(day) ? undefined : "Enter a date with a four-digit year.")}
-        />
-      );
-    case "number":
-      return <CommittingInput {...input} placeholder="Number" suggestions={examples} validate={checkNumber} />;
-    default:
-      return (
-        <CommittingInput
-          {...input}
-          placeholder={operand === "list" ? "A, B, C" : "Value"}
-          suggestions={examples?.flatMap(sampleListItems)}
-          validate={(text) => (/^(["']).*\1$/.test(text) ? "Enter the value without quotes." : undefined)}
-        />
-      );
-  }
-}
-
 const allOperators = Object.keys(operatorLabels) as Operator[];
 const timeIndependentOperators = allOperators.filter((one) => !isDateOperator(one) || operandKindOf(one) === "day");
 
 function RowFields({ item: row, subject, known, change }: RowEditorProps<FieldCondition>) {
+  const ofOrders = parsePurchaseField(row.field);
+  if (ofOrders) {
+    const { measures = false, timeless = false } = known;
+    return <PurchaseFields row={row} field={ofOrders} hasPeriods={measures} timeless={timeless} change={change} />;
+  }
+
   const type = known.typeOf(row.field);
   const offered = known.timeless ? timeIndependentOperators : allOperators;
   const update = (parts: Partial<FieldCondition>, join?: boolean) => {
@@ -523,6 +490,7 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
         {ofCustomer &&
           !!known.testableTopics?.length &&
           renderAddButton("topic condition", newSubscriberRow("subscribed"))}
+        {ofCustomer && hasPurchaseValues() && renderAddButton("order condition", blankPurchaseRow)}
         {ofCustomer && renderAddButton("earlier signal", blankHistoryCondition)}
         {ofCustomer && renderAddButton("email activity", { ...blankHistoryCondition, signal: "email.sent" })}
         {ofCustomer &&

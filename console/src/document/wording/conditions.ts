@@ -31,6 +31,7 @@ import {
   withMeantAliases,
 } from "./fields";
 import { conditionForType, splitComparison, termKey } from "./logic";
+import { describePurchaseRow } from "./purchases";
 import { describeEvent, describeType, quotedSignal } from "./signals";
 import { type BusinessEvent, type RuleWording, type Wording, capitalise, recordOf } from "./vocabulary";
 
@@ -169,6 +170,8 @@ function describeEmailActivity({ field, operator }: FieldCondition, wording: Rul
 function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords {
   const usual = !wording.isTechnical && (describeUsualRow(row, wording) ?? describeEmailActivity(row, wording));
   if (usual) return usual;
+  const aboutOrders = !row.includesMissing && describePurchaseRow(row, describeOperand(row));
+  if (aboutOrders) return aboutOrders;
   if (row.operator === "older" && row.includesMissing && row.value !== "" && !wording.isTechnical)
     return describeNotRecent(row, wording);
 

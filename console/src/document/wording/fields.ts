@@ -1,6 +1,7 @@
 /** Names the fields that conditions and waits read: "the checkout's total". */
 import { isField, maskNestedParts } from "../condition";
 import { humaniseId } from "../ids";
+import { describePurchaseValue } from "../purchases";
 import { textOf, toStringList, valueAt } from "../values";
 import { readSelection } from "./events";
 import { NO_VALUE, splitChoice, termKey, valueForType } from "./logic";
@@ -154,6 +155,9 @@ export function meantFieldName({ event, field }: MeantField, meanings: Meanings)
 export function describeField(field: string, wording: RuleWording): FieldWords {
   const label = fieldLabel(field);
   if (wording.isTechnical || field === "") return { name: label, subject: label };
+
+  const ofOrders = describePurchaseValue(field)?.title.toLowerCase();
+  if (ofOrders) return { name: `their ${ofOrders}`, subject: `their ${ofOrders}` };
 
   const meant = meaningOf(field, wording);
   if (meant) {

@@ -1,4 +1,5 @@
 // A field: a Liquid output, such as {{ customer.name | default: "there" }}, that the editor shows as a chip.
+import { describePurchaseValue } from "../../document/purchases";
 import { humaniseId } from "../../format/states";
 
 export const FIELD_PATTERN = String.raw`\{\{(?:"[^"]*"|'[^']*'|[^"'{}])+\}\}`;
@@ -46,6 +47,9 @@ export function printField({ expression, format, fallback }: Field): string {
 /** `customer.first_name` becomes "First name", and `item.price` "Item price". */
 export function fieldTitle(expression: string): string {
   if (!isValuePath(expression)) return expression;
+  const ofOrders = describePurchaseValue(expression);
+  if (ofOrders) return ofOrders.title;
+
   const path = expression.replace(/^(?:customer|vars)(?=[.[])/, "").replace(/^\.(?:trigger|on_\w+?)__/, "");
   return humaniseId(path.replaceAll(/[.[\]"]+/g, " ").trim());
 }

@@ -4,6 +4,7 @@ import { use, useState } from "react";
 import { Checkbox, SelectField, TextField } from "../../components";
 import { fieldPlaceholder, findField } from "../../components/field-picker";
 import { printDivision, splitDivision } from "../../document/minor-units";
+import { describePurchaseValue } from "../../document/purchases";
 import { type Field, isValuePath, parseField, printField, quotingProblem } from "../blocks/field";
 import { EditDialog } from "./edit-dialog";
 import { AvailableFields, FieldChooser } from "./field-chooser";
@@ -60,9 +61,10 @@ export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
   const problem = quotingProblem(fallback ?? "");
   const groups = use(AvailableFields);
   const defaultFormat = (of: string) => (isInAddress ? undefined : findField(groups, of)?.format) ?? "";
+  const isOfOrders = describePurchaseValue(expression) !== undefined;
   const formats = new Set([
     ...formatTitles.keys(),
-    ...withBothUnits(defaultFormat(expression)),
+    ...(isOfOrders ? [] : withBothUnits(defaultFormat(expression))),
     original?.format ?? "",
     format,
   ]);
@@ -98,7 +100,7 @@ export function FieldDialog({ editor, isInAddress, close }: FieldDialogProps) {
       >
         {[...formats].map((filters) => (
           <option key={filters} value={filters}>
-            {formatTitle(filters)}
+            {isOfOrders && filters === "money" ? "Amount in your main currency" : formatTitle(filters)}
           </option>
         ))}
       </SelectField>

@@ -1,6 +1,6 @@
 // The second step of a new broadcast: its own email or a template, and the preview of either.
 import { useState } from "react";
-import { Link } from "../../routing";
+import { Link, useRoute } from "../../routing";
 import { call, Customers, toApiError, useApiQuery, useRead } from "../../api";
 import { listMembers } from "../../api/audiences/audiences";
 import type { Identifier } from "../../api/generated/sojourn/v1/types_pb";
@@ -24,6 +24,7 @@ import {
 import { newEmailText } from "../../email/new-email";
 import { EmailReview } from "../../email/review";
 import { humaniseId } from "../../format/states";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import style from "./broadcasts.module.css";
 import { type BroadcastChoices, withSubject } from "./choices";
 import type { StepProps } from "./steps";
@@ -44,11 +45,16 @@ function SubjectField({ content, choose }: StepProps) {
 }
 
 function MessageOptions({ content, choose }: StepProps) {
+  const sites = useWorkspace(useRoute().workspace).data?.workspace?.utmSites ?? [];
+  const purpose =
+    sites.length > 0
+      ? `Links to ${sites.join(", ")} get tags anyway. This adds them to all other links.`
+      : "Your website’s analytics then credit visits to this broadcast.";
   return (
     <>
       <Checkbox
         label="Add UTM tags to links"
-        hint="Your website’s analytics then credit visits to this broadcast. Tags can break signed download or login links."
+        hint={`${purpose} Tags can break signed download or login links.`}
         checked={content.utmTags}
         onChange={({ target }) => choose({ utmTags: target.checked })}
       />

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { defaultWorkspace } from "../../routing";
 import { callWrite, refreshAll } from "../../api";
-import { useSession } from "../../api/access/session";
+import { hasUtmSites, useSession } from "../../api/access/session";
 import { workspaceDisplayName, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
 import {
   Button,
@@ -32,6 +32,8 @@ const toFormValues = (workspace: Workspace) => ({
   locale: workspace.locale,
   origins: workspace.allowedOrigins.join("\n"),
   hosts: workspace.attachmentHosts.join("\n"),
+  addsUtmTags: workspace.utmSites.length > 0,
+  utmSites: workspace.utmSites.join("\n") || (URL.parse(workspace.company?.website ?? "")?.hostname ?? ""),
   auditReads: workspace.auditReads,
   recordEverything: workspace.recordEverything,
 });
@@ -44,16 +46,18 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
   // Only edited fields are sent, so that saving does not undo a colleague's changes to the others.
   const [edits, setEdits] = useState<Partial<FormValues>>({});
   const values = { ...toFormValues(workspace), ...edits };
-  const field = (key: Exclude<keyof FormValues, "auditReads" | "recordEverything">) => ({
+  const field = (key: Exclude<keyof FormValues, "addsUtmTags" | "auditReads" | "recordEverything">) => ({
     ...bindInput(values[key], (value) => setEdits({ ...edits, [key]: value })),
     disabled: !mayWrite,
   });
   const { submit, busy, done, error } = useWrite(async () => {
-    const { origins, hosts, ...others } = edits;
+    const { origins, hosts, addsUtmTags, utmSites, ...others } = edits;
+    const sites = values.addsUtmTags ? splitList(values.utmSites) : [];
     const settings = {
       ...others,
       allowedOrigins: origins === undefined ? undefined : { origins: splitList(origins) },
       attachmentHosts: hosts === undefined ? undefined : { entries: splitList(hosts) },
+      utmSites: (addsUtmTags ?? utmSites) === undefined ? undefined : { entries: sites },
     };
     await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: currentUserName() });
     await refreshAll();
@@ -64,6 +68,7 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
     locale: "settings.locale",
     origins: "settings.allowed_origins",
     hosts: "settings.attachment_hosts",
+    utmSites: "settings.utm_sites",
   });
   return (
     <form className={style.content} onSubmit={submit}>
@@ -111,6 +116,30 @@ function WorkspaceForm({ workspace }: { workspace: Workspace }) {
           />
         </div>
       </Panel>
+      {hasUtmSites() && (
+        <Panel title="Web analytics">
+          <div className={style.form}>
+            <Checkbox
+              label="Add UTM tags to links in marketing emails"
+              hint="Your website’s analytics then credit visits to each journey and broadcast."
+              checked={values.addsUtmTags}
+              disabled={!mayWrite}
+              onChange={({ target }) => setEdits({ ...edits, addsUtmTags: target.checked })}
+            />
+            {values.addsUtmTags && (
+              <TextArea
+                label="Your websites"
+                hint="One per line, such as shop.example. Links to other sites, and links that come from signals, stay as they are."
+                code
+                required
+                rows={2}
+                error={errors.utmSites}
+                {...field("utmSites")}
+              />
+            )}
+          </div>
+        </Panel>
+      )}
       {rest && <ErrorBox error={rest} />}
       {done && Object.keys(edits).length === 0 && <Notice tone="good">Changes saved.</Notice>}
       {mayWrite && (
