@@ -1,16 +1,18 @@
 //! What signal types mean, such as "an order was placed", and where their data has the order's ID
 //! and total. docs/connect/meanings.md describes the feature.
 //!
-//! A meaning is read only while someone creates a journey, a goal or a card, which then contains
-//! ordinary signal types and expressions. The engine never reads one.
+//! A journey, a goal or a card copies a meaning when it is created, as ordinary signal types and
+//! expressions. The meanings of purchases are also live: they become the rules by which the engine
+//! keeps each customer's ledger.
 //!
 //! [`KINDS`] is the vocabulary. Meanings come from presets ([`InstalledPreset`]), from Segment's
 //! standard events ([`segment_source`]) and from the workspace's own file ([`OwnMeanings`]).
-//! [`resolve`] puts them together, and [`combine`] turns one source's types into business events.
+//! [`resolve_workspace`] puts them together, and [`combine`] turns one source's types into business events.
 
 mod combine;
 mod installed;
 mod own;
+mod purchases;
 mod resolve;
 mod segment;
 mod validate;
@@ -20,10 +22,15 @@ pub use combine::combine;
 pub use installed::InstalledPreset;
 pub use own::OwnMeanings;
 pub(crate) use own::scalar;
-pub use resolve::{OWN_SOURCE, Source, resolve};
+pub use purchases::{PurchaseContext, main_currency_for};
+#[cfg(test)]
+pub use resolve::resolve;
+pub use resolve::{OWN_SOURCE, Resolved, Source, resolve_workspace};
 pub use segment::{SEGMENT_SOURCE, segment_source};
 pub use validate::{missing_fields, validate};
-pub use vocabulary::{FieldKind, ITEM_FIELDS, KINDS, MeaningField, MeaningKind, find_kind};
+pub use vocabulary::{
+    FieldKind, ITEM_FIELDS, KINDS, MeaningField, MeaningKind, find_kind, needs_ledger,
+};
 
 use sojourn_proto::v1;
 use std::collections::BTreeMap;

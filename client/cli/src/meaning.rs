@@ -20,12 +20,14 @@ pub enum MeaningCommand {
     Delete(DeleteArgs),
     /// Choose whose purchases count as revenue, if several applications report them
     Purchases(PurchasesArgs),
+    /// Choose the main currency, in which customers' spending is added up
+    Currency(CurrencyArgs),
 }
 
 /// `sojourn signal meaning put FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// File in YAML or JSON, with `signals` and `purchases`
+    /// File in YAML or JSON, with `signals`, `purchases` and `currency`
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
@@ -45,9 +47,19 @@ pub struct DeleteArgs {
 /// `sojourn signal meaning purchases SOURCE`.
 #[derive(Debug, clap::Args)]
 pub struct PurchasesArgs {
-    /// Name of an integration, @segment, or @own for the workspace's own signals
+    /// Name of an integration, @segment, @own for the workspace's own signals, or @goal:JOURNEY
     #[arg(value_name = "SOURCE")]
     source: String,
+    #[command(flatten)]
+    actor: ActorArgs,
+}
+
+/// `sojourn signal meaning currency CODE`.
+#[derive(Debug, clap::Args)]
+pub struct CurrencyArgs {
+    /// Code such as EUR, or `auto` for the currency of most orders
+    #[arg(value_name = "CODE")]
+    code: String,
     #[command(flatten)]
     actor: ActorArgs,
 }
@@ -111,7 +123,19 @@ pub(super) async fn run(
             }
             output.talk(match args.source.as_str() {
                 "" => "cleared the choice of purchases".to_owned(),
-                source => format!("new goals and cards will count the purchases of {source}"),
+                source => format!("revenue now counts the purchases of {source}"),
+            });
+        }
+
+        MeaningCommand::Currency(args) => {
+            let code = if args.code == "auto" { String::new() } else { args.code.to_uppercase() };
+            client.choose_main_currency(&code, args.actor.name()).await?;
+            if output.json() {
+                output.value(&json!({ "currency": unless_empty(&code) }));
+            }
+            output.talk(match code.as_str() {
+                "" => "the main currency is now that of most orders".to_owned(),
+                code => format!("the main currency is now {code}"),
             });
         }
     }
@@ -123,16 +147,15 @@ fn print_list(listed: &v1::ListMeaningsResponse, output: &mut Output) {
         output.talk(
             "no signal type has a meaning; connect an application, or run `sojourn signal meaning put FILE`",
         );
-        return;
+    } else {
+        let headings = ["type", "meaning", "source", "fields"];
+        let mut table = Table::new(&headings.map(|heading| (heading, Align::Left)));
+        for one in &listed.meanings {
+            let fields = Vec::from_iter(one.fields.keys().map(String::as_str)).join(", ");
+            table.row([one.r#type.clone(), one.meaning.clone(), one.source.clone(), fields]);
+        }
+        output.data(table);
     }
-
-    let headings = ["type", "meaning", "source", "fields"];
-    let mut table = Table::new(&headings.map(|heading| (heading, Align::Left)));
-    for one in &listed.meanings {
-        let fields = Vec::from_iter(one.fields.keys().map(String::as_str)).join(", ");
-        table.row([one.r#type.clone(), one.meaning.clone(), one.source.clone(), fields]);
-    }
-    output.data(table);
 
     let choices = Vec::from_iter(listed.purchase_choices.iter().map(|one| one.source.as_str()));
     if let Some(purchase) = &listed.purchase {
@@ -142,6 +165,9 @@ fn print_list(listed: &v1::ListMeaningsResponse, output: &mut Output) {
             "{} report purchases; choose one with `sojourn signal meaning purchases SOURCE`",
             choices.join(" and ")
         ));
+    }
+    if !listed.main_currency.is_empty() {
+        output.talk(format_args!("the main currency is {}", listed.main_currency));
     }
 }
 
@@ -159,6 +185,8 @@ fn list_to_json(listed: &v1::ListMeaningsResponse) -> Value {
         "events": Vec::from_iter(listed.events.iter().map(event_to_json)),
         "purchase": listed.purchase.as_ref().map(event_to_json),
         "purchase_choices": Vec::from_iter(choices),
+        "main_currency": unless_empty(&listed.main_currency),
+        "main_currency_chosen": listed.main_currency_chosen,
     })
 }
 

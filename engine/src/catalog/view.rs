@@ -6,6 +6,7 @@ mod broadcasts;
 mod forms;
 mod journeys;
 mod member_emails;
+mod purchase_rules;
 mod transactional;
 mod workspace;
 
@@ -115,6 +116,7 @@ impl View {
 
         view.add_journeys(state, old);
         broadcasts::add_to_view(&mut view, state, old);
+        purchase_rules::add_to_view(&mut view, state, old);
         audiences::add_to_view(&mut view, state, old);
         forms::add_sign_up_confirmation_periods(&mut view, state);
         view.add_path_definitions(state);

@@ -8,9 +8,11 @@ secret:
   help: Shopify shows it below the list of webhooks. If an app of yours sends them, use the app’s client secret.
 events:
   - { name: Order creation, type: shopify.orders.create, purpose: Counts revenue and stops checkout reminders }
+  - { name: Order payment, type: shopify.orders.paid, purpose: Counts orders that are paid after they are placed, rare: true }
   - { name: Order fulfillment, type: shopify.orders.fulfilled, purpose: Starts review requests }
-  - { name: Order cancellation, type: shopify.orders.cancelled, purpose: Stops messages about the order, rare: true }
-  - { name: Refund create, type: shopify.refunds.create, purpose: Stops messages about the order }
+  - { name: Order cancellation, type: shopify.orders.cancelled, purpose: Stops messages about the order and removes its revenue, rare: true }
+  - { name: Order update, type: shopify.orders.updated, purpose: Follows edits to an order’s total, rare: true }
+  - { name: Refund create, type: shopify.refunds.create, purpose: Stops messages about the order and subtracts the refund }
   - { name: Checkout creation, type: shopify.checkouts.create, purpose: Starts checkout reminders }
   - { name: Checkout update, type: shopify.checkouts.update, purpose: Keeps a reminder’s items current, rare: true }
   - { name: Customer creation, type: shopify.customers.create, purpose: Adds the customer }

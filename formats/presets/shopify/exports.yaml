@@ -15,6 +15,9 @@ orders:
     total: [Total]
     currency: [Currency]
     status: [Financial Status]
+    refunded: [Refunded Amount]
+    source: [Source]
+    tags: [Tags]
     cancelled_at: [Cancelled at]
     payment_method: [Payment Method]
     item_name: [Lineitem name]
@@ -26,6 +29,7 @@ orders:
     - { value: cancelled_at, reason: cancelled }
     - { value: status, contains: [voided, expired], reason: never paid }
     - { value: payment_method, contains: [bogus, for testing], reason: paid with the test gateway }
+  wholly_refunded: [refunded]
   type: shopify.orders.create
   data:
     id: $id
@@ -34,6 +38,9 @@ orders:
     total_price: $total
     currency: $currency
     financial_status: $status
+    total_refunded: $refunded
+    source_name: $source
+    tags: $tags
     order_status_url: null
     test: false
     line_items:

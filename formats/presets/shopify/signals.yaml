@@ -1,5 +1,6 @@
 # An order's amounts are in the shop's currency, and a checkout's in the buyer's. The lines of a very large order have
-# lost `variant_title` to the hook's `trim_to`, but their `name` includes it.
+# lost `variant_title` to the hook's `trim_to`, but their `name` includes it. A migrated order has its original time in
+# `processed_at`. Only an imported order has `total_refunded`.
 - type: shopify.orders.create
   title: Order created
   fields: [id, name, total_price, currency, financial_status]
@@ -16,10 +17,59 @@
         signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
         "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
         "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
+    order.updated:
+      test: signal.data.test
+      order: string(signal.data.id)
+      total: signal.data.total_price
+      currency: signal.data.currency
+      placed_at: 'has(signal.data.processed_at) ? signal.data.processed_at : signal.data.created_at'
+      paid: string(signal.data.financial_status).lowerAscii() in ["paid", "partially_refunded", "refunded"]
+      cancelled: has(signal.data.cancelled_at)
+      refunded_total: 'has(signal.data.financial_status) && signal.data.financial_status == "refunded" ? signal.data.total_price : signal.data.total_refunded'
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
 - type: shopify.orders.paid
   title: Order paid
   fields: [id, name, total_price, currency, financial_status]
   customer: [email, shopify_id]
+  means:
+    order.updated:
+      test: signal.data.test
+      order: string(signal.data.id)
+      total: signal.data.total_price
+      currency: signal.data.currency
+      placed_at: 'has(signal.data.processed_at) ? signal.data.processed_at : signal.data.created_at'
+      paid: 'true'
+      cancelled: has(signal.data.cancelled_at)
+      refunded_total: 'has(signal.data.financial_status) && signal.data.financial_status == "refunded" ? signal.data.total_price : signal.data.total_refunded'
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
+- type: shopify.orders.updated
+  title: Order updated
+  fields: [id, name, total_price, currency, financial_status]
+  customer: [email, shopify_id]
+  means:
+    order.updated:
+      test: signal.data.test
+      order: string(signal.data.id)
+      total: signal.data.total_price
+      currency: signal.data.currency
+      placed_at: 'has(signal.data.processed_at) ? signal.data.processed_at : signal.data.created_at'
+      paid: string(signal.data.financial_status).lowerAscii() in ["paid", "partially_refunded", "refunded"]
+      cancelled: has(signal.data.cancelled_at)
+      refunded_total: 'has(signal.data.financial_status) && signal.data.financial_status == "refunded" ? signal.data.total_price : signal.data.total_refunded'
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
 - type: shopify.orders.fulfilled
   title: Order fulfilled
   fields: [id, name, total_price, currency, financial_status]
@@ -36,6 +86,23 @@
         signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
         "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
         "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
+    order.updated:
+      test: signal.data.test
+      order: string(signal.data.id)
+      total: signal.data.total_price
+      currency: signal.data.currency
+      placed_at: 'has(signal.data.processed_at) ? signal.data.processed_at : signal.data.created_at'
+      paid: string(signal.data.financial_status).lowerAscii() in ["paid", "partially_refunded", "refunded"]
+      cancelled: has(signal.data.cancelled_at)
+      refunded_total: 'has(signal.data.financial_status) && signal.data.financial_status == "refunded" ? signal.data.total_price : signal.data.total_refunded'
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
 - type: shopify.orders.cancelled
   title: Order cancelled
   fields: [id, name, total_price, currency, financial_status]
@@ -52,6 +119,19 @@
         signal.data.line_items.map(i, {"name": has(i.variant_title) || !has(i.name) ? i.title : i.name,
         "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
         "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
+    order.updated:
+      test: signal.data.test
+      order: string(signal.data.id)
+      total: signal.data.total_price
+      currency: signal.data.currency
+      placed_at: 'has(signal.data.processed_at) ? signal.data.processed_at : signal.data.created_at'
+      paid: string(signal.data.financial_status).lowerAscii() in ["paid", "partially_refunded", "refunded"]
+      cancelled: has(signal.data.cancelled_at)
+      refunded_total: 'has(signal.data.financial_status) && signal.data.financial_status == "refunded" ? signal.data.total_price : signal.data.total_refunded'
+      recurring: >-
+        (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
+        || (has(signal.data.tags) && signal.data.tags != null
+        && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
 - type: shopify.checkouts.create
   title: Checkout started
   fields: [total_price, currency, abandoned_checkout_url]
@@ -107,6 +187,29 @@
   means:
     order.refunded:
       order: string(signal.data.order_id)
+      refund: string(signal.data.id)
+      # Transactions are in the buyer's currency. The refund's lines are in both, which gives the rate.
+      refund_amount: >-
+        signal.data.transactions.map(t,
+        (!has(t.kind) || t.kind == "refund") && (!has(t.status) || t.status in ["success", "pending"]),
+        double(int(0.5 + 100.0 * double(t.amount) * (
+        has(signal.data.refund_line_items[0].subtotal_set.presentment_money.amount)
+        && double(signal.data.refund_line_items[0].subtotal_set.presentment_money.amount) != 0.0
+        ? double(signal.data.refund_line_items[0].subtotal_set.shop_money.amount)
+        / double(signal.data.refund_line_items[0].subtotal_set.presentment_money.amount)
+        : has(signal.data.refund_line_items[1].subtotal_set.presentment_money.amount)
+        && double(signal.data.refund_line_items[1].subtotal_set.presentment_money.amount) != 0.0
+        ? double(signal.data.refund_line_items[1].subtotal_set.shop_money.amount)
+        / double(signal.data.refund_line_items[1].subtotal_set.presentment_money.amount)
+        : has(signal.data.refund_shipping_lines[0].subtotal_amount_set.presentment_money.amount)
+        && double(signal.data.refund_shipping_lines[0].subtotal_amount_set.presentment_money.amount) != 0.0
+        ? double(signal.data.refund_shipping_lines[0].subtotal_amount_set.shop_money.amount)
+        / double(signal.data.refund_shipping_lines[0].subtotal_amount_set.presentment_money.amount)
+        : has(signal.data.order_adjustments[0].amount_set.presentment_money.amount)
+        && double(signal.data.order_adjustments[0].amount_set.presentment_money.amount) != 0.0
+        ? double(signal.data.order_adjustments[0].amount_set.shop_money.amount)
+        / double(signal.data.order_adjustments[0].amount_set.presentment_money.amount)
+        : 1.0))) / 100.0)
 - type: shopify.fulfillment_events.create
   title: Shipment status changed
   fields: [order_id, status, happened_at]

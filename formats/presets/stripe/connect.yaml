@@ -19,6 +19,11 @@ events:
     rare: true
   - { name: customer.subscription.deleted, type: stripe.customer.subscription.deleted, purpose: Stops messages about the subscription }
   - { name: invoice.paid, type: stripe.invoice.paid, purpose: Counts revenue and stops payment reminders }
+  - { name: charge.refunded, type: stripe.charge.refunded, purpose: Subtracts refunds from revenue, rare: true }
+  - name: invoice_payment.paid
+    type: stripe.invoice_payment.paid
+    purpose: Connects a refund to its invoice, since API version 2025-03-31
+    rare: true
   - { name: invoice.payment_failed, type: stripe.invoice.payment_failed, purpose: Starts payment reminders }
   - { name: invoice.voided, type: stripe.invoice.voided, purpose: Stops payment reminders, rare: true }
   - { name: invoice.marked_uncollectible, type: stripe.invoice.marked_uncollectible, purpose: Stops payment reminders, rare: true }

@@ -1,5 +1,6 @@
 # Amounts follow Stripe's own table of decimals, in which ISK and UGX have two. Since API version 2025-03-31, an invoice
-# names its subscription under `parent`.
+# names its subscription under `parent`, and only `invoice_payment.paid` connects it with the payment that a refund names.
+# Charges are no purchases of their own, because they repeat an invoice or a Checkout session.
 - type: stripe.customer.created
   title: Customer created
   fields: [id, name]
@@ -32,12 +33,24 @@
       currency: string(signal.data.currency).upperAscii()
       link: signal.data.hosted_invoice_url
       pdf: signal.data.invoice_pdf
+      payment: signal.data.payment_intent
+      recurring: >-
+        has(signal.data.billing_reason)
+        && signal.data.billing_reason in ["subscription", "subscription_cycle", "subscription_threshold"]
     invoice.closed:
       test: signal.data.livemode == false
       invoice: signal.data.id
       subscription: >-
         has(signal.data.parent.subscription_details.subscription)
         ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+- type: stripe.invoice_payment.paid
+  title: Payment applied to an invoice
+  fields: [invoice, amount_paid, currency]
+  customer: [stripe_id]
+  means:
+    order.updated:
+      order: signal.data.invoice
+      payment: 'has(signal.data.payment.payment_intent) ? signal.data.payment.payment_intent : signal.data.payment.charge'
 - type: stripe.invoice.payment_failed
   title: Invoice payment failed
   fields: [id, amount_due, amount_paid, currency, status, hosted_invoice_url, invoice_pdf]
@@ -160,6 +173,16 @@
   title: Charge refunded
   fields: [id, amount_refunded, currency]
   customer: [stripe_id]
+  means:
+    payment.refunded:
+      invoice: >-
+        has(signal.data.invoice) ? signal.data.invoice
+        : has(signal.data.payment_intent) ? signal.data.payment_intent : signal.data.id
+      refunded_total: >-
+        signal.data.amount_refunded == null ? null : double(signal.data.amount_refunded)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
 - type: stripe.charge.succeeded
   title: Charge succeeded
   fields: [id, amount, currency]
@@ -168,6 +191,16 @@
   title: Refund created
   fields: [id, amount, currency, reason, status]
   customer: [stripe_id]
+  means:
+    payment.refunded:
+      where: signal.data.status == "succeeded"
+      invoice: 'has(signal.data.payment_intent) ? signal.data.payment_intent : signal.data.charge'
+      refund: signal.data.id
+      refund_amount: >-
+        signal.data.amount == null ? null : double(signal.data.amount)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
 - type: stripe.charge.dispute.created
   title: Dispute opened
   fields: [id, amount, currency, reason, status]

@@ -18,6 +18,8 @@ orders:
     total: [Order Total Amount, Order Total]
     currency: [Currency, Order Currency]
     status: [Order Status, Status]
+    refunded: [Order Refund Amount, Refunded Total]
+    created_via: [Created Via, "meta:_created_via"]
     item_name: [Item Name, Product Name]
     item_quantity: [Quantity, Item Quantity, Quantity (- Refund)]
     item_price: [Item Cost]
@@ -27,9 +29,10 @@ orders:
     heading: line_item_
     keys: { item_name: name, item_quantity: quantity, item_total: total, item_sku: sku }
   customer: [email, woocommerce_id]
-  # A refunded order was paid first, and revenue is before refunds.
+  # A refunded order was paid first.
   leave_out:
     - { value: status, unless: [processing, completed, refunded, wc-processing, wc-completed, wc-refunded] }
+  wholly_refunded: [refunded, wc-refunded]
   type: woocommerce.order.updated
   data:
     id: $id
@@ -38,6 +41,8 @@ orders:
     status: processing
     total: $total
     currency: $currency
+    total_refunded: $refunded
+    created_via: $created_via
     refunds: []
     line_items:
       - { name: $item_name, sku: $item_sku, quantity: $item_quantity, total: $item_total }

@@ -1,5 +1,6 @@
 # Both order events can have any status, and `order.updated` repeats it at every edit. The hook adds `is_edit` and
-# `is_old_order`, which tell such repeats apart. A line's name includes its variation.
+# `is_old_order`, which tell such repeats apart. A line's name includes its variation. Only an imported order has
+# `total_refunded`.
 - type: woocommerce.order.created
   title: Order created
   fields: [id, number, status, total, currency]
@@ -16,6 +17,9 @@
       items: >-
         signal.data.line_items.map(i, {"name": i.name, "variant": "", "quantity": i.quantity,
         "total": has(i.total) && i.total != null ? double(i.total) : null})
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
     order.fulfilled:
       where: >-
         signal.data.status == "completed" && !(has(signal.data.is_edit) && signal.data.is_edit == true)
@@ -27,6 +31,25 @@
       items: >-
         signal.data.line_items.map(i, {"name": i.name, "variant": "", "quantity": i.quantity,
         "total": has(i.total) && i.total != null ? double(i.total) : null})
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
+    order.updated:
+      order: string(signal.data.id)
+      total: signal.data.total
+      currency: signal.data.currency
+      placed_at: signal.data.date_created_gmt
+      # A shop's own status changes nothing, unless the order has a date of payment.
+      paid: >-
+        signal.data.status in ["pending", "on-hold", "failed"] ? false
+        : signal.data.status in ["processing", "completed", "refunded"] || has(signal.data.date_paid_gmt) ? true : null
+      cancelled: signal.data.status in ["cancelled", "trash"]
+      refunded_total: >-
+        signal.data.status == "refunded" ? signal.data.total
+        : has(signal.data.total_refunded) ? signal.data.total_refunded : signal.data.refunds.map(r, -double(r.total))
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
 - type: woocommerce.order.updated
   title: Order updated
   fields: [id, number, status, total, currency]
@@ -43,6 +66,9 @@
       items: >-
         signal.data.line_items.map(i, {"name": i.name, "variant": "", "quantity": i.quantity,
         "total": has(i.total) && i.total != null ? double(i.total) : null})
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
     order.fulfilled:
       where: >-
         signal.data.status == "completed" && !(has(signal.data.is_edit) && signal.data.is_edit == true)
@@ -54,6 +80,9 @@
       items: >-
         signal.data.line_items.map(i, {"name": i.name, "variant": "", "quantity": i.quantity,
         "total": has(i.total) && i.total != null ? double(i.total) : null})
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
     order.cancelled:
       where: signal.data.status == "cancelled"
       order: string(signal.data.id)
@@ -64,6 +93,54 @@
       where: signal.data.status == "refunded" || has(signal.data.refunds[0])
       order: string(signal.data.id)
       number: string(signal.data.number)
+      refunded_total: >-
+        signal.data.status == "refunded" ? signal.data.total
+        : has(signal.data.total_refunded) ? signal.data.total_refunded : signal.data.refunds.map(r, -double(r.total))
+    order.updated:
+      order: string(signal.data.id)
+      total: signal.data.total
+      currency: signal.data.currency
+      placed_at: signal.data.date_created_gmt
+      # A shop's own status changes nothing, unless the order has a date of payment.
+      paid: >-
+        signal.data.status in ["pending", "on-hold", "failed"] ? false
+        : signal.data.status in ["processing", "completed", "refunded"] || has(signal.data.date_paid_gmt) ? true : null
+      cancelled: signal.data.status in ["cancelled", "trash"]
+      refunded_total: >-
+        signal.data.status == "refunded" ? signal.data.total
+        : has(signal.data.total_refunded) ? signal.data.total_refunded : signal.data.refunds.map(r, -double(r.total))
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
+- type: woocommerce.order.deleted
+  title: Order deleted
+  fields: [id]
+  customer: [email, woocommerce_id]
+  means:
+    order.updated:
+      order: string(signal.data.id)
+      cancelled: 'true'
+- type: woocommerce.order.restored
+  title: Order restored
+  fields: [id, number, status, total, currency]
+  customer: [email, woocommerce_id]
+  means:
+    order.updated:
+      order: string(signal.data.id)
+      total: signal.data.total
+      currency: signal.data.currency
+      placed_at: signal.data.date_created_gmt
+      # A shop's own status changes nothing, unless the order has a date of payment.
+      paid: >-
+        signal.data.status in ["pending", "on-hold", "failed"] ? false
+        : signal.data.status in ["processing", "completed", "refunded"] || has(signal.data.date_paid_gmt) ? true : null
+      cancelled: signal.data.status in ["cancelled", "trash"]
+      refunded_total: >-
+        signal.data.status == "refunded" ? signal.data.total
+        : has(signal.data.total_refunded) ? signal.data.total_refunded : signal.data.refunds.map(r, -double(r.total))
+      recurring: >-
+        (has(signal.data.created_via) && signal.data.created_via == "subscription")
+        || (has(signal.data.meta_data[0]) && signal.data.meta_data.exists(m, has(m.key) && m.key == "_subscription_renewal"))
 - type: woocommerce.customer.created
   title: Customer created
   fields: [id, first_name, last_name]

@@ -17,6 +17,7 @@
       total: 'signal.data.total == null ? null : double(signal.data.total)'
       currency: signal.data.currency_code
       link: signal.data.invoice_url
+      recurring: 'has(signal.data.recurring_invoice_id) && !(signal.data.recurring_invoice_id in [null, ""])'
     invoice.closed:
       invoice: string(signal.data.invoice_id)
 - type: zoho_books.invoice.overdue
@@ -30,6 +31,9 @@
   means:
     invoice.closed:
       invoice: string(signal.data.invoice_id)
+    order.updated:
+      order: string(signal.data.invoice_id)
+      cancelled: 'true'
 - type: zoho_books.estimate.sent
   title: Quote sent
   fields: [estimate_id, estimate_number, status, total]

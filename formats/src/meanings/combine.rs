@@ -46,7 +46,7 @@ pub fn combine(
             received: own.iter().any(|one| is_received(&one.r#type)),
         })
     };
-    KINDS.iter().filter_map(event_of).collect()
+    KINDS.iter().filter(|kind| !kind.is_ledger_only()).filter_map(event_of).collect()
 }
 
 fn sentence(kind: &MeaningKind, source: &v1::MeaningSource) -> String {

@@ -1,4 +1,4 @@
-//! `meanings.yaml`: a workspace's own meanings, and its choice of purchases.
+//! `meanings.yaml`: a workspace's own meanings, its choice of purchases and its main currency.
 
 use super::validate::expressions;
 use super::{Means, find_kind, from_means, is_plain_path};
@@ -6,6 +6,7 @@ use crate::presets::{MAX_FILE_BYTES, parse};
 use serde::Deserialize;
 use sojourn_journey::data::identifier::is_name;
 use sojourn_journey::language::document::{self, Node, NodeKind};
+use sojourn_journey::language::template::language::parse_currency_code;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +17,8 @@ const FILE_NAME: &str = "meanings.yaml";
 struct MeaningsFile {
     #[serde(default)]
     purchases: String,
+    #[serde(default)]
+    currency: String,
     #[serde(default)]
     signals: Vec<SignalEntry>,
 }
@@ -33,6 +36,8 @@ struct SignalEntry {
 pub struct OwnMeanings {
     /// The source whose purchases count as revenue; empty if nobody has chosen one.
     pub purchases: String,
+    /// The main currency's code; empty if nobody has chosen one.
+    pub currency: String,
     /// Each type's meanings. They replace those from a preset, even if there are none.
     pub by_type: BTreeMap<String, Vec<v1::SignalMeaning>>,
 }
@@ -66,7 +71,20 @@ impl OwnMeanings {
                 ));
             }
         }
-        Ok(OwnMeanings { purchases: file.purchases, by_type })
+
+        let mut own = OwnMeanings { purchases: file.purchases, currency: String::new(), by_type };
+        own.set_currency(&file.currency).map_err(|why| format!("{FILE_NAME}: {why}"))?;
+        Ok(own)
+    }
+
+    /// Chooses the main currency. An empty code clears the choice.
+    ///
+    /// # Errors
+    /// The code is invalid.
+    pub fn set_currency(&mut self, code: &str) -> Result<(), String> {
+        let code = code.trim();
+        self.currency = if code.is_empty() { String::new() } else { parse_currency_code(code)? };
+        Ok(())
     }
 
     /// All meanings, sorted by type.
@@ -90,6 +108,9 @@ impl OwnMeanings {
         let mut lines = Vec::new();
         if !self.purchases.is_empty() {
             lines.push(format!("purchases: {}", scalar(&self.purchases)));
+        }
+        if !self.currency.is_empty() {
+            lines.push(format!("currency: {}", scalar(&self.currency)));
         }
         if !self.by_type.is_empty() {
             lines.push("signals:".to_owned());

@@ -1,6 +1,8 @@
 //! Puts a workspace's meanings together from all of their sources.
 
-use super::{KINDS, MeaningKind, OwnMeanings, SEGMENT_SOURCE, combine};
+use super::purchases::{self, PurchaseContext};
+use super::{KINDS, MeaningKind, OwnMeanings, combine};
+use sojourn_journey::customers::results::rules::RulesDefinition;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 
@@ -22,15 +24,25 @@ pub struct Source {
     pub meanings: Vec<v1::SignalMeaning>,
 }
 
-/// Describes a workspace's meanings, except for the text of its own file.
+/// A workspace's meanings, and what follows from them.
+#[derive(Debug)]
+pub struct Resolved {
+    /// Everything except the text of the workspace's own file.
+    pub listed: v1::ListMeaningsResponse,
+    /// `None` if no purchases count.
+    pub rules: Option<RulesDefinition>,
+}
+
+/// Puts a workspace's meanings together, and decides whose purchases count.
 ///
 /// A type belongs to the first source that has it, so two integrations with one preset count as one
 /// application. The workspace's own meanings for a type replace its source's.
-pub fn resolve(
+pub fn resolve_workspace(
     mut sources: Vec<Source>,
     own: &OwnMeanings,
+    context: &PurchaseContext,
     is_received: &dyn Fn(&str) -> bool,
-) -> v1::ListMeaningsResponse {
+) -> Resolved {
     sources.push(Source {
         name: OWN_SOURCE.to_owned(),
         title: "Your own signals".to_owned(),
@@ -67,18 +79,16 @@ pub fn resolve(
 
     listed.meanings.sort_by(|a, b| a.r#type.cmp(&b.r#type));
     listed.events.sort_by_key(|event| KINDS.iter().position(|kind| kind.name == event.meaning));
-    choose_purchase(&mut listed, &own.purchases);
-    listed
+    let rules = purchases::decide(&mut listed, own, context, is_received);
+    Resolved { listed, rules }
 }
 
-fn choose_purchase(listed: &mut v1::ListMeaningsResponse, chosen: &str) {
-    let choices = &mut listed.purchase_choices;
-    // A site may report its checkouts through Segment, and leave the orders to its shop.
-    if choices.len() > 1 {
-        choices.retain(|one| one.source != SEGMENT_SOURCE || one.received || one.source == chosen);
-    }
-    listed.purchase = match choices.as_slice() {
-        [only] => Some(only.clone()),
-        several => several.iter().find(|one| one.source == chosen).cloned(),
-    };
+/// The meanings of a workspace that has no goals, and has counted nothing yet.
+#[cfg(test)]
+pub fn resolve(
+    sources: Vec<Source>,
+    own: &OwnMeanings,
+    is_received: &dyn Fn(&str) -> bool,
+) -> v1::ListMeaningsResponse {
+    resolve_workspace(sources, own, &PurchaseContext::default(), is_received).listed
 }

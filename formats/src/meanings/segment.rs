@@ -19,7 +19,11 @@ const ITEMS: &str = concat!(
 );
 /// The first version of the specification called it `orderId`.
 const ORDER_ID: &str = "has(signal.data.order_id) ? signal.data.order_id : signal.data.orderId";
-const CURRENCY: &str = "signal.data.currency";
+/// The specification assumes dollars if an event names no currency.
+const CURRENCY: &str = concat!(
+    r#"has(signal.data.currency) && signal.data.currency != null && signal.data.currency != "" "#,
+    r#"? signal.data.currency : "USD""#,
+);
 /// `revenue` excludes shipping and tax, so it is the second choice.
 const ORDER_TOTAL: &str =
     "double(has(signal.data.total) ? signal.data.total : signal.data.revenue)";
@@ -30,14 +34,33 @@ const CHECKOUT_FIELDS: &[(&str, &str)] =
     &[("items", ITEMS), ("total", CHECKOUT_TOTAL), ("currency", CURRENCY)];
 const ORDER_FIELDS: &[(&str, &str)] =
     &[("order", ORDER_ID), ("items", ITEMS), ("total", ORDER_TOTAL), ("currency", CURRENCY)];
-/// A full refund may have nothing but the order's ID.
-const REFUND_FIELDS: &[(&str, &str)] = &[("order", ORDER_ID)];
+/// A partial refund has its amount or its products. A full one may have nothing but the order's ID.
+const REFUND_AMOUNT: &str = concat!(
+    "has(signal.data.total) ? signal.data.total : has(signal.data.revenue) ? signal.data.revenue ",
+    r#": has(signal.data.products[0]) ? signal.data.products.map(i, has(i.price) && string(i.price) != "" "#,
+    r#"? double(i.price) * (has(i.quantity) && string(i.quantity) != "" ? double(i.quantity) : 1.0) : 0.0) "#,
+    ": null",
+);
+const REFUND_FIELDS: &[(&str, &str)] = &[("order", ORDER_ID), ("refund_amount", REFUND_AMOUNT)];
 
 struct StandardEvent {
     meaning: &'static str,
     /// The event's name as it appears in a signal type, followed by other spellings in use.
     names: &'static [&'static str],
     fields: &'static [(&'static str, &'static str)],
+}
+
+impl StandardEvent {
+    fn meaning_of(&self, signal_type: String) -> v1::SignalMeaning {
+        let fields = self.fields.iter();
+        let fields = fields.map(|(name, source)| ((*name).to_owned(), (*source).to_owned()));
+        v1::SignalMeaning {
+            r#type: signal_type,
+            meaning: self.meaning.to_owned(),
+            fields: fields.collect(),
+            ..Default::default()
+        }
+    }
 }
 
 const STANDARD_EVENTS: [StandardEvent; 4] = [
@@ -63,6 +86,18 @@ const STANDARD_EVENTS: [StandardEvent; 4] = [
     },
 ];
 
+/// The meanings of the standard events in every spelling, whether or not they have arrived.
+pub(super) fn all_spellings(prefixes: &[String]) -> Vec<v1::SignalMeaning> {
+    let mut meanings = Vec::new();
+    for prefix in prefixes {
+        for event in &STANDARD_EVENTS {
+            let types = event.names.iter().map(|name| format!("{prefix}{name}"));
+            meanings.extend(types.map(|signal_type| event.meaning_of(signal_type)));
+        }
+    }
+    meanings
+}
+
 /// The standard events of the write keys with these [type prefixes](crate::hook::segment::type_prefix).
 /// `None` until one of the events has arrived, because many users of Segment sell nothing.
 pub fn segment_source(prefixes: &[String], is_received: &dyn Fn(&str) -> bool) -> Option<Source> {
@@ -77,14 +112,7 @@ pub fn segment_source(prefixes: &[String], is_received: &dyn Fn(&str) -> bool) -
                 types.truncate(1);
             }
 
-            let fields = event.fields.iter();
-            let fields = fields.map(|(name, source)| ((*name).to_owned(), (*source).to_owned()));
-            meanings.extend(types.into_iter().map(|signal_type| v1::SignalMeaning {
-                r#type: signal_type,
-                meaning: event.meaning.to_owned(),
-                fields: fields.clone().collect(),
-                ..Default::default()
-            }));
+            meanings.extend(types.into_iter().map(|signal_type| event.meaning_of(signal_type)));
         }
     }
 

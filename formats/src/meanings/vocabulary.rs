@@ -97,6 +97,16 @@ impl MeaningKind {
     }
 }
 
+/// The fields that the previous release does not know in the meanings that it has.
+const LEDGER_FIELDS: [MeaningField; 7] =
+    [PLACED_AT, PAID, RECURRING, PAYMENT, REFUND, REFUND_AMOUNT, REFUNDED_TOTAL];
+
+/// Whether a meaning uses words that came with the ledger of purchases.
+pub fn needs_ledger(meaning: &v1::SignalMeaning) -> bool {
+    find_kind(&meaning.meaning).is_some_and(MeaningKind::is_ledger_only)
+        || LEDGER_FIELDS.iter().any(|field| meaning.fields.contains_key(field.name))
+}
+
 /// The meaning with this name.
 pub fn find_kind(name: &str) -> Option<&'static MeaningKind> {
     KINDS.iter().find(|kind| kind.name == name)
@@ -125,27 +135,62 @@ const CURRENCY: MeaningField = optional("currency", "Currency", FieldKind::Curre
 
 const CHECKOUT: &[MeaningField] =
     &[ITEMS, TOTAL, CURRENCY, optional("link", "Link to the checkout", FieldKind::Link)];
-const ORDER: &[MeaningField] = &[
-    key("order", "Order ID"),
-    optional("number", "Order number", FieldKind::Text),
-    ITEMS,
+const ORDER_ID: MeaningField = key("order", "Order ID");
+const NUMBER: MeaningField = optional("number", "Order number", FieldKind::Text);
+const ORDER_LINK: MeaningField = optional("link", "Link to the order", FieldKind::Link);
+const PLACED_AT: MeaningField = optional("placed_at", "Time of the purchase", FieldKind::Time);
+const PAID: MeaningField = optional("paid", "Is paid", FieldKind::Boolean);
+const RECURRING: MeaningField = optional("recurring", "Is a renewal", FieldKind::Boolean);
+const PAYMENT: MeaningField = optional("payment", "Payment ID", FieldKind::Id);
+const REFUND: MeaningField = optional("refund", "Refund ID", FieldKind::Id);
+const REFUND_AMOUNT: MeaningField =
+    optional("refund_amount", "Amount of this refund", FieldKind::Amount);
+const REFUNDED_TOTAL: MeaningField =
+    optional("refunded_total", "Amount refunded so far", FieldKind::Amount);
+
+const ORDER: &[MeaningField] = &[ORDER_ID, NUMBER, ITEMS, TOTAL, CURRENCY, ORDER_LINK];
+const PLACED_ORDER: &[MeaningField] =
+    &[ORDER_ID, NUMBER, ITEMS, TOTAL, CURRENCY, ORDER_LINK, PLACED_AT, PAID, RECURRING];
+const FULFILLED_ORDER: &[MeaningField] =
+    &[ORDER_ID, NUMBER, ITEMS, TOTAL, CURRENCY, ORDER_LINK, RECURRING];
+const UPDATED_ORDER: &[MeaningField] = &[
+    ORDER_ID,
     TOTAL,
     CURRENCY,
-    optional("link", "Link to the order", FieldKind::Link),
+    PLACED_AT,
+    PAID,
+    optional("cancelled", "Is cancelled", FieldKind::Boolean),
+    RECURRING,
+    REFUNDED_TOTAL,
+    PAYMENT,
 ];
+const REFUNDED_ORDER: &[MeaningField] =
+    &[ORDER_ID, NUMBER, ITEMS, TOTAL, CURRENCY, ORDER_LINK, REFUND, REFUND_AMOUNT, REFUNDED_TOTAL];
 const SUBSCRIPTION: &[MeaningField] = &[
     key("subscription", "Subscription ID"),
     optional("trial_end", "End of the trial", FieldKind::Time),
     optional("has_payment_method", "Has a payment method", FieldKind::Boolean),
 ];
-const INVOICE: &[MeaningField] = &[
-    key("invoice", "Invoice ID"),
-    optional("subscription", "Subscription ID", FieldKind::Id),
+
+const INVOICE_ID: MeaningField = key("invoice", "Invoice ID");
+const SUBSCRIPTION_ID: MeaningField = optional("subscription", "Subscription ID", FieldKind::Id);
+const INVOICE_LINK: MeaningField = optional("link", "Link to the invoice", FieldKind::Link);
+const PDF: MeaningField = optional("pdf", "Link to the PDF", FieldKind::Link);
+
+const INVOICE: &[MeaningField] = &[INVOICE_ID, SUBSCRIPTION_ID, TOTAL, CURRENCY, INVOICE_LINK, PDF];
+const PAID_INVOICE: &[MeaningField] = &[
+    INVOICE_ID,
+    SUBSCRIPTION_ID,
     TOTAL,
     CURRENCY,
-    optional("link", "Link to the invoice", FieldKind::Link),
-    optional("pdf", "Link to the PDF", FieldKind::Link),
+    INVOICE_LINK,
+    PDF,
+    PLACED_AT,
+    RECURRING,
+    PAYMENT,
 ];
+const REFUNDED_INVOICE: &[MeaningField] = &[INVOICE_ID, REFUND, REFUND_AMOUNT, REFUNDED_TOTAL];
+
 const BOOKING: &[MeaningField] = &[
     key("booking", "Booking ID"),
     optional("title", "Title", FieldKind::Text),
@@ -168,14 +213,16 @@ const TICKET: &[MeaningField] =
 #[rustfmt::skip]
 pub const KINDS: &[MeaningKind] = &[
     kind("checkout.updated", "Checkout started or updated", "Starts a checkout", CHECKOUT),
-    kind("order.placed", "Order placed", "Places an order", ORDER),
-    kind("order.fulfilled", "Order fulfilled", "Has an order fulfilled", ORDER),
+    kind("order.placed", "Order placed", "Places an order", PLACED_ORDER),
+    kind("order.fulfilled", "Order fulfilled", "Has an order fulfilled", FULFILLED_ORDER),
     kind("order.cancelled", "Order cancelled", "Has an order cancelled", ORDER),
-    kind("order.refunded", "Order refunded", "Gets a refund", ORDER),
+    kind("order.refunded", "Order refunded", "Gets a refund", REFUNDED_ORDER),
+    kind("order.updated", "Order updated", "Has an order updated", UPDATED_ORDER),
     kind("trial.updated", "Trial started or updated", "Starts a trial", SUBSCRIPTION),
     kind("subscription.started", "Subscription started", "Starts a paid subscription", SUBSCRIPTION),
     kind("subscription.cancelled", "Subscription cancelled", "Cancels a subscription", SUBSCRIPTION),
-    kind("payment.received", "Payment received", "Pays an invoice", INVOICE),
+    kind("payment.received", "Payment received", "Pays an invoice", PAID_INVOICE),
+    kind("payment.refunded", "Payment refunded", "Has a payment refunded", REFUNDED_INVOICE),
     kind("payment.failed", "Payment failed", "Has a failed payment", INVOICE),
     kind("invoice.closed", "Invoice closed", "Has an invoice closed", INVOICE),
     kind("appointment.booked", "Appointment booked", "Books an appointment", BOOKING),

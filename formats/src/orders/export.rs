@@ -109,7 +109,7 @@ impl ExportRows {
                 continue;
             }
             let record = &self.rows.record;
-            for name in ["total", "item_price", "item_total"] {
+            for name in ["total", "refunded", "item_price", "item_total"] {
                 self.amounts.observe(&self.layout.text(record, name));
             }
             let number = self.layout.text(record, "number");
@@ -138,6 +138,7 @@ impl ExportRows {
         let id = self.order_id(&values)?;
         let total = self.amount(&values, "total", &self.amounts)?;
         let total = total.ok_or_else(|| self.error("total", "it is empty, expected a number"))?;
+        let refunded = self.refunded(&values, total)?;
         let currency = self.currency(&values)?;
         let time = self.required(&values, "time")?;
         let time = self.settings.parse_time(self.layout.heading("time"), time)?;
@@ -145,6 +146,7 @@ impl ExportRows {
         let mut variables = to_variables(&values);
         variables.insert("id".to_owned(), id.into());
         variables.insert("total".to_owned(), amounts::to_text(total).into());
+        variables.insert("refunded".to_owned(), refunded.map(amounts::to_text).into());
         variables.insert("currency".to_owned(), currency.clone().into());
         variables.insert("time".to_owned(), time.to_string().into());
         let items = self.read_items(order)?;
@@ -188,6 +190,16 @@ impl ExportRows {
     ) -> Result<Option<f64>, RowError> {
         let Some(text) = values.get(name) else { return Ok(None) };
         reader.read(text).map_err(|why| self.error(name, why))
+    }
+
+    /// How much of an order has been refunded, if anything.
+    fn refunded(&self, values: &Values, total: f64) -> Result<Option<f64>, RowError> {
+        let status = squash(values.get("status").map_or("", String::as_str));
+        if self.shop.export.wholly_refunded.iter().any(|whole| squash(whole) == status) {
+            return Ok(Some(total));
+        }
+        let amount = self.amount(values, "refunded", &self.amounts)?;
+        Ok(amount.map(f64::abs).filter(|amount| *amount > 0.0))
     }
 
     fn reason_to_leave_out(&self, values: &Values) -> Option<String> {

@@ -48,8 +48,8 @@ pub struct OrderExport {
     /// Headings, any of which shows that the file is such an export.
     pub recognised_by: Vec<String>,
     /// The headings that each value can have, the best first. The values `id`, `number`, `email`,
-    /// `time`, `total` and `currency` describe the order, and `item_name`, `item_quantity`,
-    /// `item_price` and `item_total` an item. Any others are text.
+    /// `time`, `total`, `refunded` and `currency` describe the order, and `item_name`,
+    /// `item_quantity`, `item_price` and `item_total` an item. Any others are text.
     pub columns: BTreeMap<String, Vec<String>>,
     /// Set if items can be in numbered columns of one row.
     pub packed_items: Option<PackedItems>,
@@ -57,6 +57,8 @@ pub struct OrderExport {
     pub customer: Vec<String>,
     /// The orders that do not count.
     pub leave_out: Vec<Exclusion>,
+    /// The values of `status` with which `refunded` is the order's total.
+    pub wholly_refunded: Vec<String>,
     #[serde(rename = "type")]
     pub signal_type: String,
     /// The signal's data. `$name` stands for a value, and a list repeats its element for each item.

@@ -13,6 +13,7 @@ mod goals;
 pub mod limits;
 pub mod notify;
 pub mod paths;
+mod purchase_rules;
 mod views;
 
 use sojourn_node_runtime::registry::Registry;
@@ -27,6 +28,7 @@ pub fn register(registry: &mut Registry<'_>) {
     let paths = paths::register(registry);
     experiments::register(registry, paths.clone());
     goals::register(registry, paths.clone());
+    purchase_rules::register(registry);
     views::register(registry);
     dashboards::register(registry, paths);
 }

@@ -1,6 +1,7 @@
 //! What signal types mean, such as "an order was placed".
 
 use crate::client::Client;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
@@ -70,6 +71,26 @@ impl Client {
             workspace: self.workspace.to_string(),
             actor: actor.to_owned(),
             purchases: Some(source.to_owned()),
+            ..Default::default()
+        };
+        self.call_patiently(rpc::meanings::Put, request).await
+    }
+
+    /// Chooses the currency of `purchases.spent` and `purchases.average`. With an empty code, it is
+    /// the currency of most orders.
+    ///
+    /// # Errors
+    /// [`crate::Code::Invalid`] if the code is invalid.
+    pub async fn choose_main_currency(
+        &self,
+        code: &str,
+        actor: &str,
+    ) -> Result<v1::PutMeaningsResponse, Error> {
+        self.require_feature(Feature::PurchaseLedger).await?;
+        let request = v1::PutMeaningsRequest {
+            workspace: self.workspace.to_string(),
+            actor: actor.to_owned(),
+            currency: Some(code.to_owned()),
             ..Default::default()
         };
         self.call_patiently(rpc::meanings::Put, request).await

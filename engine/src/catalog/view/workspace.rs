@@ -7,6 +7,7 @@ use crate::quota::Allowance;
 use sojourn_journey::customers::activity::ActivityWatchers;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, TypeIndex};
+use sojourn_journey::customers::results::rules::PurchaseRules;
 use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::draw::is_in_share;
 use sojourn_journey::data::signal::Identifier;
@@ -29,6 +30,8 @@ pub struct WorkspaceView {
     pub broadcasts: BTreeMap<String, Arc<stored::CatalogBroadcast>>,
     /// Audiences and date entries.
     pub audiences: Arc<Audiences>,
+    /// How signals report purchases.
+    pub purchase_rules: Arc<PurchaseRules>,
     /// Endpoints by name.
     pub endpoints: BTreeMap<String, v1::Endpoint>,
     /// The parsed definitions of the endpoints that have one.
@@ -224,6 +227,7 @@ impl Catalog for WorkspaceView {
         self.records_everything
             || self.holds_timers
             || self.index.must_record(kind)
+            || self.purchase_rules.concerns(kind)
             || self.paths.iter().any(|paths| paths.uses_type(kind))
             || self
                 .charted

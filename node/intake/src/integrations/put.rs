@@ -15,6 +15,7 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
 use sojourn_node_journeys::journeys::JourneysService;
 use sojourn_node_journeys::journeys::endpoints::definition::prepare;
+use sojourn_node_journeys::meanings::refresh_purchase_rules;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{validate_actor, validate_workspace};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -362,6 +363,8 @@ impl IntegrationsService {
         if !is_new {
             self.save_or_delete_record(call, (space, name), by, Some(&record)).await?;
         }
+
+        refresh_purchase_rules(&self.api, space).await;
 
         let saved = self.find_saved(space, name).unwrap_or_default();
         let integration = self.describe(&saved).await?;

@@ -6,7 +6,8 @@ mod warnings;
 pub(crate) use register::register;
 
 use sojourn_engine::catalog::{SavedTexts, TextKind};
-use sojourn_formats::meanings::{OwnMeanings, validate};
+use sojourn_formats::meanings::{OwnMeanings, needs_ledger, validate};
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::meanings::{self, OWN_MEANINGS_NAME};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -37,8 +38,8 @@ async fn run_blocking<T: Send + 'static>(
 /// Applies a request to the stored file. Returns the new file, or an empty text to delete it.
 fn edited_text(stored: &str, request: &v1::PutMeaningsRequest) -> Result<String, String> {
     if let Some(text) = &request.text {
-        if !request.types.is_empty() || !request.meanings.is_empty() || request.purchases.is_some()
-        {
+        let has_choices = request.purchases.is_some() || request.currency.is_some();
+        if !request.types.is_empty() || !request.meanings.is_empty() || has_choices {
             return Err("`text` replaces everything, so give no other field with it".to_owned());
         }
         return Ok(if text.trim().is_empty() { String::new() } else { text.clone() });
@@ -50,6 +51,9 @@ fn edited_text(stored: &str, request: &v1::PutMeaningsRequest) -> Result<String,
     own.replace(&request.types, &request.meanings);
     if let Some(purchases) = &request.purchases {
         own.purchases.clone_from(purchases);
+    }
+    if let Some(currency) = &request.currency {
+        own.set_currency(currency)?;
     }
 
     // A request that changes nothing keeps the file's comments.
@@ -63,11 +67,20 @@ fn prepare(
     stored: &str,
     request: &v1::PutMeaningsRequest,
 ) -> Result<(String, Vec<String>), Status> {
-    let field = if request.text.is_some() { "text" } else { "meanings" };
+    let field = match request {
+        v1::PutMeaningsRequest { text: Some(_), .. } => "text",
+        v1::PutMeaningsRequest { currency: Some(_), .. } if request.meanings.is_empty() => {
+            "currency"
+        }
+        _ => "meanings",
+    };
     let invalid = |why: String| errors::invalid_field(field, why);
     let text = edited_text(stored, request).map_err(invalid)?;
     let own = OwnMeanings::parse(&text).map_err(invalid)?;
     validate(&own.meanings()).map_err(invalid)?;
+    if !own.currency.is_empty() || own.meanings().iter().any(needs_ledger) {
+        api.require_feature(Feature::PurchaseLedger)?;
+    }
 
     let listed = meanings::list_with(api, space, &own);
     let unknown_source = warnings::unknown_purchases(&listed, &own.purchases);
@@ -136,6 +149,8 @@ impl MeaningsService {
             let why = "someone else changed the meanings at the same time; try again".to_owned();
             return Err(with_reason(Code::FailedPrecondition, "refused", why));
         }
+
+        meanings::refresh_purchase_rules(&self.api, space).await;
         Ok(v1::PutMeaningsResponse { changed, warnings })
     }
 }
