@@ -8,5 +8,6 @@ mod event_logs;
 mod event_streams;
 mod exports;
 pub(crate) mod paths;
+mod results;
 mod views;
 mod weeks;

@@ -6,7 +6,7 @@ use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 
 impl Client {
-    /// Counts the executions that reached a journey's signal goal, and their revenue. With a
+    /// Counts the executions that reached a journey's signal goal, and its credited revenue. With a
     /// `version`, only those that started in it count. The response has no `goal` unless the live
     /// version's goal is a signal.
     ///
@@ -21,11 +21,12 @@ impl Client {
             workspace: self.workspace.to_string(),
             journey: journey.to_owned(),
             version: version.unwrap_or_default(),
+            allow_counting: false,
         };
         self.call(rpc::goals::Get, request).await
     }
 
-    /// Lists one page of the signals behind the figures of [`Client::goal`], newest first.
+    /// Lists one page of the conversions behind the figures of [`Client::goal`], newest first.
     ///
     /// # Errors
     /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the version does not exist.
@@ -45,7 +46,8 @@ impl Client {
         &self,
         periods: Vec<v1::GoalSpan>,
     ) -> Result<v1::ListGoalResultsResponse, Error> {
-        let request = v1::ListGoalResultsRequest { workspace: self.workspace.to_string(), periods };
+        let workspace = self.workspace.to_string();
+        let request = v1::ListGoalResultsRequest { workspace, periods, allow_counting: false };
         self.call(rpc::goals::ListResults, request).await
     }
 

@@ -1,0 +1,35 @@
+//! Revenue, and the orders behind it.
+
+use crate::client::Client;
+use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
+
+impl Client {
+    /// Returns the revenue of the workspace, or of one journey or broadcast. While results are
+    /// being counted, the response has only `progress`. The request's workspace is ignored in
+    /// favour of the client's.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the journey, version or broadcast does not exist.
+    pub async fn results(
+        &self,
+        mut request: v1::GetResultsRequest,
+    ) -> Result<v1::GetResultsResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call(rpc::results::Get, request).await
+    }
+
+    /// Lists one page of the orders behind an amount of [`Client::results`], or of one customer's
+    /// orders, newest first.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the customer, journey, version or broadcast does
+    /// not exist.
+    pub async fn orders(
+        &self,
+        mut request: v1::ListOrdersRequest,
+    ) -> Result<v1::ListOrdersResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call(rpc::results::ListOrders, request).await
+    }
+}
