@@ -55,6 +55,8 @@ pub struct HookState {
     pub waiting: EventList,
     /// Events that could not be delivered, which a user can replay.
     pub dropped: EventList,
+    /// The address of the shop whose events the hook accepts; empty until it has learned one.
+    pub site: String,
     last_number: u64,
 }
 
@@ -105,6 +107,10 @@ impl HookState {
             let key = record.key.clone();
             self.records.link(&change.workspace, record, at);
             self.mark_deliverable_events(&key);
+        }
+
+        if !change.site.is_empty() {
+            self.site = change.site;
         }
 
         for number in change.remove {
@@ -295,6 +301,7 @@ impl HookData {
             records: data.records.to_stored(),
             waiting: data.waiting.to_stored(),
             dropped: data.dropped.to_stored(),
+            site: data.site.clone(),
         });
         each.collect()
     }
@@ -303,7 +310,11 @@ impl HookData {
     /// decoded.
     pub fn from_stored(all: Vec<stored::CatalogHookData>) -> HookData {
         let each = all.into_iter().map(|stored| {
-            let mut data = HookState { last_number: stored.last_number, ..HookState::default() };
+            let mut data = HookState {
+                last_number: stored.last_number,
+                site: stored.site,
+                ..HookState::default()
+            };
             for record in stored.records {
                 data.records.insert(&stored.workspace, &super::packed::unpack(&record));
             }
