@@ -68,6 +68,7 @@ mod prompt;
 mod provider;
 mod relay;
 mod report;
+mod revenue;
 mod secret;
 mod sending;
 mod show;
@@ -286,6 +287,11 @@ pub enum Command {
     /// See `sojourn docs admin/single-sign-on` for how to set one up.
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
+    /// Show revenue, and the orders behind it
+    ///
+    /// See `sojourn docs measure/revenue` for which orders count, and which email earns each.
+    #[command(subcommand)]
+    Revenue(revenue::RevenueCommand),
     /// Manage, compute and email dashboards
     ///
     /// See `sojourn docs measure/analytics` for the file format.
@@ -400,6 +406,7 @@ async fn dispatch(
         Command::Logout => user::login::logout(global, output).await,
         Command::User(command) => user::run(command, global, output).await,
         Command::Provider(command) => provider::run(command, global, output).await,
+        Command::Revenue(command) => revenue::run(command, global, output).await,
         Command::Dashboard(command) => dashboard::run(command, global, output).await,
         Command::Stream(command) => stream::run(command, global, output).await,
         Command::View(command) => view::run(command, global, output).await,

@@ -35,6 +35,7 @@ impl_page!(
     ListErasuresResponse,
     ListJoinedAccountsResponse,
     ListMessagesResponse,
+    ListOrdersResponse,
     ListSuppressionsResponse,
     ListTagsResponse,
     ListUnmatchedResponse,

@@ -2,6 +2,7 @@
 
 pub(crate) mod goal;
 mod messages;
+pub(crate) mod revenue;
 
 use super::show;
 use super::table::{Align, Table};
@@ -32,6 +33,8 @@ pub(super) struct Report {
     pub entry_caps: Vec<v1::EntryCapReport>,
     /// The results of the goal, if that is a signal.
     pub goal: Option<v1::GetGoalResponse>,
+    /// What its emails earned, if the workspace counts purchases.
+    pub revenue: Option<v1::JourneyResults>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -236,17 +239,32 @@ impl Report {
             messages: wire.messages,
             entry_caps: wire.entry_caps,
             goal: None,
+            revenue: None,
         }
     }
 
-    /// Adds the results of the journey's signal goal, if it has one.
+    /// Adds the results of the journey's signal goal, if it has one, and its revenue. Returns a
+    /// warning if they are not available yet.
     ///
     /// # Errors
-    /// They cannot be computed. The rest of the report is still valid.
-    pub async fn fetch_goal(&mut self, client: &Client, version: Option<u32>) -> Result<(), Error> {
-        let results = client.goal(&self.journey, version).await?;
-        self.goal = results.goal.is_some().then_some(results);
-        Ok(())
+    /// They cannot be read. The rest of the report is still valid.
+    pub async fn fetch_results(
+        &mut self,
+        client: &Client,
+        version: Option<u32>,
+    ) -> Result<Option<String>, Error> {
+        let goal = client.goal(&self.journey, version).await?;
+        self.goal = goal.goal.is_some().then_some(goal);
+
+        let request = v1::GetResultsRequest {
+            journey: self.journey.clone(),
+            version: version.unwrap_or_default(),
+            ..Default::default()
+        };
+        let results = client.results(request).await?;
+        let current = results.current.filter(|_| results.counts_purchases);
+        self.revenue = current.and_then(|mut period| period.journeys.remove(&self.journey));
+        Ok(results.progress.map(revenue::progress_text))
     }
 
     /// Durations are in seconds.
@@ -286,6 +304,9 @@ impl Report {
         });
         if let Some(results) = &self.goal {
             value["goal"] = goal::results_json(results);
+        }
+        if let Some(results) = &self.revenue {
+            value["results"] = revenue::journey_json(results);
         }
         value
     }
@@ -395,6 +416,9 @@ impl Report {
             Some(results) => text.push_str(&format!("\n\n{}", goal::results_text(results))),
             None if self.outcomes.is_empty() => {}
             None => text.push_str(&format!("\n\n{}", self.conversion_summary())),
+        }
+        if let Some(results) = &self.revenue {
+            text.push_str(&format!("\n\n{}", revenue::journey_text(results)));
         }
         if let Some(messages) = messages::message_results_table(&self.messages) {
             text.push_str(&format!("\n\n{messages}"));

@@ -11,7 +11,7 @@ const COMMAND_GROUPS: [(&str, &str); 9] = [
     ("Connect applications", "signal integration hook endpoint stream worker secret"),
     ("Work with customers", "customer audience execution batch task identity"),
     ("Send messages", "template picture message broadcast inbox contact suppression sending relay"),
-    ("Analyse results", "path dashboard view alert export"),
+    ("Analyse results", "revenue path dashboard view alert export"),
     ("Manage access", "workspace user account token profile provider access audit"),
     ("Run a cluster", "serve cluster bench"),
     ("Protect data", "backup restore repair"),

@@ -1,8 +1,9 @@
-//! `journey report --conversions`: lists the signals that count for a journey's goal.
+//! `journey report --conversions`: lists a journey's conversions and credited orders.
 
 use crate::exit::{CliError, Exit};
 use crate::pager::Pager;
 use crate::report::goal::printable;
+use crate::report::revenue::{amount_text, email_json};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
 use sojourn_proto::v1;
@@ -60,21 +61,18 @@ pub(super) async fn run(
 }
 
 fn to_row(conversion: &v1::Conversion) -> [String; 5] {
-    let currency = printable(&conversion.currency);
-    let amount = conversion.amount.map(|amount| format!("{amount:.2} {currency}"));
+    let amount = conversion.amount.map(|amount| amount_text(amount, &conversion.currency));
     [
         show::time(Some(conversion.time)),
         show::identifier(conversion.customer.as_ref()),
-        amount.unwrap_or_default().trim().to_owned(),
+        amount.unwrap_or_default(),
         conversion.email.as_ref().map(|email| printable(&email.label)).unwrap_or_default(),
         conversion.execution.clone(),
     ]
 }
 
 fn to_json(conversion: &v1::Conversion) -> serde_json::Value {
-    let email = conversion.email.as_ref().map(|email| {
-        serde_json::json!({ "place": email.place, "stage": email.stage, "label": email.label })
-    });
+    let email = conversion.email.as_ref().map(email_json);
     serde_json::json!({
         "customer": json::identifier_to_json(conversion.customer.as_ref()),
         "execution": conversion.execution, "time": json::time_to_json(Some(conversion.time)),

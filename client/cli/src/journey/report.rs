@@ -13,8 +13,10 @@ pub(super) async fn run(
     let client = global.client().await?;
     let mut report = Report::fetch(&client, name, version).await.map_err(CliError::from_query)?;
     let patient = crate::options::with_report_progress(&client);
-    if let Err(error) = report.fetch_goal(&patient, version).await {
-        output.talk(format_args!("warning: the goal was not counted: {error}"));
+    match report.fetch_results(&patient, version).await {
+        Ok(None) => {}
+        Ok(Some(warning)) => output.talk(format_args!("warning: {warning}")),
+        Err(error) => output.talk(format_args!("warning: the results were not counted: {error}")),
     }
 
     if output.json() {

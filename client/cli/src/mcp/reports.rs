@@ -106,8 +106,11 @@ async fn report_on_journey(
     // Counting the open incidents would need `executions.read`.
     let incidents = response.incidents;
     let mut report = Report::from_proto(response, 0);
-    report.fetch_goal(&client, arguments.version("version")).await.map_err(CliError::from_query)?;
+    let fetched = report.fetch_results(&client, arguments.version("version")).await;
     output.data(report.text());
+    if let Some(warning) = fetched.unwrap_or_else(|error| Some(error.to_string())) {
+        output.data(format!("\nwarning: {warning}"));
+    }
     output.data(format!("\nincidents, including resolved ones: {incidents}\n"));
 
     let experiments = client.experiments(name, None).await.map_err(CliError::from_query)?;

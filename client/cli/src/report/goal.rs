@@ -1,7 +1,6 @@
 //! The part of a server's report that is about a signal goal.
 
 use crate::show;
-use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{GetGoalResponse, Revenue, SignalGoal};
 
@@ -55,17 +54,8 @@ pub(crate) fn printable(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(MAX_LABEL_CHARS).collect()
 }
 
-fn revenue_text(revenue: &[Revenue]) -> String {
-    let one = |r: &Revenue| format!("{:.2} {}", r.amount, printable(&r.currency)).trim().to_owned();
-    match revenue {
-        [] => "none".to_owned(),
-        all => Vec::from_iter(all.iter().map(one)).join(", "),
-    }
-}
-
 pub(super) fn results_text(results: &GetGoalResponse) -> String {
     let goal = results.goal.clone().unwrap_or_default();
-    let has_amount = !goal.amount.is_empty();
     let rate = results.rate.map(|rate| format!(" ({:.1}%)", rate * 100.0)).unwrap_or_default();
     let mut summary = format!(
         "{} of {} converted{rate}",
@@ -83,38 +73,12 @@ pub(super) fn results_text(results: &GetGoalResponse) -> String {
             show::count(results.reached_before_message)
         ));
     }
-    if has_amount {
-        lines.push(format!("revenue before refunds: {}", revenue_text(&results.revenue)));
-    }
     if results.without_amount > 0 {
         lines.push(format!(
-            "warning: some signals have no numeric amount and add nothing ({})",
+            "warning: some orders have no numeric total and add nothing ({})",
             show::count(results.without_amount)
         ));
     }
     lines.extend(results.warnings.iter().map(|warning| format!("warning: {warning}")));
-
-    if !results.emails.is_empty() {
-        lines.push(format!("\n{}", emails_table(results, has_amount)));
-        lines.push(format!(
-            "each conversion counts for its customer's last email, if that was at most {} earlier",
-            results.email_window
-        ));
-    }
     lines.join("\n")
-}
-
-fn emails_table(results: &GetGoalResponse, has_amount: bool) -> Table {
-    let mut columns =
-        vec![("email", Align::Left), ("stage", Align::Left), ("conversions", Align::Right)];
-    columns.extend(has_amount.then_some(("revenue", Align::Right)));
-
-    let mut table = Table::new(&columns);
-    for email in &results.emails {
-        let mut cells =
-            vec![printable(&email.label), email.stage.clone(), show::count(email.conversions)];
-        cells.extend(has_amount.then(|| revenue_text(&email.revenue)));
-        table.row(cells);
-    }
-    table
 }

@@ -105,6 +105,10 @@ pub(super) fn customer_hashes(path: &str, response: &[u8]) -> Vec<u64> {
                 .flat_map(customers_in_report)
                 .collect()
         }
+        rpc::results::ListOrders::PATH => {
+            let page: v1::ListOrdersResponse = decode(response);
+            key_hashes(&page.orders, |row| row.customer.as_ref())
+        }
         rpc::suppressions::List::PATH => {
             let page: v1::ListSuppressionsResponse = decode(response);
             page.suppressions.iter().map(|row| xxh3_64(row.address.as_bytes())).collect()
