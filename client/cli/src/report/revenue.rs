@@ -90,8 +90,8 @@ pub(crate) fn email_json(email: &GoalEmail) -> Value {
 
 fn revenue_json(revenue: &[CurrencyResults]) -> Value {
     let total = |total: Option<OrderTotal>| {
-        let OrderTotal { orders, amount } = total.unwrap_or_default();
-        json!({ "orders": orders, "amount": amount })
+        let OrderTotal { orders, amount, without_amount } = total.unwrap_or_default();
+        json!({ "orders": orders, "amount": amount, "without_amount": without_amount })
     };
     let currency = |one: &CurrencyResults| {
         json!({
