@@ -4,7 +4,7 @@
 
 pub mod audiences;
 mod batches;
-mod broadcasts;
+pub mod broadcasts;
 mod capacities;
 pub mod customers;
 pub mod executions;

@@ -17,6 +17,7 @@ mod subject_test;
 mod title;
 mod web_version;
 
+pub use read::is_broadcast_untracked;
 pub(crate) use register::register;
 
 use sojourn_engine::catalog::CatalogState;
@@ -25,7 +26,9 @@ use sojourn_proto::stored::CatalogBroadcast;
 use tonic::{Code, Status};
 
 /// Finds one of a workspace's broadcasts.
-fn find<'a>(
+/// # Errors
+/// There is no such broadcast.
+pub fn find<'a>(
     state: &'a CatalogState,
     workspace: &str,
     name: &str,

@@ -10,6 +10,7 @@ use sojourn_engine::catalog::batches::has_ended;
 use sojourn_engine::clock;
 use sojourn_journey::customers::broadcast::journey_name;
 use sojourn_journey::reports::tally::Tally;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::CatalogBroadcast;
@@ -29,9 +30,7 @@ async fn to_proto(
         None => None,
     };
     let counts = BroadcastProgress::new(broadcast, batch.as_ref(), tally).counts;
-    let were_all_untracked = counts.sent > 0 && counts.sent_untracked == counts.sent;
-    let started_untracked = crate::tracking::broadcast_started_without_tracking(state, broadcast);
-    let untracked = counts.opened == 0 && (were_all_untracked || started_untracked);
+    let untracked = is_untracked(state, broadcast, &counts);
     let continues_at = (api.actions.broadcast_limit(state, &broadcast.workspace))
         .filter(|_| broadcast.state() == BroadcastState::Sending && counts.waiting > 0)
         .and_then(|limit| limit.continues_at(clock::wall()));
@@ -66,6 +65,35 @@ async fn to_proto(
         continues_at: continues_at.map(|at| at.0),
         missing_shards: missing_shards.to_vec(),
     }
+}
+
+/// Whether a broadcast's opens and clicks are unknown, rather than zero.
+fn is_untracked(
+    state: &CatalogState,
+    broadcast: &CatalogBroadcast,
+    counts: &v1::BroadcastCounts,
+) -> bool {
+    let were_all_untracked = counts.sent > 0 && counts.sent_untracked == counts.sent;
+    let started_untracked = crate::tracking::broadcast_started_without_tracking(state, broadcast);
+    counts.opened == 0 && (were_all_untracked || started_untracked)
+}
+
+/// Whether a broadcast was sent without tracking, so that it cannot earn revenue.
+///
+/// # Errors
+/// There is no such broadcast, or its counts cannot be read.
+pub async fn is_broadcast_untracked(
+    api: &ApiContext,
+    call: &CallContext,
+    workspace: &str,
+    name: &str,
+) -> Result<bool, Status> {
+    let state = api.catalog.state();
+    let broadcast = find(&state, workspace, name)?;
+    let (tally, ..) =
+        figures::available_counters(api, call, workspace, &journey_name(name)).await?;
+    let counts = BroadcastProgress::new(broadcast, None, &tally).counts;
+    Ok(is_untracked(&state, broadcast, &counts))
 }
 
 /// A broadcast with its current counts.

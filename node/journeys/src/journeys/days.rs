@@ -7,12 +7,15 @@ use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::reports::tally::hourly::{HOUR, JourneyHourlyCounts, KEPT_HOURS};
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::{errors, workspaces};
 use sojourn_proto::rpc;
-use sojourn_proto::v1::{DailyCounts, DailyPeriod, GetDailyCountsRequest, GetDailyCountsResponse};
+use sojourn_proto::v1::{
+    DailyCounts, DailyPeriod, GetDailyCountsRequest, GetDailyCountsResponse, GoalSpan,
+};
 use std::sync::Arc;
 use tonic::Status;
 
@@ -46,6 +49,27 @@ impl JourneysService {
         }
         Ok(all)
     }
+}
+
+/// The last `days` days of a workspace and the period before them, as in its daily counts.
+/// `time_zone` may be empty for the workspace's.
+///
+/// # Errors
+/// There are too many days, or the time zone is unknown.
+pub fn current_and_previous_period(
+    api: &ApiContext,
+    workspace: &str,
+    days: u32,
+    time_zone: &str,
+) -> Result<[GoalSpan; 2], Status> {
+    let time_zone = match time_zone {
+        "" => workspaces::find(api, &api.catalog.state(), workspace)?.time_zone,
+        name => name.to_owned(),
+    };
+    let at = Some(clock::wall().0);
+    let all = empty_response(&GetDailyCountsRequest { time_zone, days, at, ..Default::default() })?;
+    let periods = [all.current, all.previous].map(Option::unwrap_or_default);
+    Ok(periods.map(|period| GoalSpan { from: period.from, to: period.to }))
 }
 
 /// Fills in one shard's counts.

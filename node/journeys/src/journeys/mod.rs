@@ -7,7 +7,7 @@ mod attachment_warnings;
 mod copy;
 mod copy_templates;
 mod date_warnings;
-mod days;
+pub mod days;
 pub(crate) mod delete;
 pub mod drafts;
 mod emails;
