@@ -12,6 +12,7 @@ mod memberships;
 mod orders;
 mod plain_lists;
 mod preset_events;
+mod preset_purchases;
 mod replies;
 #[path = "../../chaos-tests/src/skip.rs"]
 mod skip;

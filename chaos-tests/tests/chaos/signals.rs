@@ -24,6 +24,7 @@ mod past_orders;
 mod preset_people;
 mod preset_profiles;
 mod preset_sequences;
+mod purchase_rules;
 mod replies;
 mod segment;
 mod types;

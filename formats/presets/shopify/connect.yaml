@@ -8,7 +8,7 @@ secret:
   help: Shopify shows it below the list of webhooks. If an app of yours sends them, use the app’s client secret.
 events:
   - { name: Order creation, type: shopify.orders.create, purpose: Counts revenue and stops checkout reminders }
-  - { name: Order payment, type: shopify.orders.paid, purpose: Counts orders that are paid after they are placed, rare: true }
+  - { name: Order payment, type: shopify.orders.paid, purpose: Counts orders that are paid after they are placed }
   - { name: Order fulfillment, type: shopify.orders.fulfilled, purpose: Starts review requests }
   - { name: Order cancellation, type: shopify.orders.cancelled, purpose: Stops messages about the order and removes its revenue, rare: true }
   - { name: Order update, type: shopify.orders.updated, purpose: Follows edits to an order’s total, rare: true }

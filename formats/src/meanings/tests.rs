@@ -60,7 +60,7 @@ fn purchase_of_two_systems() -> v1::BusinessEvent {
 }
 
 /// An application with one type, which has the meaning.
-fn application(name: &str, meaning: &str) -> Source {
+pub(super) fn application(name: &str, meaning: &str) -> Source {
     let signal_type = format!("{name}.event");
     let key = find_kind(meaning).unwrap().key().unwrap().name.to_owned();
     let fields = BTreeMap::from([(key, "signal.data.id".to_owned())]);

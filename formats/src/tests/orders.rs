@@ -207,7 +207,7 @@ fn a_row_per_item_in_any_order_gathers_to_the_same_signals_as_a_row_per_order() 
 }
 
 /// Uploads a file to a workspace that has connected these presets, with the proposed mapping.
-fn upload(
+pub(super) fn upload(
     presets: &[&str],
     text: &str,
     currency: &str,

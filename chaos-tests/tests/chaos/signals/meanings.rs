@@ -156,7 +156,7 @@ async fn an_edited_order_counts_once_across_journeys_that_end_as_they_start() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_second_application_needs_a_choice_which_survives_a_restart() -> Result<()> {
+async fn a_second_application_counts_only_if_chosen_which_survives_a_restart() -> Result<()> {
     let mut shop = Shop::open(Setup::default().many_checkpoints()).await?;
     let client = shop.client.clone();
     client.put_meanings(MEANINGS, ACTOR).await?;
@@ -178,7 +178,8 @@ async fn a_second_application_needs_a_choice_which_survives_a_restart() -> Resul
     };
     client.put_integration(request).await?;
     let listed = client.meanings().await?;
-    ensure!(listed.purchase.is_none() && listed.purchase_choices.len() == 2, "{listed:?}");
+    let counted = listed.purchase.as_ref().map(|purchase| purchase.source.as_str());
+    ensure!(counted == Some("@own") && listed.purchase_choices.len() == 2, "{listed:?}");
 
     let cli = shop.server.commands();
     let refused = cli.expect_exit(1, &["signal", "meaning", "purchases", "stripe"]).await?;

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
 
-const SECRET: &str = "0123456789abcdef";
+pub(super) const SECRET: &str = "0123456789abcdef";
 /// Its timer would still be ahead for an order from last week.
 const REVIEW_JOURNEY: &str = "
 journey: review
@@ -32,7 +32,7 @@ fn save(server: &Server, name: &str, text: &str) -> Result<String> {
     Ok(path.display().to_string())
 }
 
-async fn run(server: &Server, line: &str) -> Result<Value> {
+pub(super) async fn run(server: &Server, line: &str) -> Result<Value> {
     server.commands().json(&Vec::from_iter(line.split(' '))).await
 }
 
@@ -40,7 +40,7 @@ async fn deliver_order(url: &str, order: &Value) -> Result<()> {
     deliver(url, "orders/create", order).await
 }
 
-async fn deliver(url: &str, topic: &str, order: &Value) -> Result<()> {
+pub(super) async fn deliver(url: &str, topic: &str, order: &Value) -> Result<()> {
     let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
     let signature = BASE64_STANDARD.encode(hmac::sign(&key, order.to_string().as_bytes()));
     let headers = [

@@ -27,7 +27,12 @@ pub(super) fn choices(
 ) -> Vec<GoalChoice> {
     let sells = |source: &str| listed.purchase_choices.iter().any(|one| one.source == source);
     let covered = listed.meanings.iter().filter(|meaning| sells(&meaning.source));
-    let covered = BTreeSet::from_iter(covered.map(|meaning| &meaning.r#type));
+    let mut covered = BTreeSet::from_iter(covered.map(|meaning| &meaning.r#type));
+    // The rules of a shop that has been disconnected know more than any goal does.
+    let saved = context.saved.iter().filter(|saved| saved.has_received);
+    for saved in saved.filter(|saved| !saved.source.starts_with(SOURCE_PREFIX)) {
+        covered.extend(saved.meanings.iter().map(|meaning| &meaning.signal_type));
+    }
 
     let mut all = Vec::new();
     for (journey, goal) in &context.goals {

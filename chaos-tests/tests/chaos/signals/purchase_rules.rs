@@ -1,0 +1,60 @@
+//! A shop's orders count from the moment that it is connected, with no options set.
+
+use super::past_orders::{SECRET, deliver, run};
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Client;
+use sojourn_client::wire::GetResultsRequest;
+use std::time::Duration;
+
+/// Waits until the workspace has this main currency and revenue.
+async fn expect_revenue(client: &Client, expected: &str) -> Result<()> {
+    until(expected, Duration::from_secs(30), async || {
+        let results = client.results(GetResultsRequest::default()).await?;
+        let totals = results
+            .current
+            .iter()
+            .flat_map(|period| &period.revenue)
+            .map(|one| format!("{} {}", one.total.unwrap_or_default().amount, one.currency));
+        let found = format!("{}: {}", results.main_currency, Vec::from_iter(totals).join(", "));
+        Ok((found == expected).then_some(()))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_shops_first_order_counts_and_sets_the_main_currency() -> Result<()> {
+    let mut server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
+    let client = server.client()?;
+    let connect = |preset: &str| {
+        format!("integration put {preset} --only incoming --credential-env webhook_secret=VENDOR")
+    };
+    let shop = run(&server, &connect("shopify")).await?;
+    let url = shop["hook_url"].as_str().context("no URL")?;
+
+    let order =
+        json!({ "id": 1, "email": "ann@example.org", "total_price": "4800", "currency": "JPY" });
+    deliver(url, "orders/create", &order).await?;
+    let refund =
+        json!({ "id": 2, "order_id": 1, "transactions": [{ "kind": "refund", "amount": "800" }] });
+    deliver(url, "refunds/create", &refund).await?;
+    expect_revenue(&client, "JPY: 4000 JPY").await?;
+
+    run(&server, &connect("stripe")).await?;
+    run(&server, "signal meaning currency eur").await?;
+    server.kill_and_restart().await?;
+    let listed = run(&server, "signal meaning list").await?;
+    ensure!(listed["purchase"]["source"] == "shopify", "{listed}");
+    ensure!(listed["main_currency"] == "EUR", "{listed}");
+
+    let client = server.client()?;
+    expect_revenue(&client, "EUR: 4000 JPY").await?;
+    run(&server, "signal meaning purchases stripe").await?;
+    expect_revenue(&client, "EUR: ").await?;
+    run(&server, "signal meaning purchases shopify").await?;
+    run(&server, "signal meaning currency auto").await?;
+    expect_revenue(&client, "JPY: 4000 JPY").await
+}
