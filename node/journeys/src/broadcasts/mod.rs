@@ -26,6 +26,7 @@ use sojourn_proto::stored::CatalogBroadcast;
 use tonic::{Code, Status};
 
 /// Finds one of a workspace's broadcasts.
+///
 /// # Errors
 /// There is no such broadcast.
 pub fn find<'a>(
