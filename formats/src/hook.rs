@@ -10,6 +10,7 @@ mod definition;
 mod delivery;
 mod each;
 mod evaluate;
+mod follow;
 mod form;
 mod html;
 pub mod inbound;
@@ -29,6 +30,7 @@ mod verify;
 
 pub use definition::{Definition, Reply};
 pub use evaluate::Scope;
+pub use follow::{Follow, RELEASE_SUFFIX, Release};
 pub use opt_out::{Consent, OptOut, Reason};
 pub use person::Person;
 pub use pointers::{hook_signal, map_request_by_pointers};
@@ -78,6 +80,8 @@ pub struct Event {
     /// The external records that the event concerns. The event, or a copy, is routed to the
     /// customer linked to them.
     pub about: Option<ReferencedRecords>,
+    /// What the event does to the records that customers may be waiting on, such as checkouts.
+    pub follows: Vec<Follow>,
     /// The person's ID in the sending application, and how it or their address has changed.
     pub person: Option<Person>,
     /// The customer's attributes and consent, which are not part of `signal` yet.
@@ -142,7 +146,7 @@ impl Items {
 
     /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by
     /// another hook document. Also takes its merges and address changes, which determine whom the
-    /// opt-outs apply to, and its profiles, which carry consent.
+    /// opt-outs apply to, its profiles, which carry consent, and its followed records.
     pub fn replace_opt_outs(&mut self, other: Items) {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
@@ -151,6 +155,7 @@ impl Items {
                 (Ok(event), Ok(newer)) => {
                     event.person = newer.person;
                     event.profile = newer.profile;
+                    event.follows = newer.follows;
                 }
                 (Err(SkipReason::NoCustomer(_)), Ok(newer))
                     if newer.person.as_ref().is_some_and(Person::is_merge) =>

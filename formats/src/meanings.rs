@@ -26,10 +26,13 @@ pub use purchases::{PurchaseContext, main_currency_for};
 #[cfg(test)]
 pub use resolve::resolve;
 pub use resolve::{OWN_SOURCE, Resolved, Source, resolve_workspace};
+pub(crate) use segment::segment_meaning;
 pub use segment::{SEGMENT_SOURCE, segment_source};
 pub use validate::{missing_fields, validate};
+pub(crate) use vocabulary::FOLLOWING_KINDS;
 pub use vocabulary::{
-    FieldKind, ITEM_FIELDS, KINDS, MeaningField, MeaningKind, find_kind, needs_ledger,
+    FieldKind, ITEM_FIELDS, KINDS, MeaningField, MeaningKind, find_kind, needs_followed_records,
+    needs_ledger,
 };
 
 use sojourn_proto::v1;

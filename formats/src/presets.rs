@@ -46,6 +46,11 @@ const PROFILES_ON_BY_DEFAULT: &str = r#"name: profiles, default: "true""#;
 const PROFILES_OFF_BY_DEFAULT: &str = r#"name: profiles, default: "false""#;
 /// The key with which the last section of a built-in hook starts, if it fills in profiles.
 const PROFILE_SECTION_START: &str = "\nprofile:\n";
+/// The key with which the very last section of a built-in hook starts, if it follows records.
+const FOLLOW_SECTION_START: &str = "\nfollow:\n";
+/// The end of the placeholders for a shop's own statuses. The lines that have one do nothing until
+/// the integration is saved with such a setting.
+const OWN_STATUSES_PLACEHOLDER_END: &str = "_statuses}";
 /// The start of a comment that ends some rules in the presets that were stored up to 0.6.0.
 const STORED_LEVEL_COMMENT: &str = " # This line needs feature level ";
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
@@ -180,6 +185,13 @@ impl Files {
         }
     }
 
+    /// Removes a built-in hook's rules of `follow`, which 0.6.0 would refuse.
+    pub fn remove_follow_rules(&mut self) {
+        if let Some(start) = self.hook.find(FOLLOW_SECTION_START) {
+            self.hook.truncate(start + 1);
+        }
+    }
+
     /// Whether the hook identifies people, but was installed before addresses were protected by
     /// default.
     pub fn lacks_default_protection(&self) -> bool {
@@ -197,15 +209,16 @@ impl Files {
         self.hook.contains(PROFILE_SECTION_START)
     }
 
-    /// A built-in hook without its profile and its default for protecting addresses. Those come
-    /// from the running release, so they make no stored integration outdated.
+    /// A built-in hook without its profile, its followed records, its rules for a shop's own
+    /// statuses and its default for protecting addresses. Those come from the running release, so
+    /// they make no stored integration outdated.
     pub fn hook_without_defaults(&self) -> String {
         let rules = self.hook.split(PROFILE_SECTION_START).next().unwrap_or_default();
         let mut is_default = false;
         let kept = rules.split_inclusive('\n').filter(|line| {
             !std::mem::replace(&mut is_default, line.contains(PROTECTION_SETTING_COMMENT))
         });
-        kept.collect()
+        kept.filter(|line| !line.contains(OWN_STATUSES_PLACEHOLDER_END)).collect()
     }
 
     /// Removes `means` from a built-in preset before it is stored, because its meanings are always
@@ -476,7 +489,9 @@ mod tests {
             let is_key = |line: &&str| line.starts_with(|c: char| c.is_ascii_lowercase());
             let keys = |hook: &str| Vec::from_iter(hook.lines().filter(is_key).map(str::to_owned));
             let mut expected = keys(&files.hook);
-            expected.retain(|key| !key.starts_with("profile:") && !key.starts_with("unescape:"));
+            expected.retain(|key| {
+                !["profile:", "unescape:", "follow:"].iter().any(|last| key.starts_with(last))
+            });
             assert_eq!(keys(&files.hook_without_defaults()), expected, "{name}");
 
             let mut older = files.clone();

@@ -1,5 +1,6 @@
 //! The state that hooks keep between requests: which customer each of the sender's `records` (such
-//! as an order) belongs to, and the `events` that could not be delivered.
+//! as an order) belongs to, who is waiting on a followed record (such as a checkout), and the
+//! `events` that could not be delivered.
 //!
 //! The state machine limits this data by number, size and age.
 //! `docs/decisions/0026-hook-records.md` explains why it is in the catalog.
@@ -16,7 +17,7 @@ use super::erasures::Erasures;
 use super::hooks::Hooks;
 use crate::record_id::RecordId;
 use records::ExternalRecords;
-use sojourn_proto::stored::{self, KeptEvent, RecordLink};
+use sojourn_proto::stored::{self, HookRecord, KeptEvent, RecordLink};
 use std::collections::BTreeMap;
 
 const DAY_MICROS: i64 = 86_400_000_000;
@@ -24,6 +25,11 @@ const DAY_MICROS: i64 = 86_400_000_000;
 pub const MAX_EXTERNAL_RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
 /// How long an external record is remembered after it was last linked to a customer.
 const MAX_RECORD_AGE_MICROS: i64 = 400 * DAY_MICROS;
+/// The maximum number of followed records of all hooks together. They are kept apart from the
+/// others, so that abandoned checkouts cannot displace the orders that refunds need.
+const MAX_FOLLOWED_RECORDS: usize = if cfg!(test) { 8 } else { 250_000 };
+/// How long a followed record is remembered after its latest event.
+const MAX_FOLLOWED_AGE_MICROS: i64 = 100 * DAY_MICROS;
 /// How long an event waits for the hook to learn which customer its external record belongs to.
 const MAX_WAITING_AGE_MICROS: i64 = 3 * DAY_MICROS;
 /// How long events about a record with several customers wait after its latest link, in case more
@@ -50,6 +56,7 @@ pub struct HookData(BTreeMap<(String, String), HookState>);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct HookState {
     records: ExternalRecords,
+    followed: ExternalRecords,
     /// Events about an external record, such as an order, that are waiting until its customer is
     /// known.
     pub waiting: EventList,
@@ -58,6 +65,17 @@ pub struct HookState {
     /// The address of the shop whose events the hook accepts; empty until it has learned one.
     pub site: String,
     last_number: u64,
+}
+
+/// Removes the keys of customers who were erased after the signals that reported their links.
+fn without_erased(mut record: HookRecord, workspace: &str, erasures: &Erasures) -> HookRecord {
+    for link in &mut record.links {
+        let id = RecordId::from_stored_key(workspace, link.customer.as_ref()).to_string();
+        if erasures.find_by_record(&id).any(|erasure| erasure.at >= link.time) {
+            link.customer = None;
+        }
+    }
+    record
 }
 
 impl HookState {
@@ -83,6 +101,11 @@ impl HookState {
             .unwrap_or_default()
     }
 
+    /// The links of a followed record, in order of time.
+    pub fn followed_links(&self, key: &[u8]) -> Vec<RecordLink> {
+        self.followed.links(key)
+    }
+
     /// Whether one of an event's records is shared and has just been linked. Senders report each of
     /// a record's customers in a separate request, so more may be on their way.
     pub fn awaits_more_links(&self, event: &KeptEvent, now: i64) -> bool {
@@ -94,19 +117,14 @@ impl HookState {
     }
 
     fn apply_change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
-        for mut record in change.links {
-            for link in &mut record.links {
-                // Don't store the customer's key if they were erased after the signal that reported
-                // this link.
-                let id = RecordId::from_stored_key(&change.workspace, link.customer.as_ref())
-                    .to_string();
-                if erasures.find_by_record(&id).any(|erasure| erasure.at >= link.time) {
-                    link.customer = None;
-                }
-            }
+        let workspace = &change.workspace;
+        for record in change.links {
             let key = record.key.clone();
-            self.records.link(&change.workspace, record, at);
+            self.records.link(workspace, without_erased(record, workspace, erasures), at);
             self.mark_deliverable_events(&key);
+        }
+        for record in change.followed {
+            self.followed.link(workspace, without_erased(record, workspace, erasures), at);
         }
 
         if !change.site.is_empty() {
@@ -182,8 +200,14 @@ impl HookState {
         oldest.is_some_and(|time| time < now - MAX_RECORD_AGE_MICROS)
     }
 
+    fn has_old_followed_record(&self, now: i64) -> bool {
+        let oldest = self.followed.oldest_time();
+        oldest.is_some_and(|time| time < now - MAX_FOLLOWED_AGE_MICROS)
+    }
+
     fn has_expired(&self, now: i64) -> bool {
         self.has_old_record(now)
+            || self.has_old_followed_record(now)
             || self.waiting.has_entry_older_than(now - MAX_WAITING_AGE_MICROS)
             || self.dropped.has_entry_older_than(now - MAX_DROPPED_AGE_MICROS)
     }
@@ -192,6 +216,8 @@ impl HookState {
         for _ in 0..MAX_EXPIRIES_PER_ENTRY {
             if self.has_old_record(at) {
                 self.forget_oldest_record(workspace);
+            } else if self.has_old_followed_record(at) {
+                self.followed.remove_oldest(workspace);
             } else if self.waiting.has_entry_older_than(at - MAX_WAITING_AGE_MICROS) {
                 self.drop_oldest_waiting_event(at);
             } else if self.dropped.has_entry_older_than(at - MAX_DROPPED_AGE_MICROS) {
@@ -229,7 +255,8 @@ impl HookData {
 
     /// Whether any hook of a workspace has linked a record to this customer key.
     pub fn has_customer(&self, workspace: &str, id: RecordId) -> bool {
-        self.all().any(|(own, _, data)| own == workspace && data.records.has_customer(id))
+        let mut hooks = self.all().filter(|(own, ..)| *own == workspace);
+        hooks.any(|(.., data)| data.records.has_customer(id) || data.followed.has_customer(id))
     }
 
     /// Whether applying a change at this time would expire anything.
@@ -240,7 +267,10 @@ impl HookData {
     pub(super) fn stored_bytes(&self) -> usize {
         self.0
             .values()
-            .map(|data| data.records.bytes() + data.waiting.bytes() + data.dropped.bytes())
+            .map(|data| {
+                let records = data.records.bytes() + data.followed.bytes();
+                records + data.waiting.bytes() + data.dropped.bytes()
+            })
             .sum()
     }
 
@@ -262,6 +292,10 @@ impl HookData {
         }
         self.evict_to_limit(MAX_EXTERNAL_RECORDS, HookState::record_count, |workspace, data| {
             data.forget_oldest_record(workspace);
+        });
+        let followed = |data: &HookState| data.followed.len();
+        self.evict_to_limit(MAX_FOLLOWED_RECORDS, followed, |workspace, data| {
+            data.followed.remove_oldest(workspace);
         });
         let waiting = |data: &HookState| data.waiting.bytes();
         self.evict_to_limit(MAX_TOTAL_LIST_BYTES, waiting, |_, data| {
@@ -299,6 +333,7 @@ impl HookData {
             hook: hook.to_owned(),
             last_number: data.last_number,
             records: data.records.to_stored(),
+            followed: data.followed.to_stored(),
             waiting: data.waiting.to_stored(),
             dropped: data.dropped.to_stored(),
             site: data.site.clone(),
@@ -317,6 +352,9 @@ impl HookData {
             };
             for record in stored.records {
                 data.records.insert(&stored.workspace, &super::packed::unpack(&record));
+            }
+            for record in stored.followed {
+                data.followed.insert(&stored.workspace, &super::packed::unpack(&record));
             }
             for event in stored.waiting {
                 data.add_waiting_event(&super::packed::unpack(&event));

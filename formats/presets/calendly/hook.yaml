@@ -27,3 +27,9 @@ profile:
     first_name: body.payload.first_name
     last_name: body.payload.last_name
     time_zone: body.payload.timezone
+follow:
+  # A host can correct an invitee's address after the booking.
+  - record: booking
+    id: body.payload.uri
+    effect: '{"invitee.created": "take", "invitee.canceled": "close"}[body.event]'
+    release_as: calendly.invitee.released

@@ -25,6 +25,13 @@
       start: 'signal.data.scheduled_event.start_time == null ? null : timestamp(signal.data.scheduled_event.start_time)'
       end: 'signal.data.scheduled_event.end_time == null ? null : timestamp(signal.data.scheduled_event.end_time)'
       time_zone: signal.data.timezone
+- type: calendly.invitee.released
+  title: Meeting cancelled elsewhere
+  fields: [booking, is_closed]
+  customer: [email]
+  means:
+    appointment.released:
+      booking: signal.data.booking
 - type: calendly.invitee_no_show.created
   title: Invitee did not attend
   fields: [name, timezone, rescheduled, scheduled_event.name, scheduled_event.start_time]

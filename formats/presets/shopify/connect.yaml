@@ -3,6 +3,8 @@ steps:
   - Create a webhook for each event below, with this URL and the format JSON.
   - If an app of yours sends the webhooks, also subscribe it to customer merges and to requests to redact a customer.
 needs_https: true
+screening:
+  sample_header: x-shopify-test
 secret:
   label: Signing key
   help: Shopify shows it below the list of webhooks. If an app of yours sends them, use the app’s client secret.

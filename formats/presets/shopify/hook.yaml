@@ -124,5 +124,6 @@ profile:
     - 'body.customer.email_marketing_consent.state in ["subscribed", "SUBSCRIBED"] ? body.customer.created_at : null'
     - 'body.customer.accepts_marketing == true ? body.customer.created_at : null'
     - 'headers["x-shopify-topic"] == "orders/create" ? null : body.created_at'
+  phone_consent: 'string((has(body.customer.id) ? body.customer : body).sms_marketing_consent.state).lowerAscii() == "subscribed" ? "subscribed" : null'
   # An order without the customer's own state does not show whether its tick is new.
   earliest_consent: 'has(body.customer.email_marketing_consent.state) || has(body.customer.accepts_marketing) ? null : body.customer.created_at'

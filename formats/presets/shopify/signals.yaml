@@ -132,13 +132,17 @@
         (has(signal.data.source_name) && signal.data.source_name != null && string(signal.data.source_name).startsWith("subscription_contract"))
         || (has(signal.data.tags) && signal.data.tags != null
         && string(signal.data.tags).lowerAscii().matches("subscription[ _-]recurring|recurring[ _-]subscription"))
+# Staff create the checkouts of the till, of draft orders and of Shopify's phone app, so nobody abandons those.
 - type: shopify.checkouts.create
   title: Checkout started
   fields: [total_price, currency, abandoned_checkout_url]
   customer: [email, shopify_id]
   means:
     checkout.updated:
-      where: '!has(signal.data.completed_at) || signal.data.completed_at == null'
+      where: >-
+        (!has(signal.data.completed_at) || signal.data.completed_at == null)
+        && (!has(signal.data.source_name) || !(signal.data.source_name in ["pos", "shopify_draft_order", "iphone", "android"]))
+      checkout: string(signal.data.token)
       total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
       currency: >-
         has(signal.data.presentment_currency) && signal.data.presentment_currency != null
@@ -154,7 +158,10 @@
   customer: [email, shopify_id]
   means:
     checkout.updated:
-      where: '!has(signal.data.completed_at) || signal.data.completed_at == null'
+      where: >-
+        (!has(signal.data.completed_at) || signal.data.completed_at == null)
+        && (!has(signal.data.source_name) || !(signal.data.source_name in ["pos", "shopify_draft_order", "iphone", "android"]))
+      checkout: string(signal.data.token)
       total: 'signal.data.total_price == null ? null : double(signal.data.total_price)'
       currency: >-
         has(signal.data.presentment_currency) && signal.data.presentment_currency != null
@@ -164,6 +171,13 @@
         signal.data.line_items.map(i, {"name": i.title,
         "variant": has(i.variant_title) && i.variant_title != null ? i.variant_title : "", "quantity": i.quantity,
         "total": has(i.price) && i.price != null ? double(i.price) * i.quantity : null})
+- type: shopify.checkouts.released
+  title: Checkout finished elsewhere
+  fields: [checkout, is_closed]
+  customer: [email, shopify_id]
+  means:
+    checkout.released:
+      checkout: signal.data.checkout
 - type: shopify.customers.create
   title: Customer created
   fields: [id, first_name, last_name]

@@ -29,7 +29,11 @@ events:
   - { name: invoice.marked_uncollectible, type: stripe.invoice.marked_uncollectible, purpose: Stops payment reminders, rare: true }
   - name: checkout.session.completed
     type: stripe.checkout.session.completed
-    purpose: Records who declined promotional email in Checkout
+    purpose: Reports one-time payments, and who declined promotional email in Checkout
+    rare: true
+  - name: checkout.session.async_payment_succeeded
+    type: stripe.checkout.session.async_payment_succeeded
+    purpose: Reports one-time payments that take days, such as bank debits
     rare: true
   - name: checkout.session.expired
     type: stripe.checkout.session.expired

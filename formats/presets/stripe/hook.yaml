@@ -94,3 +94,48 @@ profile:
       # Whoever checks out for a team is not the team.
       - '"${account_id_key}" in ["", "$" + "{account_id_key}"] ? body.data.object.customer_details.name : null'
   consent: 'body.data.object.consent.promotions == "opt_in" ? "accepted" : null'
+follow:
+  - record: invoice
+    id: body.data.object.id
+    effect: >-
+      {"invoice.payment_failed": "take", "invoice.paid": "close", "invoice.voided": "close",
+       "invoice.marked_uncollectible": "close"}[body.type]
+    release_as: stripe.invoice.released
+  # Stripe stops collecting when a subscription ends, but leaves its invoices open.
+  - record: subscription
+    id:
+      - 'body.data.object.object == "subscription" ? body.data.object.id : null'
+      - body.data.object.parent.subscription_details.subscription
+      - body.data.object.subscription
+    effect:
+      - 'body.type == "invoice.payment_failed" ? "open" : null'
+      - >-
+        body.type == "customer.subscription.deleted"
+          || (body.data.object.object == "subscription" && body.data.object.status in ["canceled", "incomplete_expired"])
+          ? "close" : null
+    release_as: stripe.subscription.released
+  # A trial without a payment method ends in a failed invoice, which looks like a declined card's. The payment method can
+  # also be the customer's own, so any sign of one counts.
+  - record: trial_customer
+    id: ['body.data.object.object == "customer" ? body.data.object.id : null', body.data.object.customer.id, body.data.object.customer]
+    effect:
+      - 'body.type in ["payment_method.attached", "charge.failed"] ? "keep_open" : null'
+      - 'body.type == "invoice.paid" && body.data.object.amount_paid != null && body.data.object.amount_paid > 0 ? "keep_open" : null'
+      - 'body.data.object.invoice_settings.default_payment_method != null ? "keep_open" : null'
+      - 'body.data.object.object == "customer" && body.data.object.default_source != null ? "keep_open" : null'
+      - >-
+        body.type == "invoice.payment_failed" && (body.data.object.default_payment_method != null || body.data.object.charge != null)
+          ? "keep_open" : null
+      - >-
+        body.type == "invoice.payment_failed"
+          && (body.data.object.parent.subscription_details.subscription != null || body.data.object.subscription != null)
+          ? "open" : null
+      - >-
+        body.data.object.object == "subscription"
+          && (body.data.object.default_payment_method != null || body.data.object.default_source != null)
+          ? "reopen" : null
+      - >-
+        body.data.object.object == "subscription"
+          && (body.data.object.status == "trialing" || body.data.previous_attributes.status == "trialing")
+          ? "close_for_all" : null
+    release_as: stripe.trial.released

@@ -9,10 +9,6 @@
   title: Customer updated
   fields: [id, name]
   customer: [email, stripe_id]
-- type: stripe.checkout.session.completed
-  title: Checkout completed
-  fields: [id, amount_total, currency, payment_status]
-  customer: [email, stripe_id]
 - type: stripe.invoice.paid
   title: Invoice paid
   fields: [id, amount_due, amount_paid, total, currency, status, hosted_invoice_url, invoice_pdf]
@@ -43,6 +39,53 @@
       subscription: >-
         has(signal.data.parent.subscription_details.subscription)
         ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+# A one-time payment has no invoice unless the session asks for one. A bank debit completes the session unpaid.
+- type: stripe.checkout.session.completed
+  title: Checkout completed
+  fields: [id, amount_total, currency, payment_status]
+  customer: [email, stripe_id]
+  means:
+    payment.received:
+      where: >-
+        signal.data.mode == "payment" && signal.data.payment_status == "paid"
+        && signal.data.amount_total != null && signal.data.amount_total > 0
+        && (!has(signal.data.invoice) || signal.data.invoice == null)
+        && (!has(signal.data.invoice_creation.enabled) || signal.data.invoice_creation.enabled != true)
+      test: signal.data.livemode == false
+      invoice: 'has(signal.data.payment_intent) && signal.data.payment_intent != null ? signal.data.payment_intent : signal.data.id'
+      subscription: 'null'
+      total: >-
+        signal.data.amount_total == null ? null : double(signal.data.amount_total)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
+      currency: string(signal.data.currency).upperAscii()
+      link: 'null'
+      pdf: 'null'
+      recurring: 'false'
+- type: stripe.checkout.session.async_payment_succeeded
+  title: Checkout paid later
+  fields: [id, amount_total, currency, payment_status]
+  customer: [email, stripe_id]
+  means:
+    payment.received:
+      where: >-
+        signal.data.mode == "payment" && signal.data.payment_status == "paid"
+        && signal.data.amount_total != null && signal.data.amount_total > 0
+        && (!has(signal.data.invoice) || signal.data.invoice == null)
+        && (!has(signal.data.invoice_creation.enabled) || signal.data.invoice_creation.enabled != true)
+      test: signal.data.livemode == false
+      invoice: 'has(signal.data.payment_intent) && signal.data.payment_intent != null ? signal.data.payment_intent : signal.data.id'
+      subscription: 'null'
+      total: >-
+        signal.data.amount_total == null ? null : double(signal.data.amount_total)
+        / (signal.data.currency in ["bhd", "jod", "kwd", "omr", "tnd"] ? 1000.0
+        : signal.data.currency in ["bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf"]
+        ? 1.0 : 100.0)
+      currency: string(signal.data.currency).upperAscii()
+      link: 'null'
+      pdf: 'null'
+      recurring: 'false'
 - type: stripe.invoice_payment.paid
   title: Payment applied to an invoice
   fields: [invoice, amount_paid, currency]
@@ -94,6 +137,7 @@
       subscription: >-
         has(signal.data.parent.subscription_details.subscription)
         ? signal.data.parent.subscription_details.subscription : signal.data.subscription
+# A trial whose `cancel_at` is after its end is still charged for, so it does not count as cancelled.
 - type: stripe.customer.subscription.created
   title: Subscription created
   fields: [id, status, trial_end, cancel_at_period_end]
@@ -101,7 +145,8 @@
   means:
     trial.updated:
       where: >-
-        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        signal.data.status == "trialing"
+        && (!has(signal.data.cancel_at) || signal.data.cancel_at == null || signal.data.cancel_at > signal.data.trial_end)
         && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
       test: signal.data.livemode == false
       subscription: signal.data.id
@@ -120,7 +165,8 @@
   means:
     trial.updated:
       where: >-
-        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        signal.data.status == "trialing"
+        && (!has(signal.data.cancel_at) || signal.data.cancel_at == null || signal.data.cancel_at > signal.data.trial_end)
         && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
       test: signal.data.livemode == false
       subscription: signal.data.id
@@ -136,8 +182,14 @@
       subscription: signal.data.id
     subscription.cancelled:
       where: >-
-        signal.data.status in ["canceled", "incomplete_expired"] || (has(signal.data.cancel_at) && signal.data.cancel_at != null)
+        signal.data.status in ["canceled", "incomplete_expired"]
+        || (has(signal.data.cancel_at) && signal.data.cancel_at != null
+        && !(signal.data.status == "trialing" && signal.data.cancel_at > signal.data.trial_end))
         || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+    subscription.ended:
+      where: signal.data.status in ["canceled", "incomplete_expired"]
       test: signal.data.livemode == false
       subscription: signal.data.id
 - type: stripe.customer.subscription.trial_will_end
@@ -147,7 +199,8 @@
   means:
     trial.updated:
       where: >-
-        signal.data.status == "trialing" && (!has(signal.data.cancel_at) || signal.data.cancel_at == null)
+        signal.data.status == "trialing"
+        && (!has(signal.data.cancel_at) || signal.data.cancel_at == null || signal.data.cancel_at > signal.data.trial_end)
         && (!has(signal.data.cancel_at_period_end) || signal.data.cancel_at_period_end != true)
       test: signal.data.livemode == false
       subscription: signal.data.id
@@ -157,7 +210,9 @@
         || (has(signal.data.default_source) && signal.data.default_source != null)
     subscription.cancelled:
       where: >-
-        signal.data.status in ["canceled", "incomplete_expired"] || (has(signal.data.cancel_at) && signal.data.cancel_at != null)
+        signal.data.status in ["canceled", "incomplete_expired"]
+        || (has(signal.data.cancel_at) && signal.data.cancel_at != null
+        && !(signal.data.status == "trialing" && signal.data.cancel_at > signal.data.trial_end))
         || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
       test: signal.data.livemode == false
       subscription: signal.data.id
@@ -169,6 +224,29 @@
     subscription.cancelled:
       test: signal.data.livemode == false
       subscription: signal.data.id
+    subscription.ended:
+      test: signal.data.livemode == false
+      subscription: signal.data.id
+- type: stripe.invoice.released
+  title: Invoice settled elsewhere
+  fields: [invoice, is_closed]
+  customer: [email, stripe_id]
+  means:
+    invoice.released:
+      invoice: signal.data.invoice
+- type: stripe.subscription.released
+  title: Ended subscription billed
+  fields: [subscription, is_closed]
+  customer: [email, stripe_id]
+  means:
+    subscription.released:
+      subscription: signal.data.subscription
+- type: stripe.trial.released
+  title: Trial lapsed without a card
+  fields: [trial_customer, is_closed]
+  customer: [email, stripe_id]
+  means:
+    trial.lapsed: {}
 - type: stripe.charge.refunded
   title: Charge refunded
   fields: [id, amount_refunded, currency]

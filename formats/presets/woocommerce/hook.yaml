@@ -1,6 +1,7 @@
 verify:
   by: hmac-sha256
   given: headers["x-wc-webhook-signature"]
+# The integration refuses events from a copy of the shop. It accepts these sites, if any are named: (${webhook_sites})
 # Saving a webhook sends this unsigned ping, which must get 200.
 handshake:
   when: raw.matches("^webhook_id=[0-9]+$")

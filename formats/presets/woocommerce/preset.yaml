@@ -4,6 +4,7 @@ url: https://${site}/wp-json/wc/v3
 settings:
   - { name: site, description: "Your shop's address without https://, such as shop.example.org" }
   - { name: consumer_key, description: "The consumer key of a REST API key with write access, which starts with ck_" }
+  - { name: webhook_sites, default: "", description: "The addresses whose events are accepted, joined by +. By default, the shop's address, or else the first site that sends one" }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
   - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:

@@ -58,3 +58,9 @@ profile:
       item.contact_persons_details == null ? null
         : item.contact_persons_details.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].last_name
     name: 'has(item.contact_persons_details[0]) ? null : item.customer_name'
+follow:
+  # An invoice can pass to another contact before it is paid.
+  - record: invoice
+    id: body.invoice.invoice_id
+    effect: 'body.invoice.status in ["paid", "void"] ? "close" : "take"'
+    release_as: zoho_books.invoice.released

@@ -34,6 +34,13 @@
     order.updated:
       order: string(signal.data.invoice_id)
       cancelled: 'true'
+- type: zoho_books.invoice.released
+  title: Invoice settled elsewhere
+  fields: [invoice, is_closed]
+  customer: [email, zoho_books_id]
+  means:
+    invoice.released:
+      invoice: signal.data.invoice
 - type: zoho_books.estimate.sent
   title: Quote sent
   fields: [estimate_id, estimate_number, status, total]

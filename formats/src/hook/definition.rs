@@ -3,6 +3,7 @@
 use super::decode::DECODERS;
 use super::delivery::{DeliveryReportRule, parse_suppress_after};
 use super::each::{self, NestingLevel};
+use super::follow::{self, FollowRule};
 use super::inbound::InboundFormat;
 use super::member_of::{self, MembershipRule};
 use super::person;
@@ -27,7 +28,7 @@ pub(super) const ITEM_VARIABLE: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_VARIABLE_NAMES: [&str; 10] =
     ["body", "raw", "headers", "pairs", "query", "url", "path", "method", "params", "query_params"];
-const DOCUMENT_KEYS: [&str; 28] = [
+const DOCUMENT_KEYS: [&str; 29] = [
     "verify",
     "methods",
     "handshake",
@@ -39,6 +40,7 @@ const DOCUMENT_KEYS: [&str; 28] = [
     "person",
     "link",
     "about",
+    "follow",
     "time",
     "zone",
     "rank",
@@ -128,6 +130,7 @@ pub struct Definition {
     pub(super) suppress_after: Option<usize>,
     pub(super) common_signals: bool,
     pub(super) records: RecordRules,
+    pub(super) follow: Vec<FollowRule>,
     pub(super) person: Option<person::PersonRule>,
     pub(super) profile: Option<ProfileRule>,
     pub(super) member_of: Vec<MembershipRule>,
@@ -139,6 +142,11 @@ impl Definition {
     /// Whether the document has a `delivery` block.
     pub fn reports_deliveries(&self) -> bool {
         self.delivery.is_some()
+    }
+
+    /// Whether the document has a rule of `follow`.
+    pub fn follows_records(&self) -> bool {
+        !self.follow.is_empty()
     }
 
     /// Whether a rule of `link` lets several customers share a record.
@@ -238,6 +246,7 @@ impl Definition {
             delivery,
             suppress_after,
             records: RecordRules::parse(&root)?,
+            follow: follow::parse_rules(&root)?,
         })
     }
 

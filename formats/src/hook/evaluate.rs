@@ -323,6 +323,13 @@ impl Definition {
         if has_customer {
             event.links = self.records.evaluate_links(reader).map_err(SkipReason::Invalid)?;
             event.profile = self.evaluate_profile(reader, &mut event.notes);
+            for rule in &self.follow {
+                // The signal matters more than its releases, so it is sent anyway.
+                match rule.evaluate(reader) {
+                    Ok(follow) => event.follows.extend(follow),
+                    Err(why) => event.notes.push(why),
+                }
+            }
         }
         Ok(event)
     }

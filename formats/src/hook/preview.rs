@@ -77,6 +77,7 @@ pub fn to_previewed_event(
             event.consents.iter().map(|one| format!("lifts older opt-outs of {}", one.address));
         event.notes.extend(notes);
         event.notes.extend(event.links.iter().map(Link::to_string));
+        event.notes.extend(event.follows.iter().map(ToString::to_string));
         event.notes.extend(event.signal.member_of.iter().map(describe_membership));
         event.notes.extend(event.account_signal.iter().filter_map(|signal| {
             let account = &signal.identifiers.first()?.value;

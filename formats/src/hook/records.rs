@@ -9,7 +9,7 @@ use sojourn_journey::language::expr::Expression;
 use sojourn_proto::v1;
 use std::fmt;
 
-/// The maximum number of rules in each of `link` and `about`.
+/// The maximum number of rules in each of `link`, `about` and `follow`.
 const MAX_RULES: usize = 8;
 /// The maximum length of a record's ID.
 const MAX_ID_BYTES: usize = 256;
@@ -21,6 +21,17 @@ pub struct Record {
     pub kind: String,
     /// Its ID in that application.
     pub id: String,
+}
+
+impl Record {
+    /// `None` for the IDs that some applications write for a reference that is not set. Everyone
+    /// would otherwise share one record.
+    pub(super) fn new(kind: &str, id: String) -> Option<Record> {
+        let mut unset = ["0", "null", "none", "undefined", "false"].iter();
+        let is_usable =
+            id.len() <= MAX_ID_BYTES && !unset.any(|word| word.eq_ignore_ascii_case(&id));
+        is_usable.then(|| Record { kind: kind.to_owned(), id })
+    }
 }
 
 impl fmt::Display for Record {
@@ -81,7 +92,7 @@ impl fmt::Display for ReferencedRecords {
 }
 
 #[derive(Debug)]
-struct RecordSelector {
+pub(super) struct RecordSelector {
     kind: String,
     id: FallbackExpressions,
 }
@@ -108,7 +119,7 @@ pub(super) struct RecordRules {
 }
 
 impl RecordSelector {
-    fn parse(rule: &DocumentValue<'_>) -> Result<RecordSelector, String> {
+    pub fn parse(rule: &DocumentValue<'_>) -> Result<RecordSelector, String> {
         let entry = rule.required("record")?;
         let kind = entry.text()?;
         if Identifier::new(&kind, "x").is_err() {
@@ -118,24 +129,21 @@ impl RecordSelector {
         Ok(RecordSelector { kind, id })
     }
 
-    fn read(&self, key: &str, reader: &Evaluator<'_>) -> Result<Option<Record>, String> {
+    pub fn read(&self, key: &str, reader: &Evaluator<'_>) -> Result<Option<Record>, String> {
         let Some(id) = reader.text(key, &self.id)? else {
             return Ok(None);
         };
         if id.len() > MAX_ID_BYTES {
             return Err(format!("{key}: expected at most {MAX_ID_BYTES} bytes"));
         }
-        // Some applications write these for a reference that is not set, and everyone would then
-        // share one record.
-        let is_unset = ["0", "null", "none", "undefined", "false"]
-            .iter()
-            .any(|word| word.eq_ignore_ascii_case(&id));
-        let kind = self.kind.clone();
-        Ok((!is_unset).then_some(Record { kind, id }))
+        Ok(Record::new(&self.kind, id))
     }
 }
 
-fn rule_entries<'a>(root: &DocumentValue<'a>, key: &str) -> Result<Vec<DocumentValue<'a>>, String> {
+pub(super) fn rule_entries<'a>(
+    root: &DocumentValue<'a>,
+    key: &str,
+) -> Result<Vec<DocumentValue<'a>>, String> {
     let Some(entry) = root.get(key) else {
         return Ok(Vec::new());
     };

@@ -1,6 +1,7 @@
 //! Maps the calls of Segment's HTTP tracking API to signals.
 
 mod accounts;
+mod checkouts;
 
 use super::opt_out::{OptOut, is_opt_out};
 use super::request::split_json_array;
@@ -318,6 +319,7 @@ impl CallMapper<'_> {
             names::shorten_signal_id(optional_text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
+        event.follows = checkouts::follows(&prefix, &event.signal.r#type, &data);
 
         if let Some(group_id) = &group_id {
             let event_name = event_name.as_deref();

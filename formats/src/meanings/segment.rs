@@ -30,8 +30,18 @@ const ORDER_TOTAL: &str =
 const CHECKOUT_TOTAL: &str =
     "double(has(signal.data.value) ? signal.data.value : signal.data.revenue)";
 
-const CHECKOUT_FIELDS: &[(&str, &str)] =
-    &[("items", ITEMS), ("total", CHECKOUT_TOTAL), ("currency", CURRENCY)];
+/// The ID by which the write key follows a checkout.
+const CHECKOUT_ID: &str = concat!(
+    r#"has(signal.data.order_id) && string(signal.data.order_id) != "" "#,
+    "? signal.data.order_id : signal.data.checkout_id",
+);
+
+const CHECKOUT_FIELDS: &[(&str, &str)] = &[
+    ("items", ITEMS),
+    ("total", CHECKOUT_TOTAL),
+    ("currency", CURRENCY),
+    ("checkout", CHECKOUT_ID),
+];
 const ORDER_FIELDS: &[(&str, &str)] =
     &[("order", ORDER_ID), ("items", ITEMS), ("total", ORDER_TOTAL), ("currency", CURRENCY)];
 /// A partial refund has its amount or its products. A full one may have nothing but the order's ID.
@@ -63,11 +73,17 @@ impl StandardEvent {
     }
 }
 
-const STANDARD_EVENTS: [StandardEvent; 4] = [
+const STANDARD_EVENTS: [StandardEvent; 5] = [
     StandardEvent {
         meaning: "checkout.updated",
         names: &["Checkout_Started", "Checkout_started", "checkout_started", "Started_Order"],
         fields: CHECKOUT_FIELDS,
+    },
+    // The write key itself raises this one.
+    StandardEvent {
+        meaning: "checkout.released",
+        names: &["checkout.released"],
+        fields: &[("checkout", "signal.data.checkout")],
     },
     StandardEvent {
         meaning: "order.placed",
@@ -96,6 +112,12 @@ pub(super) fn all_spellings(prefixes: &[String]) -> Vec<v1::SignalMeaning> {
         }
     }
     meanings
+}
+
+/// The meaning of a standard event, given its signal type without the prefix.
+pub(crate) fn segment_meaning(name: &str) -> Option<&'static str> {
+    let event = STANDARD_EVENTS.iter().find(|event| event.names.contains(&name));
+    event.map(|event| event.meaning)
 }
 
 /// The standard events of the write keys with these [type prefixes](crate::hook::segment::type_prefix).

@@ -107,6 +107,22 @@ pub fn needs_ledger(meaning: &v1::SignalMeaning) -> bool {
         || LEDGER_FIELDS.iter().any(|field| meaning.fields.contains_key(field.name))
 }
 
+/// The meanings that came with followed records.
+pub(crate) const FOLLOWING_KINDS: [&str; 6] = [
+    "checkout.released",
+    "trial.lapsed",
+    "subscription.ended",
+    "subscription.released",
+    "invoice.released",
+    "appointment.released",
+];
+
+/// Whether a meaning uses words that came with followed records.
+pub fn needs_followed_records(meaning: &v1::SignalMeaning) -> bool {
+    FOLLOWING_KINDS.contains(&meaning.meaning.as_str())
+        || meaning.fields.contains_key(CHECKOUT_ID.name)
+}
+
 /// The meaning with this name.
 pub fn find_kind(name: &str) -> Option<&'static MeaningKind> {
     KINDS.iter().find(|kind| kind.name == name)
@@ -133,8 +149,15 @@ const ITEMS: MeaningField = optional("items", "Items", FieldKind::Items);
 const TOTAL: MeaningField = optional("total", "Total", FieldKind::Amount);
 const CURRENCY: MeaningField = optional("currency", "Currency", FieldKind::Currency);
 
-const CHECKOUT: &[MeaningField] =
-    &[ITEMS, TOTAL, CURRENCY, optional("link", "Link to the checkout", FieldKind::Link)];
+const CHECKOUT_ID: MeaningField = optional("checkout", "Checkout ID", FieldKind::Id);
+const CHECKOUT: &[MeaningField] = &[
+    ITEMS,
+    TOTAL,
+    CURRENCY,
+    optional("link", "Link to the checkout", FieldKind::Link),
+    CHECKOUT_ID,
+];
+const RELEASED_CHECKOUT: &[MeaningField] = &[key("checkout", "Checkout ID")];
 const ORDER_ID: MeaningField = key("order", "Order ID");
 const NUMBER: MeaningField = optional("number", "Order number", FieldKind::Text);
 const ORDER_LINK: MeaningField = optional("link", "Link to the order", FieldKind::Link);
@@ -172,6 +195,8 @@ const SUBSCRIPTION: &[MeaningField] = &[
     optional("has_payment_method", "Has a payment method", FieldKind::Boolean),
 ];
 
+const ENDED_SUBSCRIPTION: &[MeaningField] = &[key("subscription", "Subscription ID")];
+
 const INVOICE_ID: MeaningField = key("invoice", "Invoice ID");
 const SUBSCRIPTION_ID: MeaningField = optional("subscription", "Subscription ID", FieldKind::Id);
 const INVOICE_LINK: MeaningField = optional("link", "Link to the invoice", FieldKind::Link);
@@ -200,6 +225,7 @@ const BOOKING: &[MeaningField] = &[
     optional("time_zone", "Invitee's time zone", FieldKind::TimeZone),
     optional("reschedule_link", "Link to reschedule", FieldKind::Link),
 ];
+const RELEASED_BOOKING: &[MeaningField] = &[key("booking", "Booking ID")];
 const DEAL: &[MeaningField] = &[
     key("deal", "Deal ID"),
     optional("amount", "Amount", FieldKind::Amount),
@@ -213,20 +239,26 @@ const TICKET: &[MeaningField] =
 #[rustfmt::skip]
 pub const KINDS: &[MeaningKind] = &[
     kind("checkout.updated", "Checkout started or updated", "Starts a checkout", CHECKOUT),
+    kind("checkout.released", "Checkout finished elsewhere", "Has a checkout finished elsewhere", RELEASED_CHECKOUT),
     kind("order.placed", "Order placed", "Places an order", PLACED_ORDER),
     kind("order.fulfilled", "Order fulfilled", "Has an order fulfilled", FULFILLED_ORDER),
     kind("order.cancelled", "Order cancelled", "Has an order cancelled", ORDER),
     kind("order.refunded", "Order refunded", "Gets a refund", REFUNDED_ORDER),
     kind("order.updated", "Order updated", "Has an order updated", UPDATED_ORDER),
     kind("trial.updated", "Trial started or updated", "Starts a trial", SUBSCRIPTION),
+    kind("trial.lapsed", "Trial lapsed without a card", "Has a trial lapse without a card", &[]),
     kind("subscription.started", "Subscription started", "Starts a paid subscription", SUBSCRIPTION),
     kind("subscription.cancelled", "Subscription cancelled", "Cancels a subscription", SUBSCRIPTION),
+    kind("subscription.ended", "Subscription ended", "Has a subscription come to an end", ENDED_SUBSCRIPTION),
+    kind("subscription.released", "Ended subscription billed", "Is billed for an ended subscription", ENDED_SUBSCRIPTION),
     kind("payment.received", "Payment received", "Pays an invoice", PAID_INVOICE),
     kind("payment.refunded", "Payment refunded", "Has a payment refunded", REFUNDED_INVOICE),
     kind("payment.failed", "Payment failed", "Has a failed payment", INVOICE),
     kind("invoice.closed", "Invoice closed", "Has an invoice closed", INVOICE),
+    kind("invoice.released", "Invoice settled elsewhere", "Has an invoice settled elsewhere", &[INVOICE_ID]),
     kind("appointment.booked", "Appointment booked", "Books an appointment", BOOKING),
     kind("appointment.cancelled", "Appointment cancelled", "Cancels an appointment", BOOKING),
+    kind("appointment.released", "Appointment cancelled elsewhere", "Has an appointment cancelled elsewhere", RELEASED_BOOKING),
     kind("deal.won", "Deal won", "Signs a deal", DEAL),
     kind("ticket.solved", "Ticket solved", "Has a ticket solved", TICKET),
 ];

@@ -54,10 +54,14 @@ impl HookState {
             }
             for id in erasure.records.iter().filter_map(|id| RecordId::parse(id)) {
                 self.records.erase(workspace, id, erasure_cutoff(erasure));
+                self.followed.erase(workspace, id, erasure_cutoff(erasure));
             }
         }
         while (self.records.oldest_time()).is_some_and(|time| time <= everyone_until) {
             self.forget_oldest_record(workspace);
+        }
+        while (self.followed.oldest_time()).is_some_and(|time| time <= everyone_until) {
+            self.followed.remove_oldest(workspace);
         }
 
         let dropped = self.dropped.clone();

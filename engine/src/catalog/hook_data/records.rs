@@ -61,7 +61,7 @@ fn add_link(links: &mut Vec<RecordLink>, link: RecordLink) {
     // Every update of a record, such as an order, repeats its link. Of consecutive identical links,
     // keep only the first and last.
     let is_same = |a: &RecordLink, b: &RecordLink| {
-        (&a.customer, a.shared, a.removed) == (&b.customer, b.shared, b.removed)
+        (&a.customer, a.shared, a.removed, a.effect) == (&b.customer, b.shared, b.removed, b.effect)
     };
     let mut runs = links.windows(3);
     if let Some(run) = runs.position(|run| is_same(&run[0], &run[1]) && is_same(&run[1], &run[2])) {
@@ -69,7 +69,9 @@ fn add_link(links: &mut Vec<RecordLink>, link: RecordLink) {
     }
     if links.len() > MAX_LINKS_PER_RECORD {
         let is_superseded = |at: &usize| {
-            (links[at + 1..].iter()).any(|later| later.customer == links[*at].customer)
+            let link = &links[*at];
+            let mut later = links[at + 1..].iter();
+            later.any(|later| later.customer == link.customer && later.effect == link.effect)
         };
         let superseded = (0..links.len()).find(is_superseded);
         let least_useful = superseded.or_else(|| links.iter().position(|link| link.removed));
@@ -118,8 +120,13 @@ impl ExternalRecords {
     /// The links to the customers who had the record at `time` or, if nobody did, to its next
     /// holders.
     pub fn holders_at(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
+        holders_at(self.links(key), time)
+    }
+
+    /// All of a record's links, in order of time.
+    pub fn links(&self, key: &[u8]) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
-        holders_at(record.links, time)
+        record.links
     }
 
     /// When a record that several customers can share was last linked.

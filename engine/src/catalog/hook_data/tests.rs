@@ -18,6 +18,7 @@ fn link(record: u8, change: &str, time: i64) -> HookDataChange {
         time,
         shared: sign != "=",
         removed: sign == "-",
+        ..RecordLink::default()
     };
     HookDataChange {
         links: vec![HookRecord { key: vec![record; 16].into(), links: vec![link], touched_at: 0 }],
@@ -220,4 +221,54 @@ fn a_record_is_full_while_it_has_32_present_customers() {
 
     store.apply(link(1, "-member40", 50), 100);
     assert_eq!(store.shop_hook_state().full_record_count(), 0);
+}
+
+/// Like [`link`], for a followed record.
+fn follow(record: u8, name: &str, effect: stored::FollowEffect, time: i64) -> HookDataChange {
+    let mut followed = link(record, &format!("={name}"), time).links;
+    followed[0].links[0].set_effect(effect);
+    HookDataChange { followed, ..HookDataChange::default() }
+}
+
+#[test]
+fn a_followed_record_remembers_its_end_however_many_events_follow() {
+    use stored::FollowEffect::{Close, Take};
+
+    let mut store = Store::default();
+    store.apply(follow(1, "ann", Close, 0), 0);
+    for time in 1..100 {
+        store.apply(follow(1, ["ann", "bob"][time as usize % 2], Take, time), time);
+    }
+
+    let links = store.shop_hook_state().followed_links(&[1; 16]);
+    assert_eq!((links.len(), links[0].effect()), (MAX_LINKS_PER_RECORD, Close));
+}
+
+#[test]
+fn followed_records_expire_sooner_and_displace_no_links() {
+    let mut store = Store::default();
+    store.apply(link(1, "=ann", 0), 0);
+    for record in 1..=20 {
+        store.apply(follow(record, "bob", stored::FollowEffect::Open, 1), i64::from(record));
+    }
+    assert_eq!(store.shop_hook_state().followed.len(), MAX_FOLLOWED_RECORDS);
+
+    let later = MAX_FOLLOWED_AGE_MICROS + 21;
+    assert!(store.data.has_expired(later));
+    store.apply(HookDataChange::default(), later);
+    assert_eq!(store.shop_hook_state().followed.len(), 0);
+    assert_eq!(store.recipients(1, later), "ann");
+}
+
+#[test]
+fn an_erasure_removes_the_customer_from_followed_records_which_stay_closed() {
+    let mut store = Store::default();
+    store.apply(follow(1, "ann", stored::FollowEffect::Close, 1), 1);
+    let ann = RecordId::from_stored_key(WORKSPACE, Some(&customer("ann")));
+    assert!(store.data.has_customer(WORKSPACE, ann));
+
+    store.data.erase(&[&erasure_of_ann()], 13);
+    assert!(!store.data.has_customer(WORKSPACE, ann));
+    let links = store.shop_hook_state().followed_links(&[1; 16]);
+    assert_eq!((&links[0].customer, links[0].effect()), (&None, stored::FollowEffect::Close));
 }

@@ -33,6 +33,7 @@ use prost::Message;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
+use sojourn_formats::hook::Definition;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::journeys::visitor_warnings;
@@ -242,6 +243,11 @@ impl HooksService {
         let mut hook = validate(request.hook.clone()).await?;
         if hook.document.contains("earliest_consent") {
             self.api.require_feature(Feature::IntegrationDefaults)?;
+        }
+        if !self.api.catalog.level().has(Feature::FollowedRecords)
+            && Definition::parse(&hook.document).is_ok_and(|own| own.follows_records())
+        {
+            self.api.require_feature(Feature::FollowedRecords)?;
         }
         if let Some(form) = &hook.form {
             forms::validate::check_against_workspace(&self.api, space, form)

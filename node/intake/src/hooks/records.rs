@@ -1,6 +1,7 @@
 //! Routes events by record: stores the links in a request, and sends its other events to their
 //! records' customers.
 
+mod followed;
 mod owner;
 mod past_orders;
 mod waiting;
@@ -13,6 +14,7 @@ use super::deliver::HookIntake;
 use super::deliveries::DeliveryOutcome;
 use super::preview::check_signal;
 use super::results::EventResult;
+use followed::FollowingEvent;
 use prost::Message;
 use sha2::{Digest, Sha256};
 use sojourn_engine::catalog::hook_data::MAX_LINKS_PER_RECORD;
@@ -54,6 +56,7 @@ struct UnroutedEvent {
 pub(super) struct RecordEvents {
     linking: Vec<EventLinks>,
     unrouted: Vec<UnroutedEvent>,
+    following: Vec<FollowingEvent>,
 }
 
 pub(super) fn key(record: &Record) -> axum::body::Bytes {
@@ -91,6 +94,7 @@ impl RecordEvents {
     /// Notes an event's records. `is_repeatable` says that it has neither an ID nor a time of its
     /// own.
     pub fn add(&mut self, index: usize, event: &Event, arrived_at: i64, is_repeatable: bool) {
+        self.following.extend(FollowingEvent::new(index, event));
         if !event.links.is_empty() {
             self.linking.push(EventLinks {
                 index,
@@ -145,12 +149,13 @@ impl HookIntake {
         results: &mut [EventResult],
         first_seen: &[Option<i64>],
     ) {
-        let RecordEvents { linking, unrouted } = events;
+        let RecordEvents { linking, unrouted, following } = events;
         if let Err(status) = self.link(&linking, results, first_seen).await {
             for one in &linking {
                 results[one.index].defer(&status);
             }
         }
+        Box::pin(self.follow_records(&following, results, first_seen)).await;
 
         let mut places = Vec::new();
         let mut events = Vec::new();
@@ -206,8 +211,7 @@ impl HookIntake {
                 _ => continue,
             };
 
-            let arrived_at = first_seen[one.index].unwrap_or(i64::MAX).min(self.arrived_at);
-            let time = one.time.map_or(arrived_at, |time| time.min(arrived_at));
+            let time = self.link_time(one.time, first_seen[one.index]);
             records.extend(one.links.iter().map(|link| HookRecord {
                 key: key(&link.record),
                 links: vec![RecordLink {
@@ -215,11 +219,18 @@ impl HookIntake {
                     time,
                     shared: link.is_shared,
                     removed: link.is_removed,
+                    ..RecordLink::default()
                 }],
                 touched_at: 0,
             }));
         }
         self.store_links(records).await
+    }
+
+    /// An event's own time, but no later than its first arrival.
+    fn link_time(&self, time: Option<i64>, first_seen: Option<i64>) -> i64 {
+        let arrived_at = first_seen.unwrap_or(i64::MAX).min(self.arrived_at);
+        time.map_or(arrived_at, |time| time.min(arrived_at))
     }
 
     async fn store_links(&self, mut records: Vec<HookRecord>) -> Result<(), Status> {

@@ -26,6 +26,9 @@ pub(super) fn adapt_preset(files: &mut Files, installed: Option<&IntegrationReco
     if !Feature::IntegrationDefaults.is_available_at(level) {
         files.keep_level_12_behaviour(installed);
     }
+    if !Feature::FollowedRecords.is_available_at(level) {
+        files.remove_follow_rules();
+    }
 }
 
 /// The current version of the preset that a hook's document came from.

@@ -6,7 +6,7 @@ mod warnings;
 pub(crate) use register::register;
 
 use sojourn_engine::catalog::{SavedTexts, TextKind};
-use sojourn_formats::meanings::{OwnMeanings, needs_ledger, validate};
+use sojourn_formats::meanings::{OwnMeanings, needs_followed_records, needs_ledger, validate};
 use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::meanings::{self, OWN_MEANINGS_NAME};
 use sojourn_node_runtime::context::ApiContext;
@@ -80,6 +80,9 @@ fn prepare(
     validate(&own.meanings()).map_err(invalid)?;
     if !own.currency.is_empty() || own.meanings().iter().any(needs_ledger) {
         api.require_feature(Feature::PurchaseLedger)?;
+    }
+    if own.meanings().iter().any(needs_followed_records) {
+        api.require_feature(Feature::FollowedRecords)?;
     }
 
     let listed = meanings::list_with(api, space, &own);

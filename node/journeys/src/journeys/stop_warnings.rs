@@ -6,7 +6,7 @@
 use prost::Message;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::convert::api::problem_to_proto;
-use sojourn_formats::hook::{Definition, segment};
+use sojourn_formats::hook::{Definition, RELEASE_SUFFIX, segment};
 use sojourn_formats::meanings::InstalledPreset;
 use sojourn_formats::presets::guide::Guide;
 use sojourn_journey::customers::audience::{Audience, parse_notice_type};
@@ -68,7 +68,10 @@ pub(crate) fn unseen_stops_of_draft(
     let mut by_sender: BTreeMap<Option<usize>, Vec<&str>> = BTreeMap::new();
     for kind in unseen {
         let sender = connections.iter().position(|one| kind.starts_with(&one.prefix));
-        by_sender.entry(sender).or_default().push(kind);
+        // A hook raises its releases itself, so there is nothing to subscribe to.
+        if sender.is_none() || !kind.ends_with(RELEASE_SUFFIX) {
+            by_sender.entry(sender).or_default().push(kind);
+        }
     }
 
     let titles = api.catalog.titles();

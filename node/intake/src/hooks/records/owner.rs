@@ -64,11 +64,21 @@ async fn apply(
         });
     }
 
-    if !(change.links.is_empty() && change.wait.is_empty() && change.drop.is_empty()) {
+    let (workspace, hook) = (change.workspace.clone(), change.hook.clone());
+    let keys = Vec::from_iter(change.followed.iter().map(|record| record.key.clone()));
+    let has_links = !(change.links.is_empty() && change.followed.is_empty());
+    if has_links || !change.wait.is_empty() || !change.drop.is_empty() {
         api.catalog.change_hook_data(change, call.until).await.map_err(catalog_change_status)?;
         api.deliveries.data_changed.notify_one();
     }
-    Ok(HookRoutes { routes })
+
+    // These are read after the change, so that of two concurrent events, one sees the other.
+    let state = api.catalog.state();
+    let data = state.hook_data.get(&workspace, &hook);
+    let followed = keys.iter().map(|key| HookRoute {
+        links: data.map(|data| data.followed_links(key)).unwrap_or_default(),
+    });
+    Ok(HookRoutes { routes, followed: followed.collect() })
 }
 
 /// The HookRouting service, for the peer port.

@@ -156,7 +156,7 @@ fn readdress(
         }
 
         let time = placed_at.min(now);
-        let link = RecordLink { customer: Some(named), time, shared: false, removed: false };
+        let link = RecordLink { customer: Some(named), time, ..RecordLink::default() };
         return Some(RemainingWork::Link(Box::new(HookDataChange {
             workspace: workspace.to_owned(),
             hook,
