@@ -16,6 +16,7 @@ mod memberships;
 pub mod migration;
 pub mod reason;
 pub mod replaced;
+pub mod results;
 pub mod signal;
 pub mod split;
 pub mod state;

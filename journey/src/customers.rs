@@ -19,6 +19,7 @@ pub mod member_email;
 pub mod notice;
 pub mod plan;
 pub mod replaced;
+pub mod results;
 pub mod transactional;
 pub mod turn;
 pub mod waiting;

@@ -77,6 +77,7 @@ fn customer() -> Customer {
         list_times: Default::default(),
         member_of: Vec::new(),
         members: Default::default(),
+        results: None,
         waiting: vec![],
         activity: Default::default(),
     }

@@ -25,6 +25,9 @@ use super::linking::{
 use super::memberships::{memberships_from_proto, memberships_to_proto};
 use super::migration::{action_origin_from_proto, action_origin_to_proto};
 use super::reason::{incident_expression, incident_message_from_proto};
+use super::results::{
+    results_change_from_proto, results_change_to_proto, results_from_proto, results_to_proto,
+};
 use super::signal::{signal_from_stored, signal_to_proto};
 use super::split::{
     assigned_from_proto, assigned_to_proto, assignments_from_proto, assignments_to_proto,
@@ -306,6 +309,7 @@ pub fn customer_to_proto(customer: &Customer, into: &mut stored::CustomerState) 
     into.list_times = list_times_to_proto(&customer.list_times);
     into.member_of = customer.member_of.iter().map(membership_to_proto).collect();
     into.members = customer.members.entries().iter().map(member_to_proto).collect();
+    into.results = customer.results.as_deref().map(results_to_proto).map(Box::new);
     into.runs = customer.runs.iter().map(run_to_proto).collect();
     into.links = links_to_proto(&customer.links);
     into.assignments = assignments_to_proto(&customer.assignments);
@@ -325,8 +329,10 @@ pub fn customer_from_proto(from: &mut stored::CustomerState) -> Result<Customer,
     let others = std::mem::take(&mut from.identifiers);
     let mut identifiers = vec![key.clone()];
     identifiers.extend(others.into_iter().map(identifier_from_proto));
+    let results = from.results.take().map(|results| results_from_proto(*results)).transpose()?;
     Ok(Customer {
         key,
+        results: results.map(Into::into),
         identifiers,
         attributes: attributes_from_proto(std::mem::take(&mut from.attributes))?,
         runs: std::mem::take(&mut from.runs)
@@ -425,6 +431,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
         attributes: attributes_to_proto(&change.attributes),
         list_times: list_times_to_proto(&change.list_times),
         accounts: change.accounts.as_deref().map(account_change_to_proto),
+        results: change.results.as_deref().map(results_change_to_proto).map(Box::new),
         latest: latest_identifiers_to_proto(&change.latest),
         conflicts: change.conflicts.iter().map(conflict_to_proto).collect(),
         early: change.early.as_ref().map(|early| stored::EarlyFacts {
@@ -440,6 +447,7 @@ pub fn change_to_proto(change: &CustomerChange) -> Option<stored::CustomerChange
 }
 
 pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChange, Unreadable> {
+    let results = change.results.map(|results| results_change_from_proto(*results)).transpose()?;
     Ok(CustomerChange {
         // This is only reported to the sender, and is not stored.
         left_out: Vec::new(),
@@ -447,6 +455,7 @@ pub fn change_from_proto(change: stored::CustomerChange) -> Result<CustomerChang
         attributes: attributes_from_proto(change.attributes)?,
         list_times: list_times_from_proto(&change.list_times),
         accounts: change.accounts.map(|accounts| account_change_from_proto(*accounts)),
+        results: results.map(Box::new),
         activity: activity_from_proto(change.activity),
         rewind_to: change.rewind_to.map(Time),
         archived: (!change.archived.is_empty())

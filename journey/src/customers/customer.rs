@@ -12,6 +12,7 @@ use crate::customers::contact::consent;
 use crate::customers::contact::state::ConsentRecord;
 use crate::customers::early::EarlyFact;
 use crate::customers::lists::{ListItemEditTimes, ListUpdate};
+use crate::customers::results::{CustomerResults, ResultsChange};
 use crate::customers::waiting::{EntryChange, QueuedSignal};
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
@@ -63,6 +64,8 @@ pub struct Customer {
     pub member_of: Vec<AccountMembership>,
     /// The customer's members, if it is an account.
     pub members: MemberList,
+    /// The customer's orders, and how their executions did against signal goals.
+    pub results: Option<Arc<CustomerResults>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -131,6 +134,8 @@ pub struct CustomerChange {
     pub consent: Option<Arc<ConsentRecord>>,
     /// Changes to [`Customer::member_of`] and [`Customer::members`].
     pub accounts: Option<Box<AccountChange>>,
+    /// Changes to [`Customer::results`].
+    pub results: Option<Box<ResultsChange>>,
 }
 
 impl CustomerChange {
@@ -154,6 +159,7 @@ impl CustomerChange {
             || self.audiences.is_some()
             || self.entries.is_some()
             || self.accounts.is_some()
+            || self.results.is_some()
     }
 
     /// Whether applying the change to `before` adds or alters a value that expressions can read.
@@ -171,6 +177,7 @@ impl CustomerChange {
             || self.attributes.iter().any(another)
             || self.latest.iter().any(replaces)
             || !self.activity.signals.is_empty()
+            || self.results.as_ref().is_some_and(|results| results.changes_orders())
     }
 }
 
@@ -201,6 +208,7 @@ impl Customer {
             consent: None,
             member_of: Vec::new(),
             members: MemberList::default(),
+            results: None,
         }
     }
 
@@ -302,6 +310,9 @@ impl Customer {
         }
         if let Some(accounts) = &change.accounts {
             accounts.apply(self);
+        }
+        if let Some(results) = &change.results {
+            results.apply(&mut self.results);
         }
         if let Some(now) = change.rewind_to {
             crate::executions::rewind::rewind_customer(self, now);

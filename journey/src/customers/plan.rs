@@ -14,6 +14,7 @@ use crate::customers::contact::statement::{
 use crate::customers::contact::{consent, tracking, unconfirmed};
 use crate::customers::customer::{Customer, CustomerChange, Run};
 use crate::customers::notice;
+use crate::customers::results::change_for_signal;
 use crate::data::signal::{IMPORTED, Identifier, Signal, TAGGED};
 use crate::data::time::Time;
 use crate::executions::decide::Moment;
@@ -192,6 +193,7 @@ pub fn plan_with_entry_caps(
         change.accounts = customer.change_from_member_of(signal, moment.at);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time);
+    change.results = change_for_signal(catalog.result_definitions(), &customer, signal, time);
 
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
     let changes = change.is_visible_to_expressions(&customer);

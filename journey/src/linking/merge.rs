@@ -26,6 +26,7 @@ impl Customer {
         self.absorb_queued_signals(other);
         self.absorb_memberships(other, link.at);
         self.members.absorb(&other.members);
+        self.absorb_results(other);
         self.absorb_links(other, link);
         left_out
     }

@@ -1,7 +1,7 @@
 //! Goals that are signals, such as "places an order within 7 days".
 //!
-//! Executions know nothing of such a goal. Reports and journey tests collect a customer's runs and
-//! signals afterwards, and this module decides which signal counts for which run.
+//! Executions know nothing of such a goal. A customer's [results](crate::customers::results) and
+//! journey tests collect runs and signals, and this module decides which signal counts for which run.
 
 use crate::customers::contact::message::is_staff_email;
 use crate::customers::customer::Customer;
@@ -67,8 +67,15 @@ pub struct GoalSignal {
     instance: Option<u64>,
 }
 
+impl GoalSignal {
+    /// Whether it can count only for a run of one instance.
+    pub(crate) fn names_instance(&self) -> bool {
+        self.instance.is_some()
+    }
+}
+
 /// A live execution, as far as its goal is concerned.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GoalRun {
     /// The [`slot_hash`] of its instance, if it has one.
     pub instance: Option<u64>,
@@ -249,7 +256,7 @@ fn latest_run_before(signal: &GoalSignal, runs: &[GoalRun], by_entry: &[usize]) 
 
 /// The run that a merge preferred to this one, or else this one. That is the last to end of those
 /// that had started, because a merge prefers an active run or a recent ending.
-fn surviving_run(runs: &[GoalRun], index: usize) -> usize {
+pub(crate) fn surviving_run(runs: &[GoalRun], index: usize) -> usize {
     let merged = &runs[index];
     if !merged.is_merged {
         return index;

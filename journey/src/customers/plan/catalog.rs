@@ -2,6 +2,7 @@
 
 use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::Audiences;
+use crate::customers::results::ResultDefinitions;
 use crate::customers::waiting::JourneyPause;
 use crate::data::signal::Identifier;
 use crate::data::time::Span;
@@ -77,6 +78,11 @@ pub trait Catalog {
     /// The workspace's audiences and date entries.
     fn audiences(&self) -> &Audiences {
         Audiences::none()
+    }
+
+    /// The workspace's purchase rules and signal goals.
+    fn result_definitions(&self) -> &ResultDefinitions {
+        ResultDefinitions::none()
     }
 
     /// Whether an unknown customer's signal of this type is recorded even if it starts nothing and

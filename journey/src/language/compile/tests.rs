@@ -172,6 +172,7 @@ fn due_time(wait: &str) -> String {
         list_times: Default::default(),
         member_of: Vec::new(),
         members: Default::default(),
+        results: None,
         waiting: vec![],
         activity: Default::default(),
     };

@@ -28,6 +28,7 @@ fn due_time(kind: WaitKind, from: &str) -> String {
         list_times: Default::default(),
         member_of: Vec::new(),
         members: Default::default(),
+        results: None,
         waiting: vec![],
         activity: Default::default(),
     };

@@ -1,0 +1,222 @@
+//! Derives a customer's results from their history.
+
+use super::credit::{Claims, Credit, CreditRule};
+use super::facts::{ResultFact, signals};
+use super::goals::{
+    JourneyGoal, RunOutcome, RunRecord, progressing_execution, purchase_of, with_progress,
+};
+use super::order::Order;
+use super::{CustomerResults, ResultDefinitions, ledger};
+use crate::customers::plan::Catalog;
+use crate::data::identifier::ExecutionId;
+use crate::data::time::Time;
+use crate::reports::goal::{GoalResult, GoalRun, GoalSignal, RunResult, surviving_run};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Counts a customer's results from the facts of all their records, in any order. Returns `None` if
+/// they have none.
+///
+/// If history up to `expired_before` may have been deleted, the `previous` results that rest on it
+/// are kept.
+pub fn recount(
+    catalog: &dyn Catalog,
+    previous: Option<&CustomerResults>,
+    facts: &[ResultFact],
+    expired_before: Option<Time>,
+) -> Option<Arc<CustomerResults>> {
+    let definitions = catalog.result_definitions();
+    let mut results = CustomerResults::new(definitions);
+    if let Some((previous, cutoff)) = previous.zip(expired_before) {
+        keep_expired(definitions, &mut results, previous, cutoff);
+    }
+
+    let reported = signals(facts).filter_map(|(one, at)| definitions.read_order(one, at.time));
+    let kept = std::mem::take(&mut results.orders);
+    results.orders = ledger::join_all(kept.into_iter().chain(reported));
+    results.orders.retain(|order| !order.is_among(&results.folded_keys));
+    if !results.orders.is_empty() {
+        Claims::from_facts(catalog, facts).credit(&mut results.orders);
+    }
+
+    add_runs(definitions, &mut results, facts);
+    for goal in definitions.goals() {
+        GoalCount { definitions, goal, facts, expired_before }.apply(&mut results);
+    }
+
+    results.fold_excess();
+    (results != CustomerResults::new(definitions)).then(|| Arc::new(results))
+}
+
+/// Copies the results that the remaining history cannot reproduce.
+fn keep_expired(
+    definitions: &ResultDefinitions,
+    results: &mut CustomerResults,
+    previous: &CustomerResults,
+    cutoff: Time,
+) {
+    results.folded.clone_from(&previous.folded);
+    results.folded_keys.clone_from(&previous.folded_keys);
+    results.last_goal_signal_at = previous.last_goal_signal_at.filter(|at| *at <= cutoff);
+
+    for order in &previous.orders {
+        let credit = order.credit.clone().filter(|credit| credit.at <= cutoff);
+        if order.placed_at <= cutoff || credit.is_some() {
+            results.orders.push(Order { credit, ..order.clone() });
+        }
+    }
+
+    let is_kept = |record: &&RunRecord| {
+        record.run.entry.arrival <= cutoff.0 && definitions.has_goal(&record.journey)
+    };
+    results.runs.extend(previous.runs.iter().filter(is_kept).cloned());
+}
+
+fn add_runs(definitions: &ResultDefinitions, results: &mut CustomerResults, facts: &[ResultFact]) {
+    let started = facts.iter().filter_map(|fact| RunRecord::started(definitions, fact));
+    let unfolded = started.filter(|one| Some(one.run.entry.time) > results.folded.last_entry_at);
+    let all = unfolded.chain(std::mem::take(&mut results.runs));
+    let mut by_id = BTreeMap::new();
+    for record in all {
+        by_id.insert(record.execution, record);
+    }
+
+    for fact in facts {
+        if let Some(record) = progressing_execution(fact).and_then(|id| by_id.get_mut(&id)) {
+            record.run = with_progress(record.run, fact);
+        }
+    }
+    results.runs = by_id.into_values().collect();
+    results.runs.sort_by_key(RunRecord::position);
+}
+
+/// Counts one journey's runs.
+struct GoalCount<'a> {
+    definitions: &'a ResultDefinitions,
+    goal: &'a JourneyGoal,
+    facts: &'a [ResultFact],
+    expired_before: Option<Time>,
+}
+
+/// A goal's signals in order, with only the first about each order or other record.
+#[derive(Default)]
+struct GoalSignals {
+    counted: Vec<GoalSignal>,
+    /// For each of `counted`, the index of its order in the ledger.
+    orders: Vec<Option<usize>>,
+    /// The arrivals of the signals that fail the goal's condition.
+    failing: BTreeSet<i64>,
+    /// The latest time of one that meets it.
+    last_at: Option<Time>,
+}
+
+impl GoalCount<'_> {
+    fn apply(&self, results: &mut CustomerResults) {
+        let signals = self.read_signals(&results.orders);
+        results.last_goal_signal_at = results.last_goal_signal_at.max(signals.last_at);
+
+        let own = results.runs.iter_mut().filter(|record| record.journey == self.goal.journey);
+        let mut records = Vec::from_iter(own);
+        let runs = Vec::from_iter(records.iter().map(|record| record.run));
+        let mut outcomes = vec![RunOutcome::Uncounted; runs.len()];
+        for found in self.goal.goal.results(&runs, &signals.counted, self.goal.sends_messages) {
+            outcomes[found.run] = self.outcome(&runs[found.run], &found, &signals);
+
+            let joined = (0..runs.len()).filter(|index| surviving_run(&runs, *index) == found.run);
+            let executions = joined.map(|index| records[index].execution);
+            self.credit_last_email(executions, &found, &signals, &mut results.orders);
+        }
+
+        for (record, outcome) in records.iter_mut().zip(outcomes) {
+            if outcome == RunOutcome::Uncounted || !self.rests_on_expired_history(record) {
+                record.outcome = outcome;
+            }
+        }
+    }
+
+    fn read_signals(&self, orders: &[Order]) -> GoalSignals {
+        let keys = orders.iter().enumerate();
+        let keys = keys.flat_map(|(index, order)| order.keys().map(move |key| (key, index)));
+        let mut indexes = None;
+
+        let mut found = GoalSignals::default();
+        let mut accepted = Vec::new();
+        for (signal, at) in signals(self.facts).filter(|(one, _)| self.goal.is_on(&one.kind)) {
+            let Some(read) = self.goal.read_signal(signal, at) else {
+                found.failing.insert(at.arrival);
+                continue;
+            };
+            found.last_at = found.last_at.max(Some(at.time));
+
+            let order = purchase_of(self.definitions, signal, at).and_then(|purchase| {
+                let indexes = indexes.get_or_insert_with(|| BTreeMap::from_iter(keys.clone()));
+                purchase.keys().find_map(|key| indexes.get(&key).copied())
+            });
+            if order.is_none_or(|index| self.goal.accepts(&orders[index])) {
+                accepted.push((read, order));
+            }
+        }
+
+        accepted.sort_by_key(|(read, _)| read.at);
+        let mut seen_orders = BTreeSet::new();
+        let mut seen_records = BTreeSet::new();
+        for (read, order) in accepted {
+            let is_new_order = order.is_none_or(|index| seen_orders.insert(index));
+            let is_new_record = read.record.is_empty() || seen_records.insert(read.record.clone());
+            if is_new_order && is_new_record {
+                found.counted.push(read);
+                found.orders.push(order);
+            }
+        }
+        found
+    }
+
+    fn outcome(&self, run: &GoalRun, found: &RunResult<'_>, signals: &GoalSignals) -> RunOutcome {
+        match (found.result, found.earned.first()) {
+            (_, None) if self.goal.is_blocking_entry(run) => RunOutcome::Uncounted,
+            (GoalResult::InTime, Some(first)) => RunOutcome::Reached { at: first.at.time },
+            (GoalResult::BeforeMessage, _) => RunOutcome::BeforeMessage,
+            _ if signals.failing.contains(&run.ended_at) => RunOutcome::Closed,
+            _ => RunOutcome::Open { until: self.goal.period_end(found.last_entry) },
+        }
+    }
+
+    fn rests_on_expired_history(&self, record: &RunRecord) -> bool {
+        let decided_at = match record.outcome {
+            RunOutcome::Reached { at } => at,
+            RunOutcome::BeforeMessage => record.run.entry.time,
+            RunOutcome::Closed => Time(record.run.ended_at),
+            RunOutcome::Open { .. } | RunOutcome::Uncounted => return false,
+        };
+        Some(decided_at) <= self.expired_before
+    }
+
+    /// Credits each order that reached a `same_instance` goal to the last email before it. The
+    /// `executions` are the one that reached it, and any that were merged into that.
+    fn credit_last_email(
+        &self,
+        executions: impl Iterator<Item = ExecutionId> + Clone,
+        found: &RunResult<'_>,
+        signals: &GoalSignals,
+        orders: &mut [Order],
+    ) {
+        for earned in found.earned.iter().filter(|signal| signal.names_instance()) {
+            let index = signals.counted.iter().position(|one| std::ptr::eq(one, *earned));
+            let Some(order) = index.and_then(|index| signals.orders[index]) else { continue };
+
+            let executions = Vec::from_iter(executions.clone());
+            let claims = self.facts.iter().filter_map(|fact| match fact {
+                ResultFact::MessageSent { execution, at, email: Some(email) }
+                    if executions.contains(execution) && earned.at.follows(*at) =>
+                {
+                    let email = email.step.clone();
+                    let execution = Some(*execution);
+                    Some(Credit { rule: CreditRule::Goal, at: at.time, email, execution })
+                }
+                _ => None,
+            });
+            let credit = &mut orders[order].credit;
+            *credit = credit.take().max(claims.max());
+        }
+    }
+}
