@@ -127,3 +127,13 @@ profile:
   phone_consent: 'string((has(body.customer.id) ? body.customer : body).sms_marketing_consent.state).lowerAscii() == "subscribed" ? "subscribed" : null'
   # An order without the customer's own state does not show whether its tick is new.
   earliest_consent: 'has(body.customer.email_marketing_consent.state) || has(body.customer.accepts_marketing) ? null : body.customer.created_at'
+follow:
+  # A buyer can correct a checkout's address, or log in as someone else, before they pay.
+  - record: checkout
+    id: 'headers["x-shopify-topic"].startsWith("checkouts/") ? body.token : body.checkout_token'
+    effect:
+      - 'headers["x-shopify-topic"] in ["orders/create", "orders/paid"] ? "close" : null'
+      - >-
+        headers["x-shopify-topic"] in ["checkouts/create", "checkouts/update"]
+          ? (!has(body.completed_at) || body.completed_at == null ? "take" : "close") : null
+    release_as: shopify.checkouts.released

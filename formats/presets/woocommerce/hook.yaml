@@ -24,13 +24,22 @@ time: [body.date_modified_gmt, body.date_created_gmt]
 zone: '"UTC"'
 # Within a second, an order's status only advances.
 rank:
+  - 'body.status in "${fulfilled_statuses}".lowerAscii().replace("wc-", "").split("+") ? 4
+    : body.status in "${paid_statuses}".lowerAscii().replace("wc-", "").split("+") ? 3
+    : body.status in "${cancelled_statuses}".lowerAscii().replace("wc-", "").split("+") ? 5 : null'
   - '{"pending": 0, "failed": 1, "on-hold": 2, "processing": 3, "completed": 4, "cancelled": 5, "refunded": 6}[string(body.status)]'
   - 'headers["x-wc-webhook-topic"].endsWith(".created") ? 0 : 1'
 omit: [_links]
 add:
+  # A shop's own status becomes the standard one that it stands for. Each line of these rules must name one of the settings.
+  status: 'body.status in "${fulfilled_statuses}".lowerAscii().replace("wc-", "").split("+") ? "completed"
+    : body.status in "${paid_statuses}".lowerAscii().replace("wc-", "").split("+") ? "processing"
+    : body.status in "${cancelled_statuses}".lowerAscii().replace("wc-", "").split("+") ? "cancelled" : null'
+  own_status: 'body.status in "${paid_statuses}+${fulfilled_statuses}+${cancelled_statuses}".lowerAscii().replace("wc-", "").split("+") ? body.status : null'
   # Every edit repeats the status, even years later, so only the dates tell it from a payment or completion. An order that is
-  # paid on delivery has no date for its change to `processing`.
+  # paid on delivery has no date for its change to `processing`, and no order has one for a shop's own status.
   is_edit: >-
+    has(body.line_items) && body.date_modified_gmt != null && body.status in "${fulfilled_statuses}".lowerAscii().replace("wc-", "").split("+") ? [body.date_created_gmt, body.date_paid_gmt].all(date, date == null || timestamp(date) + duration("30d") < timestamp(body.date_modified_gmt)) :
     has(body.line_items) && body.date_modified_gmt != null
       ? [body.date_created_gmt, body.date_paid_gmt, body.date_completed_gmt].all(date,
           date == null || timestamp(date) + (body.date_paid_gmt == null && body.date_completed_gmt == null

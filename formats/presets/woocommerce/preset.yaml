@@ -5,6 +5,9 @@ settings:
   - { name: site, description: "Your shop's address without https://, such as shop.example.org" }
   - { name: consumer_key, description: "The consumer key of a REST API key with write access, which starts with ck_" }
   - { name: webhook_sites, default: "", description: "The addresses whose events are accepted, joined by +. By default, the shop's address, or else the first site that sends one" }
+  - { name: paid_statuses, default: "", description: "Your own order statuses that mean paid, joined by +, such as in-production+packed" }
+  - { name: fulfilled_statuses, default: "", description: "Your own order statuses that mean fulfilled, joined by +, such as shipped+delivered" }
+  - { name: cancelled_statuses, default: "", description: "Your own order statuses that mean cancelled, joined by +, such as returned" }
   - { name: protect_addresses, default: "", description: "With true, your own users keep their addresses when this application has others. With false, it can replace them" }
   - { name: profiles, default: "true", description: "With true, events fill in the customer's name" }
 credentials:
