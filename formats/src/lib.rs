@@ -44,6 +44,7 @@ mod people;
 mod placeholders;
 #[doc(hidden)]
 pub mod presets;
+mod problems;
 #[doc(hidden)]
 pub mod ready;
 mod receipt;

@@ -52,8 +52,10 @@ pub enum Feature {
     PurchaseLedger,
     /// Links in a journey's marketing emails carry UTM tags.
     JourneyLinkTags,
-    /// An answer that may mean "never asked" withholds marketing without being an opt-out.
-    UnclearConsent,
+    /// A hook remembers the site of its shop, and refuses events from copies of it.
+    RememberedSites,
+    /// An email's `Message-ID` names its execution, so that anyone's reply finds the customer.
+    TraceableMessageIds,
     /// A signal about a checkout, invoice or booking reaches its execution under any address.
     FollowedRecords,
 }
@@ -86,7 +88,8 @@ impl Feature {
             Self::SeparateEventLogs => "separate event logs",
             Self::PurchaseLedger => "the ledger of purchases",
             Self::JourneyLinkTags => "UTM tags in journeys",
-            Self::UnclearConsent => "unclear answers about consent",
+            Self::RememberedSites => "remembering a shop's site",
+            Self::TraceableMessageIds => "message IDs that name their execution",
             Self::FollowedRecords => "following a record across addresses",
         }
     }

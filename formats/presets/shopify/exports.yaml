@@ -3,7 +3,7 @@ customers:
   headings: [Customer ID, Shopify Customer ID, ID]
   digits: [12, 14]
   recognised_by: [Accepts Email Marketing, Accepts SMS Marketing, Default Address Zip, Default Address Country Code]
-# The export has a row for each item, and most of an order's values only on the first. It lacks the customer's ID.
+# The export has a row for each item, and most of an order's values only on the first. Only exports by apps have the customer's ID.
 orders:
   help: In Shopify, open Orders, choose Export, and export all orders as a plain CSV file.
   recognised_by: [Lineitem name, Lineitem quantity]
@@ -11,6 +11,7 @@ orders:
     number: [Name]
     id: [Id]
     email: [Email]
+    shopify_id: [Customer ID]
     time: [Created at]
     total: [Total]
     currency: [Currency]
@@ -24,7 +25,7 @@ orders:
     item_quantity: [Lineitem quantity]
     item_price: [Lineitem price]
     item_sku: [Lineitem sku]
-  customer: [email]
+  customer: [email, shopify_id]
   leave_out:
     - { value: cancelled_at, reason: cancelled }
     - { value: status, contains: [voided, expired], reason: never paid }

@@ -8,7 +8,7 @@ orders:
   help: >-
     In WordPress, export all orders with Advanced Order Export for WooCommerce, or with WebToffee’s Order Export & Order
     Import. Use English headings, and include the order’s ID and currency.
-  recognised_by: [Email (Billing), billing_email]
+  recognised_by: [Email (Billing), billing_email, Order Total Amount]
   columns:
     number: [Order Number, Order ID]
     id: [Order ID, Order Number]

@@ -42,6 +42,8 @@ pub struct Profile {
     pub consent_time: Option<i64>,
     /// Set if the event may only repeat consent that they gave at any time since then.
     pub earliest_consent: Option<i64>,
+    /// Whether the customer has agreed to text messages.
+    pub is_phone_subscribed: bool,
 }
 
 impl Profile {
@@ -66,6 +68,9 @@ impl Profile {
         }
         let word = CONSENT_WORDS.iter().find(|(_, kind)| Some(*kind) == self.consent);
         notes.extend(word.map(|(word, _)| format!("reports the consent `{word}`")));
+        if self.is_phone_subscribed {
+            notes.push("reports consent to text messages".to_owned());
+        }
         notes
     }
 }
@@ -80,6 +85,7 @@ pub(super) struct ProfileRule {
     consent: FallbackExpressions,
     consent_time: FallbackExpressions,
     earliest_consent: FallbackExpressions,
+    phone_consent: FallbackExpressions,
 }
 
 impl ProfileRule {
@@ -91,6 +97,7 @@ impl ProfileRule {
             "consent",
             "consent_time",
             "earliest_consent",
+            "phone_consent",
         ])?;
 
         // A preset lists its setting before the value that applies without one.
@@ -104,6 +111,7 @@ impl ProfileRule {
             consent: entry.parse_alternatives("consent", Some(ITEM_VARIABLE))?,
             consent_time: entry.parse_alternatives("consent_time", Some(ITEM_VARIABLE))?,
             earliest_consent: entry.parse_alternatives("earliest_consent", Some(ITEM_VARIABLE))?,
+            phone_consent: entry.parse_alternatives("phone_consent", Some(ITEM_VARIABLE))?,
         })
     }
 }
@@ -188,6 +196,9 @@ impl Definition {
         rule: &ProfileRule,
         profile: &mut Profile,
     ) -> Result<(), String> {
+        let phone_consent = reader.text("profile.phone_consent", &rule.phone_consent)?;
+        profile.is_phone_subscribed = phone_consent.as_deref() == Some("subscribed");
+
         let Some(word) = reader.text("profile.consent", &rule.consent)? else {
             return Ok(());
         };

@@ -26,6 +26,9 @@ use sojourn_journey::customers::address::UNKNOWN_ADDRESS_TIME;
 use sojourn_proto::v1;
 use sojourn_types::Signal;
 
+/// The key of the buyer of an order that names no customer.
+const GUEST_IDENTIFIER: &str = "guest_order";
+
 /// The connection that a file of orders comes from.
 #[derive(Clone, Debug)]
 pub(crate) struct Shop {
@@ -158,6 +161,9 @@ impl ExportRows {
                 .time(time)
                 .data_bytes(data.to_string());
         signal.wire.identifiers = self.identifiers(&values);
+        if signal.wire.identifiers.is_empty() {
+            signal.wire.identifiers.push(self.guest_identifier(id, order.first_line()));
+        }
         // The order has a copy of the address, which must not replace the customer's current one.
         signal.wire.address_time = Some(UNKNOWN_ADDRESS_TIME.0);
         signal.wire.backfill = Some(Box::new(self.backfill(id, number)));
@@ -203,13 +209,11 @@ impl ExportRows {
     }
 
     fn reason_to_leave_out(&self, values: &Values) -> Option<String> {
-        let reason = self.shop.export.leave_out.iter().find_map(|rule| {
+        self.shop.export.leave_out.iter().find_map(|rule| {
             let value = values.get(rule.value.as_str()).map_or("", String::as_str);
             let by_status = || format!("with the status {}", excerpt_for_error(value));
             excludes(rule, value).then(|| rule.reason.clone().unwrap_or_else(by_status))
-        });
-        let is_anonymous = || self.identifiers(values).is_empty();
-        reason.or_else(|| is_anonymous().then(|| "without an email address".to_owned()))
+        })
     }
 
     /// The ID by which webhooks know the order.
@@ -245,6 +249,16 @@ impl ExportRows {
             Some(v1::Identifier { name: name.clone(), value })
         });
         each.collect()
+    }
+
+    /// Gives an order that names no customer a record of its own, so that it counts as revenue.
+    fn guest_identifier(&self, order_id: i64, line: u64) -> v1::Identifier {
+        self.notes.add_example(
+            "some orders have neither an email address nor a customer's ID; they count as revenue, each for a guest of its own",
+            format!("line {line}"),
+        );
+        let value = format!("{}-{order_id}", self.shop.name);
+        v1::Identifier { name: GUEST_IDENTIFIER.to_owned(), value }
     }
 
     fn read_items(&self, order: &OrderRows) -> Result<Vec<Variables>, RowError> {

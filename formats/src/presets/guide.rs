@@ -3,6 +3,7 @@
 //! Unlike a preset's other files, this one is not stored with an integration, so every integration
 //! gets the instructions of the running release.
 
+use super::screening::Screening;
 use super::{Files, Manifest, parse};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -24,6 +25,9 @@ pub struct Guide {
     pub events: Vec<Event>,
     /// Whether the application refuses a URL without HTTPS.
     pub needs_https: bool,
+    /// The only ports that it calls; empty if it calls any.
+    pub ports: Vec<u16>,
+    pub screening: Screening,
     /// Whether its signature covers the URL, which must then start with `listen.public_url`.
     pub signs_url: bool,
     /// Whether it can give one person several IDs, which only their address joins.

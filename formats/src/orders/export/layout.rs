@@ -4,6 +4,7 @@ use super::Shop;
 use crate::header::unreadable_error;
 use crate::orders::grouping::OrderRows;
 use crate::presets::exports::OrderExport;
+use crate::problems::Problems;
 use crate::table::header::{Fit, SplitRow};
 use crate::table::{Preamble, Rows};
 use crate::unpack::Stream;
@@ -13,7 +14,7 @@ use csv::ByteRecord;
 use std::collections::BTreeMap;
 
 /// The values that every export must have a column for.
-const REQUIRED_VALUES: [&str; 5] = ["number", "id", "email", "time", "total"];
+const REQUIRED_VALUES: [&str; 4] = ["number", "id", "time", "total"];
 /// The values that must not differ between the rows of an order.
 const SINGLE_VALUES: [&str; 3] = ["id", "email", "total"];
 /// The start of the names of an item's values.
@@ -107,17 +108,26 @@ impl Layout {
         let mut required = Vec::<&str>::from(REQUIRED_VALUES);
         required.extend(statuses.map(|rule| rule.value.as_str()));
 
-        if let Some(name) = required.into_iter().find(|name| !self.columns.contains_key(*name)) {
-            return Err(format!(
-                "it has no column {:?}; export the orders from {} again, with that column",
-                self.heading(name),
+        if !self.export.customer.iter().any(|name| self.columns.contains_key(name.as_str())) {
+            required.push("email");
+        }
+        required.retain(|name| !self.columns.contains_key(*name));
+
+        let mut problems = Problems::default();
+        let missing =
+            Vec::from_iter(required.iter().map(|name| format!("{:?}", self.heading(name))));
+        if !missing.is_empty() {
+            let those = if missing.len() == 1 { "that column" } else { "those columns" };
+            problems.add(format!(
+                "it has no column {}; export the orders from {} again, with {those}",
+                missing.join(" or "),
                 shop.title
             ));
         }
         if shop.currency.is_none() && !self.columns.contains_key("currency") {
-            return Err("it does not name the orders' currency; give it with --currency".to_owned());
+            problems.add("it does not name the orders' currency; give it with --currency");
         }
-        Ok(())
+        problems.finish()
     }
 
     pub fn width(&self) -> usize {
