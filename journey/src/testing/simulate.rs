@@ -30,6 +30,7 @@ mod members;
 mod outbox;
 mod outcome;
 mod pause;
+mod purchases;
 mod record;
 mod settle;
 mod tags;

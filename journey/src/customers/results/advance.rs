@@ -179,8 +179,15 @@ impl Update<'_> {
             let goal = self.definitions.goal(&record.journey);
             let Some(goal) = goal.filter(|_| run != record.run) else { continue };
 
-            changes_runs |= run.is_merged || record.outcome == RunOutcome::Uncounted;
+            // The order of endings decides to which run a merged one belongs.
             let has_ended = run.ended_at != record.run.ended_at;
+            let outlived = |other: &RunRecord| {
+                other.run.is_merged && has_ended && run.entry.arrival < other.run.ended_at
+            };
+            changes_runs |= run.is_merged
+                || record.outcome == RunOutcome::Uncounted
+                || self.runs_of(goal).any(outlived);
+
             let outcome = match record.outcome {
                 _ if goal.is_blocking_entry(&run) => RunOutcome::Uncounted,
                 RunOutcome::Open { .. } if has_ended && fails_condition(goal, facts) => {
@@ -229,7 +236,8 @@ impl Update<'_> {
 
         // Only the first signal about a record counts, so an older one can undo a result.
         let is_repeat = entry_in(self.orders_before()).is_some();
-        let may_repeat = is_repeat || (purchase.is_none() && !read.record.is_empty());
+        let is_about_order = purchase.as_ref().is_some_and(|order| order.id == read.record);
+        let may_repeat = is_repeat || !(is_about_order || read.record.is_empty());
         if may_repeat && self.may_displace_later_signal(goal, at) {
             return true;
         }

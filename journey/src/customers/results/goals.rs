@@ -4,6 +4,7 @@
 use super::ResultDefinitions;
 use super::facts::ResultFact;
 use super::order::Order;
+use crate::customers::customer::Customer;
 use crate::data::identifier::{ExecutionId, hash_of, slot_hash};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -65,10 +66,8 @@ impl JourneyGoal {
         })
     }
 
-    /// Whether a signal about this order can reach the goal. A renewal happens by itself, unless it
-    /// is the very payment that the execution asked for.
     pub(super) fn accepts(&self, order: &Order) -> bool {
-        order.counts() && (!order.is_recurring || self.goal.instance_key.is_some())
+        order.can_reach(&self.goal)
     }
 
     pub(super) fn period_end(&self, entry: Time) -> Time {
@@ -92,6 +91,27 @@ fn has_blocking_entries(live: &CompiledJourney) -> bool {
     };
     live.entry.iter().any(|rule| is_blocking(rule.stage))
         && !live.entry.iter().all(|rule| is_blocking(rule.stage))
+}
+
+impl Order {
+    /// Whether a signal about this order can reach a goal. A renewal happens by itself, unless it
+    /// is the very payment that the execution asked for.
+    pub(crate) fn can_reach(&self, goal: &SignalGoal) -> bool {
+        self.counts() && (!self.is_recurring || goal.instance_key.is_some())
+    }
+}
+
+impl Customer {
+    /// The ledger's entry for the order that one of the customer's signals placed or paid.
+    pub(crate) fn order_of_signal(
+        &self,
+        definitions: &ResultDefinitions,
+        signal: &Signal,
+        at: Occurrence,
+    ) -> Option<&Order> {
+        let purchase = purchase_of(definitions, signal, at)?;
+        self.results.as_ref()?.orders.iter().find(|order| order.is_same_as(&purchase))
+    }
 }
 
 /// The order that a signal places or pays, as the signal alone describes it.

@@ -5,6 +5,7 @@ use crate::customers::activity::ActivityWatchers;
 use crate::customers::audience::{self, Audience, Audiences, DateEntries, SavedAudience};
 use crate::customers::member_email::sender_of_journey;
 use crate::customers::plan::{Catalog, DateCounters, JourneyState, TypeIndex};
+use crate::customers::results::ResultDefinitions;
 use crate::customers::waiting::JourneyPause;
 use crate::data::time::Time;
 use crate::language::compiled::CompiledJourney;
@@ -21,6 +22,8 @@ pub(super) struct Journeys {
     pub pauses: BTreeMap<String, JourneyPause>,
     pub identity: Option<Settings>,
     pub audiences: Audiences,
+    /// Only the purchase rules, because a test works out goals itself.
+    pub results: ResultDefinitions,
     subscriptions: Arc<SimulatedSubscriptions>,
     pub watchers: Arc<ActivityWatchers>,
     /// Increases with each published version or saved audience, like the log position of a server's
@@ -69,6 +72,10 @@ impl Catalog for Journeys {
         &self.audiences
     }
 
+    fn result_definitions(&self) -> &ResultDefinitions {
+        &self.results
+    }
+
     fn watchers(&self) -> &ActivityWatchers {
         &self.watchers
     }
@@ -88,6 +95,7 @@ impl Journeys {
             pauses: BTreeMap::new(),
             identity: None,
             audiences: Audiences::default(),
+            results: ResultDefinitions::default(),
             subscriptions: Arc::default(),
             watchers: Arc::default(),
             position: 1,

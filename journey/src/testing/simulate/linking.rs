@@ -105,8 +105,8 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// After an unlink, recomputes a customer's activity and audience totals for these signal
-    /// types, from the records that still belong to them.
+    /// After an unlink, recomputes a customer's orders, and their activity and audience totals for
+    /// these signal types, from the records that still belong to them.
     fn recount(&self, customer: &mut Customer, types: &[String]) {
         for record in self.records_of(&customer.clone()) {
             for (kind, seen) in
@@ -116,6 +116,7 @@ impl Simulation<'_> {
             }
         }
         *customer = self.with_activity(customer);
+        self.recount_orders(customer);
         let audiences = self.audiences();
         let now = self.now();
         let mut fill =

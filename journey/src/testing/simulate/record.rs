@@ -24,8 +24,8 @@ pub(super) struct SimulatedCustomer {
     /// The first and last time of each signal type recorded for the customer.
     pub activity: Activity,
     receipts: BTreeMap<u128, Vec<PartOutcome>>,
-    /// The customer's signals and when they occurred, if timelines are kept.
-    signals: Vec<(Time, Signal)>,
+    /// The customer's signals and when they occurred, if timelines are kept or they concern orders.
+    pub signals: Vec<(Time, Signal)>,
     /// The customer's decisions, if an execution may have to catch up.
     decisions: Vec<PastDecision>,
 }
@@ -149,7 +149,8 @@ impl Simulation<'_> {
         occurred: Time,
         parts: &[PartOutcome],
     ) {
-        let keeps_data = self.timelines.is_some();
+        let is_about_order = self.journeys.results.purchases().concerns(&signal.kind);
+        let keeps_data = is_about_order || self.timelines.is_some();
         let record = self.record_mut(key);
         record.receipts.insert(id_hash(signal), parts.to_vec());
         if !crate::customers::notice::is_internal(&signal.kind) {

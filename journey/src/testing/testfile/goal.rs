@@ -1,5 +1,5 @@
 //! Works out the results of a journey's goal. For a signal goal, a test collects the same facts
-//! that a report reads from history, and applies the same rules.
+//! that a customer's results rest on, and applies the same rules.
 
 use super::TestRun;
 use super::form::Expect;
@@ -177,10 +177,18 @@ impl TestRun<'_> {
         });
         let read = own.filter_map(|(_, at, signal)| {
             let values = sources.values_of(signal);
-            goal.read_signal(&self.compiled.name, *at, |wanted| {
+            let mut read = goal.read_signal(&self.compiled.name, *at, |wanted| {
                 let index = expressions.iter().position(|text| *text == wanted);
                 index.and_then(|index| values.get(index)).map_or("", String::as_str)
-            })
+            })?;
+
+            let Some(order) = self.simulation.order_of_signal(customer, signal, *at) else {
+                return Some(read);
+            };
+            if read.record.is_empty() {
+                read.record.clone_from(&order.id);
+            }
+            order.can_reach(goal).then_some(read)
         });
         distinct_signals(read.collect())
     }
