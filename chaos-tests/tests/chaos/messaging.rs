@@ -25,4 +25,5 @@ mod smtp;
 mod template_formats;
 mod template_usage;
 pub mod transactional;
+mod utm_tags;
 mod versioned_emails;

@@ -208,7 +208,7 @@ fn unavailable_value_warnings(part: &template::Template) -> Vec<String> {
         }
 
         // An email to members has its account's fields, whether or not the journey uses them.
-        let facts = expression.mentioned_facts().iter();
+        let facts = expression.facts_from_signals();
         let others = facts.filter(|fact| fact.0.first().is_none_or(|root| root != ACCOUNT_FACT));
         warnings.extend(others.map(|fact| {
             format!("`{fact}` is missing unless the journey also uses this fact: pass the value in the action's `with`, and read `vars.NAME`")

@@ -50,6 +50,7 @@ pub fn render_page(
 
     let mark = PERSONAL_VALUE_MARK.to_owned();
     let nobody = Customer::new(Identifier { name: mark.clone(), value: mark });
+    let base = &base.without_purchases();
     let mut to = Recipient::new(&nobody, &blank_execution(&nobody, now), base, now);
     to.is_public = true;
     let content = library.render(&variant.name, &template, &to, &Budget::default())?;

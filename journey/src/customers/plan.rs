@@ -3,7 +3,7 @@
 //! has a run.
 
 use crate::customers::activity::OccurrenceRange;
-use crate::customers::audience::{ChangeCause, is_recent};
+use crate::customers::audience::{ChangeCause, is_recent, reveals_old_order};
 use crate::customers::contact::list_answers::remember_list_answers;
 use crate::customers::contact::message_only::message_only_change;
 use crate::customers::contact::new_subscriber::{self, NEW_SUBSCRIBER_TRIGGER};
@@ -196,6 +196,7 @@ pub fn plan_with_entry_caps(
     change.results = change_for_signal(catalog.result_definitions(), &customer, signal, time);
 
     let joins_awaiting_confirmation = catalog.audiences().joins_awaiting_confirmation(&customer);
+    let is_old_order = reveals_old_order(&customer, &change, moment.at);
     let changes = change.is_visible_to_expressions(&customer);
     let may_subscribe = new_subscriber::may_subscribe(&customer, signal, &change);
     let may_be_old = may_subscribe
@@ -221,7 +222,7 @@ pub fn plan_with_entry_caps(
         &mut customer,
         &mut change,
         signal,
-        (is_new, old_subscriber),
+        (is_new, is_old_order, old_subscriber),
         moment.at,
     );
     if !joins_awaiting_confirmation.is_empty() {
@@ -299,7 +300,7 @@ fn update_memberships(
     customer: &mut Arc<Customer>,
     change: &mut CustomerChange,
     signal: &Signal,
-    (is_new, old_subscriber): (bool, Option<Customer>),
+    (is_new, is_old_order, old_subscriber): (bool, bool, Option<Customer>),
     now: Time,
 ) {
     let audiences = catalog.audiences();
@@ -307,7 +308,9 @@ fn update_memberships(
         return;
     }
 
-    let is_asked = audiences.uses_signal_type(&signal.kind) || signal.kind == IMPORTED;
+    let is_asked = audiences.uses_signal_type(&signal.kind)
+        || signal.kind == IMPORTED
+        || change.results.is_some();
     if is_new && (is_asked || change.should_create_record() || catalog.may_record(&signal.kind)) {
         audiences.initialize_record(Arc::make_mut(customer));
     }
@@ -323,7 +326,7 @@ fn update_memberships(
     // an import or a type that an audience counts. Otherwise they alone would cause a record to be
     // created for an unknown customer.
     let had_record = customer.audiences.record().known_since.is_some();
-    has_changed |= audiences.update_for_signal(customer, signal, change, now);
+    has_changed |= audiences.update_for_signal(customer, signal, change, is_old_order, now);
     if has_changed && (had_record || is_asked) {
         change.audiences = Some(customer.audiences.clone());
     }

@@ -164,6 +164,10 @@ impl CompiledJourney {
             return false;
         }
 
+        if self.reads_purchases() && customer.purchases().last_at.is_some() {
+            return true;
+        }
+
         let keys = self.audiences.iter().map(|name| AudienceKey::from_name(name));
         if keys.filter_map(|key| customer.audiences.get(key)).any(|entry| entry.since == now) {
             return true;

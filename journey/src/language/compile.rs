@@ -11,6 +11,7 @@ mod goal;
 mod idle;
 mod message;
 mod owner;
+mod purchases;
 mod recipient_group;
 mod remind;
 mod rules;
@@ -41,6 +42,8 @@ use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
 use texts::ExpressionUsage;
 
+pub use lint::purchases::NO_PURCHASES_WARNING;
+
 pub const MAX_STAGES: usize = 1_000;
 pub const MAX_TRANSITIONS: usize = 64;
 pub const MAX_VARIABLES: usize = 64;
@@ -66,6 +69,8 @@ pub struct CompileContext {
     pub without_relay: bool,
     /// The server sends email, but has no URL for unsubscribe links.
     pub without_public_url: bool,
+    /// Whether the workspace counts no purchases.
+    pub without_purchases: bool,
     /// The templates that have no unsubscribe link, even with their layout.
     pub without_unsubscribe: BTreeSet<String>,
     /// The names of the email templates; `None` if the check is offline.
@@ -205,6 +210,7 @@ fn compile(text: &str, known: &CompileContext) -> Result<CheckedJourney, Vec<Pro
         lint::lint(&definition, compiled, known.seen.as_ref(), &mut problems);
         lint::conversion::lint(&definition, compiled, known, &mut problems);
         lint::email::lint(&definition, compiled, known, &mut problems);
+        lint::purchases::lint(&builder.texts.uses, compiled, known, &mut problems);
         if let Some(now) = known.now {
             lint::dates::lint(&definition, compiled, now, &mut problems);
         }
@@ -371,6 +377,7 @@ impl<'k> JourneyCompiler<'k> {
         let outline = JourneyMetadata::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.depends_on_customer();
+        self.bind_purchases(&mut compiled);
         self.bind_goal_to_instances(definition, &mut compiled);
         idle::track_idle_signal_types(&mut compiled);
         if self.known.defaults == Defaults::Current {

@@ -23,8 +23,8 @@
 //! dyn`, the parts of times (`getFullYear` … `getMilliseconds`, in the time zone given, else in
 //! that of the journey), and `lowerAscii upperAscii trim replace split join substring indexOf`.
 //! `happened` asks about the customer's earlier signals, and `in_audience` about their memberships.
-//! `has_tag` tests their tags. Only an audience's own condition can use `count`, `sum` and
-//! `subscribed`.
+//! `has_tag` tests their tags, and `purchases` sums up their orders. Only an audience's own condition
+//! can use `count`, `sum`, `subscribed` and the purchases of a period.
 
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
@@ -56,6 +56,7 @@ mod need;
 mod observed;
 mod operators;
 mod pattern;
+mod purchases;
 mod reads;
 mod split;
 mod tags;
@@ -69,6 +70,7 @@ pub use formula::Formula;
 pub(crate) use lookup::customer_fields;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::ObservedValues;
+pub(crate) use purchases::{PURCHASE_FIELDS, PURCHASES_ROOT};
 pub(crate) use reads::is_fact_root;
 pub use tags::tags_as_text_warning;
 pub use walk::MAX_LIST_LENGTH;
@@ -94,6 +96,9 @@ pub struct EvalSettings {
     pub(crate) is_lenient: bool,
     /// Whether `signal.attributes` is available.
     pub(crate) reads_attributes: bool,
+    /// Whether `purchases` reads the customer's orders. It does not before the cluster keeps them,
+    /// nor in a journey that expects facts of that name.
+    pub(crate) reads_purchases: bool,
 }
 
 impl EvalSettings {
@@ -112,6 +117,7 @@ impl EvalSettings {
             corrected_from: Some(Time(i64::MIN)),
             is_lenient: false,
             reads_attributes: false,
+            reads_purchases: true,
         }
     }
 
@@ -376,14 +382,15 @@ impl Expression {
         &self.mentions.builtins
     }
 
-    /// Whether the expression reads the built-in name. `happened`, `in_audience` and `has_tag` read
-    /// `customer`.
+    /// Whether the expression reads the built-in name. `happened`, `in_audience`, `has_tag` and
+    /// `purchases` read `customer`.
     pub fn reads_builtin(&self, root: &str) -> bool {
         let mut paths = self.mentions.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
             || (root == "customer" && !self.mentions.happened.is_empty())
             || (root == "customer" && !self.mentions.audiences.is_empty())
             || (root == "customer" && self.mentions.has_tag)
+            || (root == "customer" && self.reads_purchases())
     }
 
     /// The signal types that the expression asks about with `happened`.

@@ -21,6 +21,7 @@ mod invitations;
 mod names;
 mod order;
 mod overwritten;
+pub(crate) mod purchases;
 pub(crate) mod seen;
 mod signal;
 mod split;

@@ -65,6 +65,7 @@ mod goal;
 mod messages;
 mod next;
 mod operations;
+mod purchases;
 mod result;
 mod setting;
 mod trial;
@@ -145,8 +146,12 @@ pub fn run_with(
 ) -> Result<TestReport, Problem> {
     let (file, text) = read(text)?;
     let text = &*text;
-    let setting =
-        TestSetup::from_file((&file, text), compiled, AudienceSource::Files(load, audiences))?;
+    let setting = TestSetup::from_file(
+        (&file, text),
+        compiled,
+        AudienceSource::Files(load, audiences),
+        None,
+    )?;
     let mut tests = Vec::new();
     for test in &file.tests {
         tests.push(TestRun::run(test, text, &setting)?);
@@ -276,6 +281,9 @@ impl<'c> TestRun<'c> {
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
             simulation.link_identifiers(settings.clone());
+        }
+        if let Some(rules) = &setting.purchases {
+            simulation.set_purchase_rules(Arc::clone(rules));
         }
         for audience in &setting.audiences {
             simulation

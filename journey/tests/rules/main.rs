@@ -87,6 +87,7 @@ mod executions {
 mod language {
     mod expressions;
     mod liquid;
+    pub mod purchases;
     mod seen;
     mod unreceived;
     mod warnings;

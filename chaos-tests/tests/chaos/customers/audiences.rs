@@ -5,6 +5,7 @@ mod expiry;
 mod journeys;
 mod lists;
 mod past;
+mod purchases;
 mod recording;
 mod records;
 mod values;

@@ -126,18 +126,19 @@ fn test_offline(checked: CheckedJourney, tests: &str) -> v1::TryResponse {
     let timeout_error = move || {
         (Instant::now() >= deadline).then(|| "the tests ran out of time; shorten them".to_owned())
     };
-    let trial = run_trial(tests, &Arc::new(checked.compiled), &[], timeout_error, None, |step| {
-        match timeout_error() {
-            Some(error) => Err(error),
-            None => Ok(v1::TriedStep {
-                line: step.line,
-                at: step.at.0,
-                actions: step.actions.iter().map(action_to_proto).collect(),
-                failures: step.failures,
-                ..Default::default()
-            }),
-        }
-    });
+    let trial =
+        run_trial(tests, &Arc::new(checked.compiled), &[], None, timeout_error, None, |step| {
+            match timeout_error() {
+                Some(error) => Err(error),
+                None => Ok(v1::TriedStep {
+                    line: step.line,
+                    at: step.at.0,
+                    actions: step.actions.iter().map(action_to_proto).collect(),
+                    failures: step.failures,
+                    ..Default::default()
+                }),
+            }
+        });
 
     let tests = trial.tests.into_iter().map(|test| v1::TriedTest {
         name: test.name,

@@ -1,6 +1,5 @@
 // A condition as rows in all/any groups, for journeys and audiences. The expression is the only state.
 import type { ComponentType } from "react";
-import { hasPurchaseValues } from "../../api/access/session";
 import {
   type Condition,
   type ConditionGroup,
@@ -78,6 +77,8 @@ export interface ConditionVocabulary {
   tags?: readonly string[];
   /** The IDs and titles of the topics that an audience can test. */
   testableTopics?: readonly (readonly [string, string])[];
+  /** Offers conditions on the customer's orders. */
+  purchases?: boolean;
   /** Offers counts and sums, which only audiences have. */
   measures?: boolean;
   /** The condition cannot read the current time, because nothing would evaluate it again. */
@@ -490,7 +491,7 @@ function GroupFields({ item: group, subject, known, change, nested, noun = "cond
         {ofCustomer &&
           !!known.testableTopics?.length &&
           renderAddButton("topic condition", newSubscriberRow("subscribed"))}
-        {ofCustomer && hasPurchaseValues() && renderAddButton("order condition", blankPurchaseRow)}
+        {ofCustomer && known.purchases && renderAddButton("order condition", blankPurchaseRow)}
         {ofCustomer && renderAddButton("earlier signal", blankHistoryCondition)}
         {ofCustomer && renderAddButton("email activity", { ...blankHistoryCondition, signal: "email.sent" })}
         {ofCustomer &&

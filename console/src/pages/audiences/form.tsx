@@ -1,6 +1,7 @@
 // An audience's definition as a form. It edits the YAML in place, so comments stay.
 import { useId, useMemo, useState } from "react";
 import { Journeys, useRead } from "../../api";
+import { hasPurchaseValues } from "../../api/access/session";
 import { Audiences } from "../../api/audiences/audiences";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
@@ -52,6 +53,7 @@ function useVocabulary(workspace: string): ConditionVocabulary {
     const all = [...attributes, ...types.flatMap(({ fields }) => fields)];
     return {
       measures: true,
+      purchases: hasPurchaseValues(),
       typeOf: fieldTypes(catalogue, { lenient: true }),
       fields: attributes.map(({ expression }) => expression),
       signals: onlyTypes(signals),

@@ -35,6 +35,9 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState, old: &View) {
         if let Some(upgrade) = state.corrected.filter(|upgrade| upgrade.position > 0) {
             index = index.with_parsing_upgrade(upgrade.position, Time(upgrade.at));
         }
+        if let Some(rules) = state.purchase_rules.in_workspace(name).next() {
+            index = index.with_purchase_rules(rules.revision, Time(rules.at));
+        }
         let admitting = state.resumed.filter(|resumed| resumed.admits_stale_entries);
         if let Some(released_at) = admitting.and_then(|resumed| resumed.released_at) {
             index = index.with_held_notices_admitted(Time(released_at));

@@ -57,6 +57,10 @@ pub struct Audiences {
     pub(super) by_type: BTreeMap<String, SignalDependents>,
     /// The audiences that depend on every attribute.
     pub(super) by_any_attribute: Vec<usize>,
+    /// The audiences that read the customer's orders.
+    pub(super) by_purchases: Vec<usize>,
+    /// The catalog position and time at which the purchase rules were last saved.
+    purchase_rules: Option<(u64, Time)>,
     pub(super) tracked: BTreeMap<u64, TrackedMeasure>,
     /// The topics that audiences name in `subscribed`.
     pub(super) topics: BTreeSet<String>,
@@ -77,7 +81,7 @@ impl Audiences {
         dates: DateEntries,
         resumed: Option<(u64, Time)>,
     ) -> Audiences {
-        Audiences::build(saved, Arc::new(dates), resumed)
+        Audiences::build(saved, Arc::new(dates), resumed, None)
     }
 
     /// Records the catalog position and time at which the cluster adopted the current [parsing
@@ -88,7 +92,13 @@ impl Audiences {
     pub fn with_parsing_upgrade(self, position: u64, at: Time) -> Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
-        Audiences::build(self.saved, dates, self.resumed)
+        Audiences::build(self.saved, dates, self.resumed, self.purchase_rules)
+    }
+
+    /// Records the catalog position and time at which the purchase rules were saved. This acts as a
+    /// new revision of the audiences that read orders, so a recount notifies no journey.
+    pub fn with_purchase_rules(self, position: u64, at: Time) -> Audiences {
+        Audiences::build(self.saved, self.dates, self.resumed, Some((position, at)))
     }
 
     /// Counts the delay of the notices that a restore's hold kept back from `released_at`, when the
@@ -110,10 +120,11 @@ impl Audiences {
     }
 
     /// The catalog position and time as of which an audience has to be computed again: those of its
-    /// revision, or of a later restore or upgrade.
+    /// revision, or of a later restore, upgrade or change of the purchase rules.
     pub(super) fn last_redefinition(&self, saved: &SavedAudience) -> (u64, Time) {
         let of_all_audiences = self.resumed.into_iter().chain(self.dates.upgraded);
-        of_all_audiences.fold((saved.revision, saved.at), Ord::max)
+        let of_orders = self.purchase_rules.filter(|_| saved.audience.when.reads_purchases());
+        of_all_audiences.chain(of_orders).fold((saved.revision, saved.at), Ord::max)
     }
 
     /// Whether records that are up to date with the catalog `position` have this audience's current
@@ -132,6 +143,7 @@ impl Audiences {
         mut saved: Vec<SavedAudience>,
         dates: Arc<DateEntries>,
         resumed: Option<(u64, Time)>,
+        purchase_rules: Option<(u64, Time)>,
     ) -> Audiences {
         if saved.is_empty() && dates.is_empty() {
             return Audiences::default();
@@ -147,11 +159,16 @@ impl Audiences {
             position: dates.newest_position().max(resumed_at).max(upgraded_at.unwrap_or(0)),
             dates,
             resumed,
+            purchase_rules,
             ..Audiences::default()
         };
         for (place, one) in saved.iter().enumerate() {
             index.add(place, one);
             identity.extend([u64::from(one.audience.key().0), one.revision]);
+        }
+        if let Some((position, _)) = purchase_rules.filter(|_| index.reads_purchases()) {
+            index.position = index.position.max(position);
+            identity.push(position);
         }
 
         let bytes: Vec<u8> = identity.iter().flat_map(|n| n.to_be_bytes()).collect();
@@ -173,6 +190,9 @@ impl Audiences {
         if audience.reads_everything {
             self.by_any_attribute.push(place);
         }
+        if audience.when.reads_purchases() {
+            self.by_purchases.push(place);
+        }
         for measure in audience.measures() {
             let readers = self.by_type.entry(measure.signal_type.clone()).or_default();
             readers.audiences.insert(place);
@@ -192,7 +212,7 @@ impl Audiences {
         saved.push(SavedAudience { audience, revision: u64::MAX, at: now, has_listeners: false });
         Audiences {
             subscription_source: self.subscription_source.clone(),
-            ..Audiences::build(saved, self.dates.clone(), self.resumed)
+            ..Audiences::build(saved, self.dates.clone(), self.resumed, self.purchase_rules)
         }
     }
 
@@ -246,12 +266,18 @@ impl Audiences {
         self.by_type.contains_key(signal_type)
     }
 
+    /// Whether an audience reads the customer's orders.
+    pub fn reads_purchases(&self) -> bool {
+        !self.by_purchases.is_empty()
+    }
+
     /// Whether a signal could change a membership or a scheduled date. Does not check whether the
     /// signal predates the customer's `known_since`, which can also affect memberships.
     pub fn may_be_affected_by(&self, signal: &Signal) -> bool {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);
         self.reads_consent
+            || self.reads_purchases()
             || self.reads_topic_subscriptions()
             || !self.by_any_attribute.is_empty()
             || self.uses_signal_type(&signal.kind)

@@ -152,6 +152,18 @@ impl Measure {
         }
     }
 
+    /// The value in `purchases` that is more accurate if the signal type places orders. A call with a
+    /// condition has none, because it may select products.
+    pub fn purchases_equivalent(&self) -> Option<String> {
+        let field = match self.kind {
+            MeasureKind::Happened => return None,
+            MeasureKind::Count => "count",
+            MeasureKind::Sum(_) => "spent",
+        };
+        let period = self.period.filter(|_| self.condition.is_none())?;
+        Some(format!("purchases.{field}({period})"))
+    }
+
     /// Whether the measure is a `count` or a `sum`.
     pub fn is_count_or_sum(&self) -> bool {
         !matches!(self.kind, MeasureKind::Happened)

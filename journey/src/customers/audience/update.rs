@@ -21,6 +21,18 @@ pub fn is_recent(occurred: Time, now: Time) -> bool {
     now.since(occurred) <= MAX_LIVE_SIGNAL_AGE
 }
 
+/// Whether a change adds an order that was placed long ago, as the edit of an order from before the
+/// shop was connected does. Its effect on memberships is not news.
+pub(crate) fn reveals_old_order(before: &Customer, change: &CustomerChange, now: Time) -> bool {
+    let changed = change.results.iter().flat_map(|results| &results.changed);
+    changed.flat_map(|results| &results.orders).any(|order| {
+        let mut known = before.results.iter().flat_map(|results| &results.orders);
+        order.is_placed
+            && !is_recent(order.placed_at, now)
+            && !known.any(|known| known.id == order.id && known.is_placed)
+    })
+}
+
 impl Audiences {
     /// Brings a record up to date. New audience revisions are applied first, each as of the time
     /// that it was saved and without notifying journeys. The changes that fell due up to `now`
@@ -153,6 +165,7 @@ impl Audiences {
         customer: &mut Arc<Customer>,
         signal: &Signal,
         change: &CustomerChange,
+        is_old_order: bool,
         now: Time,
     ) -> bool {
         if self.is_empty() || !self.is_current(customer) {
@@ -175,6 +188,10 @@ impl Audiences {
 
         let readers = self.by_type.get(&signal.kind);
         affected.extend(readers.iter().flat_map(|r| &r.audiences).copied());
+
+        if change.results.as_ref().is_some_and(|results| results.changes_orders()) {
+            affected.extend(self.by_purchases.iter().copied());
+        }
 
         let may_resubscribe =
             self.reads_topic_subscriptions() && (is_earliest || !change.is_empty());
@@ -210,8 +227,9 @@ impl Audiences {
         }
 
         let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
-        let cause = if is_live { ChangeCause::Live } else { ChangeCause::Past };
         for place in affected {
+            let is_news = is_live && !(is_old_order && self.by_purchases.contains(&place));
+            let cause = if is_news { ChangeCause::Live } else { ChangeCause::Past };
             self.evaluate_membership(&self.all()[place], customer, cause, now);
         }
         if signal.history {

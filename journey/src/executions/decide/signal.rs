@@ -587,5 +587,6 @@ pub(crate) fn may_change_customer(compiled: &CompiledJourney, signal: &Signal) -
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)
+        || compiled.reads_purchases()
         || consent::is_consent_signal_type(&signal.kind)
 }

@@ -234,6 +234,9 @@ impl JourneyCompiler<'_> {
         }
 
         self.texts.facts.extend(expression.mentioned_facts().iter().filter(is_fact).cloned());
+        if expression.reads_purchases() {
+            self.texts.uses.purchases.get_or_insert_with(|| place.clone());
+        }
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
         }

@@ -5,6 +5,7 @@ use super::division::operands;
 use super::eval::Evaluator;
 use super::functions::Function;
 use super::happened::{self, HappenedCall};
+use super::purchases::{PERIOD_FUNCTIONS, PURCHASE_FIELDS, PURCHASES_ROOT};
 use super::split::skip_string_literal;
 use super::tree::{Node, Op, Root};
 use super::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope, expression_error};
@@ -28,7 +29,7 @@ const EMAIL_SIGNALS: [&str; 4] = ["email.sent", "email.opened", "email.clicked",
 /// parsed. Signal types and periods such as `90d` may not be valid CEL. The other arguments are
 /// parsed separately, and their source text is needed to identify the [`Measure`].
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
-    let names = [IN_AUDIENCE, SUBSCRIBED, TOTAL_FUNCTIONS[0], TOTAL_FUNCTIONS[1]];
+    let names = [[IN_AUDIENCE, SUBSCRIBED], TOTAL_FUNCTIONS, PERIOD_FUNCTIONS].concat();
     rewrite_arguments(source, &names, |_, argument| {
         serde_json::Value::from(argument.trim()).to_string()
     })
@@ -235,7 +236,7 @@ fn compared_measure(node: &Node) -> Option<(&Measure, &Node)> {
 fn is_time_invariant(node: &Node) -> bool {
     match node {
         Node::Path(path) => path.root != Root::Now,
-        Node::Local | Node::Measure(_) => false,
+        Node::Local | Node::Measure(_) | Node::RecentPurchases(_) => false,
         other => operands(other).into_iter().all(is_time_invariant),
     }
 }
@@ -254,7 +255,7 @@ fn compares_now_only_with_fixed_values(node: &Node) -> bool {
 /// strings, so the comparison would always fail.
 fn find_unconverted_time(node: &Node) -> Option<&str> {
     match operand_compared_with_now(node) {
-        Some(Node::Path(path)) => Some(&path.text),
+        Some(Node::Path(path)) if !path.is_purchase_time() => Some(&path.text),
         _ => operands(node).into_iter().find_map(find_unconverted_time),
     }
 }
@@ -399,13 +400,19 @@ impl Expression {
         options: &AudienceOptions,
     ) -> Result<Expression, ExpressionError> {
         let read = Expression::read_with(source, super::lower::Lowering::for_audience(options))?;
-        let is_foreign = |root: &&str| !["customer", "now"].contains(root);
+        let is_foreign = |root: &&str| !["customer", "now", PURCHASES_ROOT].contains(root);
         let foreign = read.roots().into_iter().find(is_foreign);
         if let Some(root) = foreign {
             let root = shorten(root);
             return Err(expression_error(format!(
-                "reads `{root}`, but an audience can only use `customer`, `now`, `happened`, `count` and `sum`; for an \
-                 attribute, write `customer.{root}`"
+                "reads `{root}`, but an audience can only use `customer`, `purchases`, `now`, `happened`, `count` and \
+                 `sum`; for an attribute, write `customer.{root}`"
+            )));
+        }
+        if read.facts_from_signals().next().is_some() || !read.bare_names().is_empty() {
+            return Err(expression_error(format!(
+                "reads a value that `purchases` does not have; its fields are {}",
+                PURCHASE_FIELDS.join(", ")
             )));
         }
         if !compares_now_only_with_fixed_values(&read.node) {
@@ -459,7 +466,10 @@ impl Expression {
     ) -> Vec<Time> {
         let memberships = &scope.customer.audiences;
         let mut times = Vec::new();
-        if self.measures().is_empty() && !self.reads_builtin("now") {
+        if self.measures().is_empty()
+            && !self.mentions.has_recent_purchases
+            && !self.reads_builtin("now")
+        {
             return times;
         }
         let mut pending = vec![&self.node];
@@ -479,6 +489,8 @@ impl Expression {
                 measure.collect_change_times(memberships, bound, &mut times);
             } else if let Node::Measure(measure) = node {
                 measure.collect_change_times(memberships, None, &mut times);
+            } else if let Node::RecentPurchases(recent) = node {
+                times.extend(recent.change_times(scope.customer));
             } else {
                 pending.extend(operands(node));
             }

@@ -45,7 +45,7 @@ fn is_time_or_duration(node: &Node, time_variables: &[&str]) -> bool {
             (Root::Signal, [field]) => field == "time",
             (Root::Execution, [field]) => field == "entered_at" || field == "started_at",
             (Root::Vars, [name]) => time_variables.contains(&name.as_str()),
-            _ => false,
+            _ => path.is_purchase_time(),
         },
         Node::Negate(_) | Node::Binary(Op::Add | Op::Subtract, _) => {
             operands(node).into_iter().any(|operand| is_time_or_duration(operand, time_variables))

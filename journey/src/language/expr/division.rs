@@ -41,9 +41,10 @@ pub(super) fn may_be_whole_number(node: &Node, fractional: &FractionalVariables<
         Node::Literal(value) => matches!(value, Value::Int(_)),
         Node::Path(path) => match (path.root, path.fields.as_slice()) {
             (Root::Vars, [name]) => !fractional.contains(name.as_str()),
-            (root, _) => root != Root::Now,
+            (root, _) => root != Root::Now && !path.is_purchase_amount(),
         },
         Node::Local | Node::Select(..) | Node::Index(..) | Node::Measure(_) => true,
+        Node::RecentPurchases(_) => true,
         Node::Negate(operand) => may_be_whole_number(operand, fractional),
         Node::If(parts) => parts[1..].iter().any(|part| may_be_whole_number(part, fractional)),
         Node::Binary(Op::Add | Op::Subtract | Op::Multiply | Op::Divide | Op::Modulo, sides) => {
@@ -76,6 +77,7 @@ pub(super) fn operands(node: &Node) -> Vec<&Node> {
     match node {
         Node::Literal(_) | Node::Path(_) | Node::Local | Node::Happened(_) => Vec::new(),
         Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => Vec::new(),
+        Node::RecentPurchases(_) => Vec::new(),
         Node::Select(operand, _)
         | Node::Has(operand)
         | Node::Not(operand)

@@ -142,6 +142,8 @@ impl Expression {
     ) -> Result<Value, EvalFailure> {
         let mut run = |null_is_missing| {
             let mut eval = Evaluator::new(base, scope);
+            // A Liquid variable called `purchases` hides the orders, even while it has no value.
+            eval.journey.reads_purchases &= self.reads_purchases();
             eval.embedded = Some(LiquidNameResolver { variables, null_is_missing });
             let result = eval.eval(&self.node).map(Cow::into_owned);
             *budget = budget.saturating_sub(base.cost - eval.budget_left);

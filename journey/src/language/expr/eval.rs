@@ -28,7 +28,7 @@ pub(super) struct Evaluator<'a> {
     scope: Scope<'a>,
     /// If present, names are resolved here instead of in `scope`.
     bindings: Option<&'a Bindings<'a>>,
-    journey: lookup::JourneyFields,
+    pub(super) journey: lookup::JourneyFields,
     /// Set if the expression is part of a Liquid template.
     pub(super) embedded: Option<LiquidNameResolver<'a>>,
     pub(super) batch: Option<&'a EvaluationBatch>,
@@ -299,6 +299,9 @@ impl<'a> Evaluator<'a> {
                 let Scope { customer, now, .. } = self.scope;
                 let value = measure.value_at(&customer.audiences, now, self.reading);
                 value.map(Cow::Owned)
+            }
+            Node::RecentPurchases(recent) => {
+                Ok(Cow::Owned(recent.value_at(self.scope.customer, self.scope.now)))
             }
             Node::InAudience(key) => {
                 let Scope { customer, now, .. } = self.scope;

@@ -1,7 +1,7 @@
 //! Resolves names against the scope during evaluation.
 
 use super::tree::{Path, Root};
-use super::{EvalSettings, Scope};
+use super::{EvalSettings, Scope, purchases};
 use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::reading::{self, ParsingRules, ZONE_ATTRIBUTES};
 use crate::data::signal::Signal;
@@ -12,17 +12,22 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
+/// Supplies the values that depend on the journey's definition, during one evaluation.
 pub(super) struct JourneyFields {
     outline: Option<Arc<JourneyMetadata>>,
     /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must
     /// happen at most once.
     owner: OnceCell<Option<String>>,
+    pub(super) reads_purchases: bool,
 }
 
 impl JourneyFields {
     pub(super) fn from_settings(base: &EvalSettings) -> JourneyFields {
-        JourneyFields { outline: base.journey.clone(), owner: OnceCell::new() }
+        JourneyFields {
+            outline: base.journey.clone(),
+            owner: OnceCell::new(),
+            reads_purchases: base.reads_purchases,
+        }
     }
 
     fn field(&self, name: &str, scope: &Scope<'_>) -> Option<String> {
@@ -67,14 +72,21 @@ pub(super) fn resolve_path<'a>(
             let given = facts.get(&format!("action.{}.result", fields.first()?))?;
             nested_value(&given.value, fields.get(2..)?).map(Cow::Borrowed)
         }
-        Root::Action | Root::Fact => {
-            let facts = &scope.execution?.facts;
-            // Only the execution of a member's email has the account's fields.
-            let account = (path.name == ACCOUNT_FACT).then(|| facts.get(ACCOUNT_FACT)).flatten();
-            let field = account.and_then(|account| nested_value(&account.value, fields));
-            field.or_else(|| facts.get(&path.text).map(|f| &f.value)).map(Cow::Borrowed)
-        }
+        Root::Action | Root::Fact => match resolve_fact(scope, path) {
+            None if journey.reads_purchases => {
+                purchases::resolve(scope.customer, path).map(Cow::Owned)
+            }
+            fact => fact.map(Cow::Borrowed),
+        },
     }
+}
+
+fn resolve_fact<'a>(scope: &Scope<'a>, path: &Path) -> Option<&'a Value> {
+    let facts = &scope.execution?.facts;
+    // Only the execution of a member's email has the account's fields.
+    let account = (path.name == ACCOUNT_FACT).then(|| facts.get(ACCOUNT_FACT)).flatten();
+    let field = account.and_then(|account| nested_value(&account.value, &path.fields));
+    field.or_else(|| facts.get(&path.text).map(|f| &f.value))
 }
 
 /// The value at a path in `signal.attributes`.

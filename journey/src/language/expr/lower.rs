@@ -5,6 +5,7 @@ use super::Decoder;
 use super::audience;
 use super::functions::{self, Function};
 use super::happened;
+use super::purchases::RecentPurchases;
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};
 use crate::customers::audience::{AudienceKey, AudienceOptions, Measure};
 use crate::data::list::TAGS_ATTRIBUTE;
@@ -27,6 +28,7 @@ pub(super) struct Mentions {
     pub(super) builtins: BTreeSet<FactPath>,
     pub(super) roots_alone: BTreeSet<String>,
     pub(super) has_tag: bool,
+    pub(super) has_recent_purchases: bool,
     pub(super) topics: BTreeSet<String>,
     pub(super) happened: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
@@ -275,6 +277,17 @@ impl Lowering {
             };
             let measure = audience::compile_total(call, options)?;
             return Ok(self.register_measure(measure));
+        }
+
+        if let Some(recent) = RecentPurchases::lower(call) {
+            if self.audience.is_none() {
+                return Err(format!(
+                    "gives `purchases.{name}` a period, which only an audience can do; save the condition as an audience, \
+                     and test it with `in_audience(NAME)`"
+                ));
+            }
+            self.found.has_recent_purchases = true;
+            return recent.map(Node::RecentPurchases);
         }
 
         if name == audience::IN_AUDIENCE {

@@ -87,6 +87,7 @@ fn is_constant(node: &Node) -> bool {
             | Node::Measure(_)
             | Node::InAudience(_)
             | Node::Subscribed(_)
+            | Node::RecentPurchases(_)
     ) && operands(node).into_iter().all(is_constant)
 }
 
@@ -166,6 +167,9 @@ impl Observer<'_> {
                 Some(format!("{} {}", call.kind, self.describe_occurrence(&call.kind)))
             }
             Node::Measure(measure) => Some(self.describe_measure(measure)),
+            Node::RecentPurchases(recent) => {
+                self.value(node).map(|value| format!("{} is `{}`", recent.text, value.to_json()))
+            }
             _ => None,
         };
         if let Some(found) =

@@ -3,6 +3,7 @@
 use super::functions::Function;
 use super::happened::HappenedCall;
 use super::pattern::Pattern;
+use super::purchases::RecentPurchases;
 use crate::customers::audience::{AudienceKey, Measure};
 use crate::data::value::Value;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ pub(super) enum Node {
     InAudience(AudienceKey),
     /// `subscribed` in an audience's condition, with its topic.
     Subscribed(String),
+    RecentPurchases(RecentPurchases),
 }
 
 impl Node {
@@ -68,7 +70,7 @@ impl Node {
     /// operands.
     fn any_operand(&self, test: &dyn Fn(&Node) -> bool) -> bool {
         match self {
-            Node::Literal(_) | Node::Local | Node::Path(_) => false,
+            Node::Literal(_) | Node::Local | Node::Path(_) | Node::RecentPurchases(_) => false,
             Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => {
                 false
             }

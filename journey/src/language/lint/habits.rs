@@ -42,6 +42,7 @@ impl ForeignSyntaxLinter<'_> {
         for path in expression.builtins().iter().chain(expression.mentioned_facts()) {
             self.check_foreign_prefix(path, place, problems);
             self.check_length_field(path, place, problems);
+            super::purchases::check_field(path, self.known_signal_types(), place, problems);
             warn_of_impossible_action_status(expression, path, place, problems);
         }
 

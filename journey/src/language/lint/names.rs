@@ -256,7 +256,7 @@ impl<'a> NameLinter<'a> {
     fn check_usable_before_start(&mut self, expression: &Expression, place: &Location, what: &str) {
         let early =
             ["vars", "execution", "action"].into_iter().find(|root| expression.reads_builtin(root));
-        let fact = expression.mentioned_facts().first().map(ToString::to_string);
+        let fact = expression.facts_from_signals().next().map(ToString::to_string);
         if let Some(name) = early.map(|root| format!("{root}.…")).or(fact) {
             self.problems.warning(
                 place,

@@ -31,6 +31,8 @@ pub(crate) struct NameUses {
     pub(crate) reads: Vec<(FieldRead, Location)>,
     /// The paths that are compared with a number.
     pub(crate) numbers: Vec<(FactPath, Location)>,
+    /// The first place that reads the customer's orders.
+    pub(crate) purchases: Option<Location>,
     /// The attributes with tags that are searched with `contains` or `in`.
     pub(crate) searched_tags: Vec<(String, Location)>,
 }
@@ -211,6 +213,7 @@ impl<'a> UnseenNameLinter<'a> {
             ("customer", [name, ..]) if self.own_attributes.contains(name.as_str()) => None,
             ("customer", _) => self.seen.check_attribute(rest),
             ("signal", [data, field @ ..]) if data == "data" => self.check_data_field(field, place),
+            _ if path.is_purchase_value() && self.compiled.reads_purchases() => None,
             _ if self.compiled.facts.paths.contains(path) => self.check_fact(path),
             _ => None,
         }

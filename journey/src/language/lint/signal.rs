@@ -180,7 +180,7 @@ impl SignalUseLinter<'_> {
         };
         let elsewhere = |path: &FactPath| !kinds.iter().all(|kind| brings(kind, path));
         let may_come_later =
-            when.mentioned_facts().iter().any(elsewhere) || when.reads_builtin("action");
+            when.facts_from_signals().any(elsewhere) || when.reads_builtin("action");
         if when.reads_builtin("signal")
             || !may_come_later
             || stage.transitions.iter().any(takes_all)

@@ -76,6 +76,7 @@ fn signal_can_leave_stage(compiled: &CompiledJourney, stage: &Stage, kind: &Stri
         Trigger::Absent { after, .. } if after.as_ref() == Some(kind) => true,
         _ => way.when.as_ref().is_some_and(|when| {
             is_of_its_object(when)
+                || when.reads_purchases()
                 || (when.happened_signal_types().contains(kind) && !when.turns_true_with_time())
         }),
     };

@@ -2,6 +2,7 @@
 //! from the same types, and shows their doc comments.
 
 use super::problem;
+use super::purchases::Purchases;
 use crate::customers::contact::ContactPolicy;
 use crate::data::signal::Identifier;
 use crate::language::document::{self, LocatedValue};
@@ -38,6 +39,9 @@ pub(super) struct File {
     /// The contact policy that messages must pass.
     #[schemars(with = "Option<ContactPolicy>")]
     pub(super) contact: Option<Spanned<ContactPolicy>>,
+    /// The signals that count as orders in `purchases`.
+    #[schemars(with = "Option<Purchases>")]
+    pub(super) purchases: Option<Spanned<Purchases>>,
     /// Other versions of the journey by name, each as a path or as its text.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, String>")]

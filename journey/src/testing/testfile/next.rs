@@ -138,7 +138,10 @@ impl SuggestedSignals {
             };
             let built_in =
                 object.first().is_none_or(|o| RESERVED_APPLICATIONS.contains(&o.as_str()));
-            if built_in || known.is_some_and(|known| known.value.same(&value)) {
+            if built_in
+                || path.is_purchase_value()
+                || known.is_some_and(|known| known.value.same(&value))
+            {
                 continue;
             }
             let (signal, _) = self.get_or_add(&format!("{}.updated", object.join(".")));

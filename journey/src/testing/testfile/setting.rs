@@ -3,9 +3,10 @@
 
 use super::audiences::{self, AudienceSource};
 use super::form::{File, Test};
-use super::problem;
+use super::{problem, purchases};
 use crate::customers::audience::Audience;
 use crate::customers::contact::ContactPolicy;
+use crate::customers::results::rules::PurchaseRules;
 use crate::language::compile::{CompileContext, Journey};
 use crate::language::compiled::CompiledJourney;
 use crate::linking::Settings;
@@ -24,6 +25,7 @@ const MAX_VERSIONS: usize = 8;
 pub(super) struct TestSetup {
     pub(super) identity: Option<Settings>,
     pub(super) audiences: Vec<Arc<Audience>>,
+    pub(super) purchases: Option<Arc<PurchaseRules>>,
     contact: Option<ContactPolicy>,
     versions: BTreeMap<String, Arc<CompiledJourney>>,
 }
@@ -37,6 +39,7 @@ impl TestSetup {
         (file, text): (&File, &str),
         compiled: &Arc<CompiledJourney>,
         supply: AudienceSource<'_>,
+        workspace_purchases: Option<Arc<PurchaseRules>>,
     ) -> Result<TestSetup, Problem> {
         let load: FileLoader<'_> = match supply {
             AudienceSource::Files(load, _) => load,
@@ -69,6 +72,7 @@ impl TestSetup {
         Ok(TestSetup {
             identity: file.identity()?,
             audiences: audiences::collect((file, text), versions.values(), supply)?,
+            purchases: purchases::find_rules(file, workspace_purchases, compiled)?,
             contact: file.contact.as_ref().map(|policy| policy.value.clone()),
             versions,
         })

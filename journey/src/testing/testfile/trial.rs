@@ -7,6 +7,7 @@ use super::next::NextSteps;
 use super::setting::TestSetup;
 use super::{Observations, TestRun, problem, read, write};
 use crate::customers::audience::Audience;
+use crate::customers::results::rules::PurchaseRules;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::executions::decide::{AttemptResult, ExecutionInput};
@@ -188,6 +189,7 @@ pub fn run_trial<S>(
     text: &str,
     compiled: &Arc<CompiledJourney>,
     audiences: &[Arc<Audience>],
+    purchases: Option<Arc<PurchaseRules>>,
     stop: impl Fn() -> Option<String> + Clone + 'static,
     check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TrialStepResult<'_>) -> Result<S, String>,
@@ -195,7 +197,7 @@ pub fn run_trial<S>(
     let mut trial = Trial { tests: Vec::new(), problems: Vec::new(), as_test: String::new() };
     let supply = AudienceSource::Workspace(audiences);
     let with_setting = read(text).and_then(|(file, text)| {
-        Ok((TestSetup::from_file((&file, &text), compiled, supply)?, file, text))
+        Ok((TestSetup::from_file((&file, &text), compiled, supply, purchases)?, file, text))
     });
     let (setting, file, text) = match with_setting {
         Ok(file) => file,

@@ -159,7 +159,8 @@ fn test_retry(first_expectation: &str) -> Vec<usize> {
     let tested = testfile::run(&file, &journey).expect("a test file").tests.remove(0);
     let failed = Vec::from_iter(tested.failures.iter().map(|failure| failure.step));
 
-    let trial = testfile::run_trial(&file, &journey, &[], || None, None, |step| Ok(step.failures));
+    let trial =
+        testfile::run_trial(&file, &journey, &[], None, || None, None, |step| Ok(step.failures));
     let tried = &trial.tests[0];
     let failed_in_trial = (1..).zip(&tried.steps).filter(|(_, failures)| !failures.is_empty());
     assert_eq!(Vec::from_iter(failed_in_trial.map(|(step, _)| step)), failed);

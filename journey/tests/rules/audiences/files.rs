@@ -148,7 +148,7 @@ fn a_test_file_with_a_missing_or_invalid_audience_is_rejected() {
 fn trial(tests: &str, workspace: &[&str]) -> Trial<Vec<String>> {
     let audiences: Vec<_> = workspace.iter().map(|text| parse(text)).collect();
     let journey = compile(WIN_BACK);
-    run_trial(tests, &journey, &audiences, || None, None, |step| Ok(step.failures))
+    run_trial(tests, &journey, &audiences, None, || None, None, |step| Ok(step.failures))
 }
 
 #[test]

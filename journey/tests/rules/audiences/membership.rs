@@ -2,6 +2,7 @@
 
 mod history;
 mod merges;
+mod purchases;
 
 use crate::helper::{START, World, at, compile, key, signal};
 use sojourn_journey::customers::activity::HistoryCollector;

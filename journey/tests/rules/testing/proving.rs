@@ -18,6 +18,7 @@ fn format_trial(tests: &str, compiled: &Arc<CompiledJourney>) -> Trial<String> {
         tests,
         compiled,
         &[],
+        None,
         || None,
         None,
         |step| {

@@ -10,6 +10,8 @@ use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::data::reading::is_compact_local_time;
 use sojourn_journey::data::time::Span;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compile::NO_PURCHASES_WARNING;
 use sojourn_journey::language::expr::tags_as_text_warning;
 use sojourn_journey::language::seen::{SeenNames, is_built_in};
 use sojourn_node_runtime::context::ApiContext;
@@ -39,6 +41,9 @@ pub(super) async fn parse(
     let text = text.to_owned();
     let rules = api.catalog.state().parsing_rules();
     let parsed = run_blocking_read(move || Ok(Audience::parse_with(&text, rules))).await?;
+    if parsed.as_ref().is_ok_and(|audience| audience.when.reads_purchases()) {
+        api.require_feature(Feature::PurchaseLedger)?;
+    }
     Ok(parsed.map(Arc::new).map_err(|problems| problems.iter().map(problem_to_proto).collect()))
 }
 
@@ -54,6 +59,8 @@ pub(super) struct UnseenNames {
     misread_times: Vec<(String, String)>,
     /// The same for opens and clicks that are not tracked.
     untracked: Vec<(String, String)>,
+    /// The same for orders.
+    purchases: Vec<(String, String)>,
     discarded: Option<(String, String)>,
     expired: Option<(String, String)>,
 }
@@ -85,6 +92,7 @@ impl UnseenNames {
             tags_and_topics: tag_and_topic_warnings(api, space, audience, &names),
             misread_times: misread_time_warnings(api, space, audience),
             untracked: crate::tracking::audience_warnings(api, space, audience),
+            purchases: purchase_warnings(api, space, audience),
             attributes: names.unset_attributes([&audience.when]),
         }
     }
@@ -115,6 +123,7 @@ impl UnseenNames {
             .chain(self.tags_and_topics.iter().cloned())
             .chain(self.misread_times.iter().cloned())
             .chain(self.untracked.iter().cloned())
+            .chain(self.purchases.iter().cloned())
             .map(warning)
             .chain(discarded)
             .chain(self.expired.clone().map(warning))
@@ -144,6 +153,26 @@ fn misread_time_warnings(
         }
     }
     warnings
+}
+
+fn purchase_warnings(api: &ApiContext, space: &str, audience: &Audience) -> Vec<(String, String)> {
+    let view = api.catalog.newest_view();
+    let rules = &view.workspace_or_empty(space).purchase_rules;
+    if rules.is_empty() && audience.when.reads_purchases() {
+        let (message, help) = NO_PURCHASES_WARNING;
+        return vec![(message.to_owned(), help.to_owned())];
+    }
+
+    let of_orders = audience.measures().iter().filter(|m| rules.is_purchase_type(&m.signal_type));
+    let warnings = of_orders.filter_map(|measure| {
+        let message = format!(
+            "`{}` includes repeated signals about an order, and ignores cancellations and refunds",
+            measure.text
+        );
+        let better = measure.purchases_equivalent()?;
+        Some((message, format!("for orders or the amount spent, use `{better}`")))
+    });
+    warnings.collect()
 }
 
 fn tag_and_topic_warnings(

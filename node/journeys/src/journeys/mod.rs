@@ -88,6 +88,7 @@ impl JourneysService {
             without_relay: relay.is_none(),
             without_public_url: relay
                 .is_some_and(|relay| relay.inbox().is_none() && relay.public_url().is_none()),
+            without_purchases: view.workspace_or_empty(space).purchase_rules.is_empty(),
             endpoints: Some(endpoints.unwrap_or_default()),
             definitions: view.workspace(space).map(|w| w.definitions.clone()).unwrap_or_default(),
             templates: Some(templates.collect()),

@@ -70,6 +70,7 @@ fn missing_value_name(
         }
         "action" => journey.actions().any(|action| action.awaited.as_ref() == Some(name)),
         "customer" | "execution" | "now" | "signal" => true,
+        _ if path.is_purchase_value() => true,
         "account" if email.is_email_to_members() => true,
         _ => {
             let overlaps = |kept: &FactPath| kept.0.iter().zip(&path.0).all(|(a, b)| a == b);

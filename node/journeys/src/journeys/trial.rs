@@ -11,6 +11,7 @@ use sojourn_engine::convert::trial::{next_to_proto, step_to_proto};
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::{consent, message};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::results::rules::PurchaseRules;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compile::{CompileContext, Journey};
@@ -75,7 +76,8 @@ pub(crate) async fn run_test_file(
         .with_unsaved_templates(&request.unsaved_templates)
         .with_edited_emails(super::emails::listed(request.edited.as_ref()));
     let audiences = newest_audience_definitions(api, &workspace);
-    let run = move || run(&workspace, &known, templates, &audiences, &request, until);
+    let purchases = api.catalog.newest_view().workspace_or_empty(&workspace).purchase_rules.clone();
+    let run = move || run(&workspace, &known, templates, &audiences, purchases, &request, until);
     // A test file can define any number of audiences and versions.
     tokio::task::spawn_blocking(|| allowance::with_limits(run))
         .await
@@ -153,6 +155,7 @@ fn run(
     known: &CompileContext,
     templates: Library,
     audiences: &[Arc<Audience>],
+    purchases: Arc<PurchaseRules>,
     request: &v1::TryRequest,
     until: std::time::Instant,
 ) -> v1::TryResponse {
@@ -186,19 +189,20 @@ fn run(
         Rc::new(move |action, customer, execution| checker.check(action, customer, execution));
 
     let tests = &request.tests;
-    let trial = run_trial(tests, &compiled, audiences, late, Some(&check), |step| {
-        let mut step = step_to_proto(workspace, step);
-        emails.add_rendered_emails_to_step(&mut step);
-        bytes += step.encoded_len();
-        match late() {
-            Some(late) => Err(late),
-            None if bytes > limits::MAX_TEST_OUTPUT_BYTES => Err(format!(
-                "the output up to this step exceeds {} bytes; shorten the tests",
-                limits::MAX_TEST_OUTPUT_BYTES
-            )),
-            None => Ok(step),
-        }
-    });
+    let trial =
+        run_trial(tests, &compiled, audiences, Some(purchases), late, Some(&check), |step| {
+            let mut step = step_to_proto(workspace, step);
+            emails.add_rendered_emails_to_step(&mut step);
+            bytes += step.encoded_len();
+            match late() {
+                Some(late) => Err(late),
+                None if bytes > limits::MAX_TEST_OUTPUT_BYTES => Err(format!(
+                    "the output up to this step exceeds {} bytes; shorten the tests",
+                    limits::MAX_TEST_OUTPUT_BYTES
+                )),
+                None => Ok(step),
+            }
+        });
 
     let as_expected = |step: &v1::TriedStep| step.failures.is_empty();
     let passed =

@@ -2,6 +2,7 @@
 import { type ReactNode, useState } from "react";
 import { Link, useRoute } from "../../../routing";
 import { Customers, useRead } from "../../../api";
+import { hasPurchaseValues } from "../../../api/access/session";
 import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
 import { useCatalogue } from "../../../api/signals/catalogue";
 import { fieldTypes } from "../../../api/signals/field-types";
@@ -111,6 +112,7 @@ export function JourneyConditionRows({
           timeless,
           emails,
           hasOwnEmails: true,
+          purchases: hasPurchaseValues(),
         }}
       />
     </>

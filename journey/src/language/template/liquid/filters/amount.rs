@@ -42,11 +42,18 @@ pub(super) fn format_money(a: &Arguments<'_>) -> FilterResult {
     }
     let code = match a.rest.first() {
         Some(code) => parse_currency_argument(&code.text())?,
-        None => a.base.formats.currency.clone().unwrap_or_default(),
+        None => default_currency(a).to_owned(),
     };
     let locale = Locale::from_arguments(a);
     let (sign, digits) = format_digits(&a.input.value, Some(minor_digits(&code)), locale)?;
     string_result(with_symbol(sign, &digits, &code, locale))
+}
+
+/// The main currency for an amount from the customer's orders, and otherwise the journey's.
+fn default_currency<'a>(a: &Arguments<'a>) -> &'a str {
+    let mut sources = a.input.origin.read.iter().filter_map(|index| a.expressions.get(*index));
+    let of_orders = sources.find_map(|source| source.purchase_currency(a.base, a.scope));
+    of_orders.or(a.base.formats.currency.as_deref()).unwrap_or_default()
 }
 
 /// Writes a number as `money` does for an English reader, but with these decimals. `currency` may
