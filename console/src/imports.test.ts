@@ -16,8 +16,21 @@ const allowedImports: Record<string, string[]> = {
   email: ["styles", "format", "routing", "api", "components", "document"],
   consent: ["styles", "format", "routing", "api", "components", "document"],
   enrolment: ["styles", "format", "routing", "api", "components", "document", "email"],
-  steps: ["styles", "format", "routing", "api", "components", "document", "email"],
-  pages: ["styles", "format", "routing", "api", "components", "document", "email", "consent", "enrolment", "steps"],
+  revenue: ["styles", "format", "routing", "api", "components", "document"],
+  steps: ["styles", "format", "routing", "api", "components", "document", "email", "revenue"],
+  pages: [
+    "styles",
+    "format",
+    "routing",
+    "api",
+    "components",
+    "document",
+    "email",
+    "consent",
+    "enrolment",
+    "revenue",
+    "steps",
+  ],
   frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 

@@ -28,7 +28,7 @@ const routes: WorkspaceRoute[] = [
   },
   { page: "journeys", workspace: "north & south" },
   { page: "journey", name: "loan", workspace },
-  { page: "journey", name: "loan", version: 3, show: "time", as: "table", at: "applied", workspace },
+  { page: "journey", name: "loan", version: 3, show: "time", as: "table", at: "applied", period: "30d", workspace },
   { page: "audiences", workspace },
   { page: "audience", name: "edit", customer: "user_id=7", workspace },
   { page: "audience-editor", workspace },

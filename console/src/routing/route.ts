@@ -19,6 +19,9 @@ export type TimelineFilter = (typeof timelineFilters)[number];
 /** The calendar week, or a number of days up to today. */
 export const homePeriods = ["week", "7d", "30d", "90d"] as const;
 export type HomePeriod = (typeof homePeriods)[number];
+/** A number of days up to today. Without one, a journey's results cover all time. */
+export const journeyPeriods = ["7d", "30d", "90d"] as const;
+export type JourneyPeriod = (typeof journeyPeriods)[number];
 export const settingsParts = [
   "me",
   "security",
@@ -160,7 +163,15 @@ export type Route =
   | { page: "journeys" }
   // The gallery of ready journeys. `name`: the one that is open.
   | { page: "new-journey"; name?: string }
-  | { page: "journey"; name: string; version?: number; show?: JourneyMetric; as?: JourneyView; at?: string }
+  | {
+      page: "journey";
+      name: string;
+      version?: number;
+      show?: JourneyMetric;
+      as?: JourneyView;
+      at?: string;
+      period?: JourneyPeriod;
+    }
   // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
   // `template`: an email template that the builder offers to add. Without a `view`, it shows steps if it can.
   | { page: "builder"; name?: string; draft?: string; at?: string; try?: number; template?: string; view?: CanvasView }
@@ -268,8 +279,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "new-journey":
       return [place.name === undefined ? "/new-journey" : `/new-journey/${name(place.name)}`, []];
     case "journey": {
-      const { version, show, as, at } = place;
-      return [`/journeys/${name(place.name)}`, paramsToPairs({ version, show, as, at })];
+      const { version, show, as, at, period } = place;
+      return [`/journeys/${name(place.name)}`, paramsToPairs({ version, show, as, at, period })];
     }
     case "builder":
       return [
@@ -521,6 +532,7 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       show: taker.one("show", journeyMetrics),
       as: taker.one("as", journeyViews),
       at: taker.text("at"),
+      period: taker.one("period", journeyPeriods),
     };
   }
   if (first === "executions" && second === undefined) {

@@ -1,11 +1,12 @@
-// Lists the conversions behind a signal goal's rate or a revenue figure.
+// Lists the conversions behind a signal goal's rate.
+import { useState } from "react";
 import { type Conversion, useConversions } from "../api/analytics/conversions";
 import { useSavedTemplates } from "../email/thumbnail";
 import { type Column, EmptyState, Pager, ReadResult, Table, Time, usePager } from "../components";
+import { PeopleDialog } from "../components/people-dialog";
 import { fillWithSamples } from "../document/samples";
 import { formatMoney } from "../format/money";
 import { Link, useRoute } from "../routing";
-import { PeopleDialog } from "./people-dialog";
 import type { ConversionSelection, JourneyResults } from "./results";
 
 interface ConversionsProps {
@@ -33,24 +34,22 @@ const amountColumn: Column<Row> = {
 
 export default function ConversionsDialog({ results, selection, title, close }: ConversionsProps) {
   const { workspace } = useRoute();
-  const { journey, version, goal } = results;
+  const { journey, version } = results;
+  // A period's end moves with the clock, which must not restart the list.
+  const [opened] = useState(selection);
   const pager = usePager();
-  const read = useConversions({ workspace, journey, version, ...selection }, pager.token);
+  const read = useConversions({ workspace, journey, version, firstOnly: true, ...opened }, pager.token);
 
   // An email's label is its template's name, or else its subject.
   const templates = useSavedTemplates(workspace);
   const subjectOf = (label: string) => fillWithSamples(templates?.find(({ name }) => name === label)?.subject ?? label);
   const emailColumn: Column<Row> = {
     key: "email",
-    title: "Counts for the email",
+    title: "Credited to",
     render: ({ email }) => (email ? subjectOf(email.label) : "–"),
   };
-  const columns = [
-    customerColumn,
-    timeColumn,
-    ...(selection.email ? [] : [emailColumn]),
-    ...(goal?.goal?.amount ? [amountColumn] : []),
-  ];
+  const hasOrders = read.data?.items.some(({ amount }) => amount !== undefined);
+  const columns = [customerColumn, timeColumn, ...(hasOrders ? [emailColumn, amountColumn] : [])];
 
   return (
     <PeopleDialog title={title} close={close}>

@@ -1,6 +1,7 @@
-// The figures of a live journey. Each opens the people whom it counts.
+// The figures of a live journey. Each opens the people or the orders that it counts.
 import { Suspense, lazy, useState } from "react";
 import { useCan } from "../api/access/can";
+import { OrdersDialog } from "../revenue/amounts";
 import { Link } from "../routing";
 import type { Figure, JourneyResults } from "./results";
 import style from "./steps.module.css";
@@ -16,7 +17,7 @@ interface FigureLinkProps {
 }
 
 export function FigureLink({ results, figure, subject }: FigureLinkProps) {
-  const { value, words, to, messages, conversions } = figure;
+  const { value, words, to, messages, conversions, orders } = figure;
   const [isOpen, setOpen] = useState(false);
   const seesPeople = useCan("executions.read");
   const text = `${value} ${words}`.trim();
@@ -33,7 +34,7 @@ export function FigureLink({ results, figure, subject }: FigureLinkProps) {
       </Link>
     );
   }
-  if (!seesPeople || !(messages || conversions)) return content;
+  if (!seesPeople || !(messages || conversions || orders)) return content;
 
   const dialog = { results, title: label, close: () => setOpen(false) };
   return (
@@ -44,6 +45,7 @@ export function FigureLink({ results, figure, subject }: FigureLinkProps) {
       <Suspense>
         {isOpen && messages && <RecipientsDialog {...dialog} {...messages} />}
         {isOpen && conversions && <ConversionsDialog {...dialog} selection={conversions} />}
+        {isOpen && orders && <OrdersDialog title={label} close={dialog.close} selection={orders} />}
       </Suspense>
     </>
   );

@@ -3,11 +3,11 @@ import { type Execution, Executions, call, useApiQuery } from "../api";
 import { toApiFilter } from "../api/executions/list";
 import { type MessageRecord, MessageStatus, listMessages, statusTitle } from "../api/messaging/messages";
 import { type Column, ReadResult, usePager } from "../components";
+import { PeopleDialog } from "../components/people-dialog";
 import { MessageTable } from "../components/message-table";
 import { parsePlace } from "../document/place";
 import { membersJourneyOf } from "../format/states";
 import { Link, useRoute } from "../routing";
-import { PeopleDialog } from "./people-dialog";
 import type { JourneyResults, MessageCounts, MessageResult } from "./results";
 
 const MIN_ROWS_PER_PAGE = 25;

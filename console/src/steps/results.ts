@@ -1,8 +1,10 @@
 // The results of a live journey, and the figures that they give for each step.
 import { useMemo } from "react";
 import { Journeys, type ReportResponse, useRead } from "../api";
-import { type GetGoalResponse, successRateOf, useGoalResults } from "../api/analytics/goals";
+import { successRateOf, useGoalResults } from "../api/analytics/goals";
+import { amountsOf, creditedParts, hasRevenue, type OrderSelection, useResults } from "../api/analytics/results";
 import { useCan } from "../api/access/can";
+import type { JourneyResults as JourneyRevenue } from "../api/generated/sojourn/v1/results_pb";
 import { useJourneys } from "../api/journeys/journey";
 import { trackedCount } from "../api/messaging/tracking";
 import { diagramMetrics, findMessageCounts, transitionCount } from "../components/drawing/figures";
@@ -14,6 +16,7 @@ import { formatNumber, formatPercent } from "../format/numbers";
 import type { Filter, Route } from "../routing";
 
 export type MessageCounts = ReportResponse["messages"][number];
+export type EmailStep = Pick<MessageCounts, "place" | "stage" | "label">;
 export type MessageResult = "sent" | "clicked" | "skipped" | "failed";
 
 export interface JourneyResults {
@@ -24,7 +27,8 @@ export interface JourneyResults {
   isDraft: boolean;
   report: ReportResponse;
   metrics: DiagramMetrics;
-  goal: GetGoalResponse | undefined;
+  /** For all time. Undefined while it is being counted, and if nothing counts as a purchase. */
+  earned: JourneyRevenue | undefined;
 }
 
 interface ResultsRequest {
@@ -34,15 +38,19 @@ interface ResultsRequest {
   liveVersion: number | undefined;
   version?: number;
   isDraft?: boolean;
+  /** Also scans the executions in progress, for their problems and their time in each stage. */
+  inside?: boolean;
 }
 
-export function useJourneyResults({ workspace, journey, liveVersion, version, isDraft = false }: ResultsRequest) {
+export function useJourneyResults(request: ResultsRequest) {
+  const { workspace, journey, liveVersion, version, isDraft = false, inside = false } = request;
   const name = journey ?? "";
-  const report = useRead(
-    Journeys.method.report,
-    { workspace, journey: name, version, inside: !isDraft, partial: true },
-    { when: journey !== undefined, every: 10_000 },
-  );
+  const asked = { workspace, journey: name, version, partial: true };
+  const counted = useRead(Journeys.method.report, asked, { when: journey !== undefined, every: 10_000 });
+  // The scan's cost grows with the executions, so the page shows the counters without waiting for it.
+  const scanned = useRead(Journeys.method.report, { ...asked, inside: true }, { when: inside, every: 10_000 });
+  const report = inside && scanned.data ? scanned : counted;
+  const stored = useResults({ workspace, journey: name, version }, journey !== undefined);
 
   // Every version is measured by the live version's goal.
   const measured = { name, version: liveVersion ?? 0 };
@@ -53,20 +61,17 @@ export function useJourneyResults({ workspace, journey, liveVersion, version, is
 
   const counts = journey === undefined ? undefined : report.data;
   const goalResults = hasSignalGoal ? goal.data : undefined;
+  const earned = hasRevenue(stored.data) ? stored.data.current?.journeys[name] : undefined;
   const metrics = useMemo(() => counts && diagramMetrics(counts, isDraft), [counts, isDraft]);
   const results = useMemo<JourneyResults | undefined>(
-    () => counts && metrics && { journey: name, version, isDraft, report: counts, metrics, goal: goalResults },
-    [name, version, isDraft, counts, metrics, goalResults],
+    () => counts && metrics && { journey: name, version, isDraft, report: counts, metrics, earned },
+    [name, version, isDraft, counts, metrics, earned],
   );
-  return { report, goal, live, results, rate: successRateOf(live, counts, goalResults) };
+  return { report, goal, stored, live, results, rate: successRateOf(live, counts, goalResults) };
 }
 
-/** Which of a goal's signals a figure counts, as in `Goals.ListConversions`. */
-export interface ConversionSelection {
-  firstOnly?: boolean;
-  currency?: string;
-  email?: Pick<MessageCounts, "place" | "stage" | "label">;
-}
+/** Selects the executions that reached the goal: those that started in `period`, or all. */
+export type ConversionSelection = Pick<OrderSelection, "period">;
 
 /** A number with its words, and the way to the people whom it counts. */
 export interface Figure {
@@ -76,6 +81,7 @@ export interface Figure {
   to?: Route;
   messages?: { counts: MessageCounts; result: MessageResult; isToMembers: boolean };
   conversions?: ConversionSelection;
+  orders?: OrderSelection;
 }
 
 const executionFilter = ({ journey, version }: JourneyResults, filter: Filter): Filter => ({
@@ -113,12 +119,23 @@ export function exitFigures(results: JourneyResults, outcome: string): Figure[] 
   return countFigure(results.metrics.exited?.get(outcome), "left", { to });
 }
 
-/** The goal signals that followed an email, and their revenue. */
-export const findEmailResults = ({ emails }: GetGoalResponse, { place, stage, label }: MessageCounts) =>
-  emails.find((email) => email.place === place && email.stage === stage && email.label === label) ?? {
-    conversions: 0n,
-    revenue: [],
-  };
+export const emailStepOf = ({ place, stage, label }: EmailStep): EmailStep => ({ place, stage, label });
+
+export const isSameEmail = (a: EmailStep, b: EmailStep) =>
+  a.place === b.place && a.stage === b.stage && a.label === b.label;
+
+export const findEmailRevenue = (earned: JourneyRevenue | undefined, wanted: EmailStep) =>
+  earned?.emails.find(({ email }) => email && isSameEmail(email, wanted))?.revenue;
+
+/** One figure for each reason for which an email earned something. */
+export function revenueFigures({ journey, version, earned }: JourneyResults, counts: MessageCounts): Figure[] {
+  const revenue = findEmailRevenue(earned, counts);
+  return creditedParts.flatMap(({ part, words }) => {
+    const amounts = amountsOf(revenue, part);
+    const orders = { journey, version, email: emailStepOf(counts), part };
+    return amounts.length > 0 ? [{ value: formatRevenue(amounts), words, orders }] : [];
+  });
+}
 
 export function messageFigures(results: JourneyResults, { stage, action }: ActionStep): Figure[] {
   const counts = findMessageCounts(results.report.messages, results.isDraft, stage.name, action);
@@ -133,12 +150,10 @@ export function messageFigures(results: JourneyResults, { stage, action }: Actio
       ...(action.kind !== "signal" && { messages: { counts, result, isToMembers } }),
       ...rest,
     });
-  const revenue = results.goal ? findEmailResults(results.goal, counts).revenue : [];
-  const email = { place: counts.place, stage: counts.stage, label: counts.label };
   return [
     ...figure("sent"),
     ...figure("clicked", { value: formatPercent(counts.clicked, trackedCount(counts)) }),
-    ...(revenue.length > 0 ? [{ value: formatRevenue(revenue), words: "", conversions: { email } }] : []),
+    ...revenueFigures(results, counts),
     ...figure("skipped", { isWarning: true }),
     ...countFigure(skippedNoMembers, describeEmptyTeam(action.team), { isWarning: true }),
     ...figure("failed", { isWarning: true }),

@@ -1,5 +1,7 @@
 // A live journey's entries, goal and revenue, above its canvas.
+import type { ReactNode } from "react";
 import type { SuccessRate } from "../api/analytics/goals";
+import { type ResultsPeriod, spanOf } from "../api/analytics/results";
 import { useWording } from "../api/signals/wording";
 import { Explanation } from "../components";
 import type { Journey } from "../document/model";
@@ -7,8 +9,8 @@ import { firstStages } from "../document/steps/graph";
 import { isEndWithoutActions } from "../document/steps/stages";
 import { valueAt } from "../document/values";
 import { goalAchievement } from "../document/wording/sentences";
-import { type Money, formatMoney } from "../format/money";
 import { formatNumber, formatPercent, pluralise } from "../format/numbers";
+import { creditedCurrencies, CurrencyAmount, CurrencyNotes, type EarlierRevenue } from "../revenue/amounts";
 import { useRoute } from "../routing";
 import { FigureLink } from "./figures";
 import { type Figure, IN_PROGRESS, type JourneyResults, countFigure, recordsOf } from "./results";
@@ -33,17 +35,37 @@ function successFigure(results: JourneyResults, rate: SuccessRate, achievement: 
   return {
     value: `${mayBeLow ? "At least " : ""}${formatPercent(successes, entries)}`,
     words: `${measure === "goal" ? achievement : "converted"} (${formatNumber(successes)} of ${formatNumber(entries)})`,
-    ...(measure === "goal"
-      ? { conversions: { firstOnly: true } }
-      : { to: recordsOf(results, { outcome: ["converted"] }) }),
+    ...(measure === "goal" ? { conversions: {} } : { to: recordsOf(results, { outcome: ["converted"] }) }),
   };
 }
 
-const revenueFigure = (money: Money): Figure => ({
-  value: formatMoney(money),
-  words: "revenue, before refunds",
-  conversions: { currency: money.currency },
-});
+interface RevenueSummaryProps {
+  results: JourneyResults;
+  /** Without it, the revenue is that of all time. */
+  period?: ResultsPeriod;
+  earlier?: EarlierRevenue;
+}
+
+/** One figure for each currency. */
+export function RevenueSummary({ results: { journey, version, earned }, period, earlier }: RevenueSummaryProps) {
+  const revenue = (period ? period.journeys[journey] : earned)?.revenue;
+  const props = { revenue, selection: { journey, version, period: period && spanOf(period) }, what: "revenue" };
+  return creditedCurrencies(revenue, earlier).map((currency) => (
+    <p key={currency}>
+      <b>
+        <CurrencyAmount {...props} currency={currency} />
+      </b>{" "}
+      revenue <CurrencyNotes {...props} currency={currency} earlier={earlier} />
+    </p>
+  ));
+}
+
+export const SummaryRow = ({ children }: { children: ReactNode }) => (
+  <div className={style.summary} role="group" aria-label="Results">
+    {children}
+    <Explanation />
+  </div>
+);
 
 interface SummaryProps {
   results: JourneyResults;
@@ -54,12 +76,11 @@ interface SummaryProps {
 
 export function JourneySummary({ results, live, rate }: SummaryProps) {
   const wording = useWording(useRoute().workspace, live?.definition);
-  const { report, goal, version } = results;
+  const { report, version } = results;
   const achievement = goalAchievement(valueAt(live?.definition, ["goal"]), wording);
   const figures: Figure[] = [
     ...enteredFigures(results, live),
     ...(rate && rate.entries > 0n ? [successFigure(results, rate, achievement)] : []),
-    ...(goal?.revenue ?? []).map(revenueFigure),
     ...countFigure(report.active, "in progress", { to: recordsOf(results, IN_PROGRESS) }),
     ...(version === undefined ? [] : countFigure(report.migratedIn, "migrated in")),
     ...(version === undefined ? [] : countFigure(report.migratedOut, "migrated out")),
@@ -67,7 +88,7 @@ export function JourneySummary({ results, live, rate }: SummaryProps) {
   if (figures.length + report.missingShards.length === 0) return null;
 
   return (
-    <div className={style.summary} role="group" aria-label="Results">
+    <SummaryRow>
       {figures.map((figure, index) => (
         // A figure must keep its place, and any open list, while its value changes.
         // oxlint-disable-next-line react/no-array-index-key
@@ -75,8 +96,8 @@ export function JourneySummary({ results, live, rate }: SummaryProps) {
           <FigureLink results={results} figure={figure} />
         </p>
       ))}
+      <RevenueSummary results={results} />
       {report.missingShards.length > 0 && <p>Excludes {pluralise(report.missingShards.length, "unavailable shard")}</p>}
-      <Explanation />
-    </div>
+    </SummaryRow>
   );
 }

@@ -2,14 +2,13 @@
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterAll, afterEach, expect, test } from "vitest";
-import { Audiences, BroadcastState } from "../../src/api/audiences/audiences";
 import { Integrations } from "../../src/api/generated/sojourn/v1/integrations_pb";
 import { Meanings } from "../../src/api/generated/sojourn/v1/meanings_pb";
 import { sharedBrowser } from "../support/browser";
 import { checkAppearance, expectTexts, saveScreenshot } from "../support/screens";
 import { startSojourn } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
-import { publish, send, waiveConsent } from "../support/world";
+import { publish, send } from "../support/world";
 
 const browser = await sharedBrowser();
 const server = await startSojourn("--shards", "2");
@@ -44,7 +43,7 @@ const goal = `
   amount: 'double(signal.data.total_cents) / (signal.data.currency == "jpy" ? 1.0 : 100.0)'
   once_per: signal.data.order_id`;
 
-/** Two journeys that both claim every order. */
+/** Two journeys whose goals every order reaches. They send no email, so they earn nothing. */
 async function openShop(workspace: string) {
   for (const name of ["welcome", "tips"]) {
     const text = `journey: ${name}\ngoal:${goal}\nentry: [{ on: web.signup }]\nstages: [{ stage: done, end: neutral }]`;
@@ -95,57 +94,46 @@ test("a user says which signal is an order, and a question then counts each orde
     .waitFor(inChart);
 
   await user.open("/w/own/");
-  await user.sees(/^and (JP)?¥700, before refunds, counting each order once$/);
+  await user.sees(/^Your 3 paid orders came to €49\.99 and (JP)?¥700 after refunds\./);
   const figure = (title: string) => user.page.locator(`span:text-is("${title}") + div strong`);
-  await expectTexts(figure("Revenue from journeys"), ["€49.99"]);
+  await expectTexts(figure("Revenue from emails"), ["€0.00"]);
   await expectTexts(figure("Converted"), ["4"]);
-  await user.page
-    .getByRole("row", { name: /^Tips/ })
-    .getByRole("link", { name: /^€49\.99 and (JP)?¥700$/ })
-    .waitFor();
   await checkAppearance(user, "meaning-home");
 });
 
-test("with two applications, a broadcast asks once whose purchases count", { tags: ["slow"] }, async () => {
-  const workspace = "two";
-  const { user, dialog, choose } = await openShop(workspace);
-  const fields = { order: "signal.data.order_id", total: "signal.data.total_cents / 100.0", currency: '"EUR"' };
-  const condition = 'signal.data.status == "paid" && !signal.data.sandbox && signal.data.currency == "eur"';
-  const type = "shop.order.updated";
-  await meanings.put({ workspace, meanings: [{ type, meaning: "order.placed", condition, fields }] });
-  const files = {
-    preset: "title: Our bank",
-    hook: "type: '\"bank.paid\"'\ncustomer: { email: body.email }",
-    signals: "- { type: bank.paid, means: { payment.received: { invoice: signal.data.id } } }",
-  };
-  await createClient(Integrations, transport).put({ workspace, name: "bank", files });
+test(
+  "with two applications, the first one’s purchases count until someone chooses the other",
+  { tags: ["slow"] },
+  async () => {
+    const workspace = "two";
+    const { user, dialog, choose } = await openShop(workspace);
+    const fields = { order: "signal.data.order_id", total: "signal.data.total_cents / 100.0", currency: '"EUR"' };
+    const condition = 'signal.data.status == "paid" && !signal.data.sandbox && signal.data.currency == "eur"';
+    const type = "shop.order.updated";
+    await meanings.put({ workspace, meanings: [{ type, meaning: "order.placed", condition, fields }] });
+    const files = {
+      preset: "title: Our bank",
+      hook: "type: '\"bank.paid\"'\ncustomer: { email: body.email }",
+      signals: "- { type: bank.paid, means: { payment.received: { invoice: signal.data.id } } }",
+    };
+    await createClient(Integrations, transport).put({ workspace, name: "bank", files });
 
-  const audiences = createClient(Audiences, transport);
-  await waiveConsent(server.api, workspace);
-  const content = { everyone: true, email: "Subject: News\n\nHello" };
-  await audiences.sendBroadcast({ workspace, name: "sale", content, atMost: 3n, actor: "Ada" });
-  await expect
-    .poll(async () => (await audiences.getBroadcast({ workspace, name: "sale" })).state)
-    .toBe(BroadcastState.SENT);
-  await send(server.api, orders, workspace);
+    await send(server.api, orders, workspace);
+    await expect.poll(async () => (await meanings.list({ workspace })).purchase?.source).toBe("@own");
 
-  await user.open("/w/two/broadcasts/sale");
-  const revenue = user.page.getByRole("region", { name: "Revenue that followed" });
-  await revenue.getByRole("combobox", { name: "Count purchases from" }).selectOption({ label: "Your own signals" });
-  await expectTexts(revenue.locator("dd"), ["€49.99", "2"]);
-  await saveScreenshot(user, "meaning-broadcast");
-  await expect.poll(async () => (await meanings.list({ workspace })).purchase?.source).toBe("@own");
+    await server.api.dashboards.put({ workspace, text: "{ dashboard: sales }", actor: "Ada" });
+    await user.open("/w/two/analytics");
+    await user.button("Add card").click();
+    await dialog.getByRole("button", { name: "Number", exact: true }).click();
+    await choose("Metric", "Sum of a property");
+    await choose("Property", "Purchase amount");
+    await dialog.getByText("€49.99").first().waitFor();
+    await saveScreenshot(user, "meaning-card");
 
-  await server.api.dashboards.put({ workspace, text: "{ dashboard: sales }", actor: "Ada" });
-  await user.open("/w/two/analytics");
-  await user.button("Add card").click();
-  await dialog.getByRole("button", { name: "Number", exact: true }).click();
-  await choose("Metric", "Sum of a property");
-  await choose("Property", "Purchase amount");
-  await dialog.getByText("€49.99").first().waitFor();
-  await saveScreenshot(user, "meaning-card");
-
-  await user.open("/w/two/signals/types");
-  await user.sees(/^Several applications report purchases/);
-  await checkAppearance(user, "meaning-signals");
-});
+    await user.open("/w/two/signals/types");
+    await user.sees(/^Several applications report purchases/);
+    await checkAppearance(user, "meaning-signals");
+    await user.page.getByLabel("Count purchases from").selectOption({ label: "Our bank" });
+    await expect.poll(async () => (await meanings.list({ workspace })).purchase?.source).toBe("bank");
+  },
+);

@@ -128,47 +128,41 @@ test(
   },
 );
 
-test(
-  "purchases after a broadcast are counted on its page and by the preset campaign questions",
-  slowTestOptions,
-  async () => {
-    const { workspace, user, dialog, choose } = await openShop("followed");
-    const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
-    const broadcast = async (name: string) => {
-      const content = { everyone: true, email: "Subject: News\n\nHello" };
-      await audiences.sendBroadcast({ workspace, name, content, atMost: 3n, actor: "Ada" });
-      await expect
-        .poll(async () => (await audiences.getBroadcast({ workspace, name })).state)
-        .toBe(BroadcastState.SENT);
-    };
-    const pay = (name: string, amount: number, currency: string) =>
-      send(api, [event(name, "paid", 0, { amount, currency })], workspace);
-    await waiveConsent(api, workspace);
-    await broadcast("sale");
-    await pay("ann", 40, "EUR");
-    await pay("ann", 2.5, "EUR");
-    await pay("cy", 700, "JPY");
-    await broadcast("later");
-    await pay("bo", 5, "EUR");
+test("purchases after a broadcast are counted by the preset campaign questions", slowTestOptions, async () => {
+  const { workspace, user, dialog, choose } = await openShop("followed");
+  const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
+  const broadcast = async (name: string) => {
+    const content = { everyone: true, email: "Subject: News\n\nHello" };
+    await audiences.sendBroadcast({ workspace, name, content, atMost: 3n, actor: "Ada" });
+    await expect.poll(async () => (await audiences.getBroadcast({ workspace, name })).state).toBe(BroadcastState.SENT);
+  };
+  const pay = (name: string, amount: number, currency: string) =>
+    send(api, [event(name, "paid", 0, { amount, currency })], workspace);
+  await waiveConsent(api, workspace);
+  await broadcast("sale");
+  await pay("ann", 40, "EUR");
+  await pay("ann", 2.5, "EUR");
+  await pay("cy", 700, "JPY");
+  await broadcast("later");
+  await pay("bo", 5, "EUR");
 
-    await user.open(`/w/${workspace}/broadcasts/sale`);
-    await expectTexts(user.page.getByRole("region", { name: "Revenue that followed" }).locator("dd"), ["€42.50", "2"]);
-    await checkAppearance(user, "questions-broadcast");
+  await user.open(`/w/${workspace}/broadcasts/sale`);
+  await user.sees(/^To see what this broadcast earned, connect your shop/);
+  await checkAppearance(user, "questions-broadcast");
 
-    await user.open(`/w/${workspace}/analytics`);
-    await user.button("Which campaign brought the most revenue?").click();
-    await choose("Campaign signal", "An email sent by Sojourn");
-    await expectTexts(dialog.locator("tbody tr"), [
-      "Broadcast “Sale” 2 €42.50",
-      "Broadcast “Later” 1 €5.00",
-      "No channel 3 €180.00",
-      "All 6 €227.50",
-    ]);
-    await user.button("Cancel").click();
-    await user.button("Which campaign converts best?").click();
-    await expectTexts(dialog.locator('[aria-label*="paid"][aria-label*="Later"]'), ["1 (33.3%)"]);
-  },
-);
+  await user.open(`/w/${workspace}/analytics`);
+  await user.button("Which campaign brought the most revenue?").click();
+  await choose("Campaign signal", "An email sent by Sojourn");
+  await expectTexts(dialog.locator("tbody tr"), [
+    "Broadcast “Sale” 2 €42.50",
+    "Broadcast “Later” 1 €5.00",
+    "No channel 3 €180.00",
+    "All 6 €227.50",
+  ]);
+  await user.button("Cancel").click();
+  await user.button("Which campaign converts best?").click();
+  await expectTexts(dialog.locator('[aria-label*="paid"][aria-label*="Later"]'), ["1 (33.3%)"]);
+});
 
 test("the campaign that converts best is named even if it is too small for the chart", slowTestOptions, async () => {
   const { workspace, user } = await openShop("best");

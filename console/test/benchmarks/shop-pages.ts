@@ -56,7 +56,6 @@ function dashboard(title: string, period: string, cards: string, needsHistory?: 
 }
 
 const ALL_TIME = "It has no period.";
-const GOALS = "A signal goal's conversion rate and revenue cover every execution since the journey was published.";
 const STEP_ORDER = "The order of the steps towards the goal comes from all paths, whatever the period.";
 const ONCE_PER_ORDER = "An order counts once, so the older history of the period's buyers is searched for it.";
 const ALL_EXECUTIONS = "It sorts every execution, including ended ones, and shows the oldest first.";
@@ -67,7 +66,7 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
   const broadcast = { page: "new-broadcast", template: "news" } as const;
 
   const table: { [P in Route["page"]]: Examples<P> } = {
-    home: [{ title: "Home", route: { page: "home", period: "7d" }, needsHistory: GOALS }],
+    home: [{ title: "Home", route: { page: "home", period: "7d" } }],
     alerts: [{ title: "Alerts", route: { page: "alerts" } }],
     paths: [
       { title: "Path Finder: all time", route: { page: "paths" }, needsHistory: ALL_TIME },
@@ -90,16 +89,16 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
       dashboard("Four cards on all time", "all", recentCards, ALL_TIME),
     ],
     dashboard: [{ title: "Saved reports", route: { page: "dashboard" } }],
-    journeys: [{ title: "Journeys", route: { page: "journeys" }, needsHistory: GOALS }],
+    journeys: [{ title: "Journeys", route: { page: "journeys" } }],
     "new-journey": [
       { title: "Ready journeys", route: { page: "new-journey" } },
       { title: "A ready journey", route: { page: "new-journey", name: "win_back" } },
     ],
     journey: [
-      { title: "Journey: abandoned checkout", route: { page: "journey", name: journey }, needsHistory: GOALS },
+      { title: "Journey: abandoned checkout", route: { page: "journey", name: journey } },
       { title: "Journey: review request", route: { page: "journey", name: "review_request" } },
     ],
-    builder: [{ title: "Builder", route: { page: "builder", name: journey }, needsHistory: GOALS }],
+    builder: [{ title: "Builder", route: { page: "builder", name: journey } }],
     templates: [{ title: "Email templates", route: { page: "templates" } }],
     template: [{ title: "A template", route: { page: "template", name: "news" } }],
     inbox: [{ title: "Inbox", route: { page: "inbox" } }],

@@ -6,9 +6,17 @@ import { DAY, HOUR, MINUTE } from "./support/calendar";
 import { type Booking, inviteeEvent } from "./support/calendly";
 import { connectCalendly, connectZohoBooks, connectZohoCrm, connectZohoDesk } from "./support/connection";
 import { switchOn } from "./support/gallery";
-import { expectMessages, type Message, revenueOnPage } from "./support/outcomes";
+import { expectMessages, type Message } from "./support/outcomes";
 import { connectPostmarkReplies } from "./support/replies";
-import { contactRecord, dealRecord, invoicePayload, type Person, ticketEvent } from "./support/zoho";
+import { expectRevenueOf, type Sale } from "./support/revenue";
+import {
+  contactRecord,
+  dealRecord,
+  type InvoiceDetails,
+  invoicePayload,
+  type Person,
+  ticketEvent,
+} from "./support/zoho";
 
 const subjects = {
   welcome: /^Welcome aboard/,
@@ -51,8 +59,15 @@ const expectedMessages: Message<keyof typeof subjects>[] = [
   // Hal's cancellation is reported before his booking, and Ines cancels on day 1. They hear nothing.
 ];
 
-// The invoices that Ada (€4,800), Bo (€2,400), Dan (€1,200) and Eve (€600) paid. Nothing connects Cleo to her bookkeeper.
-const expectedRevenue = /^€9,000(\.00)? from 4 conversions/;
+// Ada (€4,800) and Jon (US$900) pay the day after their welcome. Ada's retainer renews by itself, and her duplicate invoice is
+// voided. Bo, Dan and Eve pay more than five days after their last email, and nothing connects Cleo to her bookkeeper.
+const expectedRevenue = { "Onboarding after a won deal": "US$900.00 and €4,800.00" };
+
+const onboarding = {
+  name: "onboarding",
+  title: "Onboarding after a won deal",
+  subjects: /^Welcome aboard|^How is it going/,
+};
 
 const person = (number: number, firstName: string): Person => ({
   number,
@@ -116,9 +131,15 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   });
   const win = (contact: Person, amount: number, owner = "sam") =>
     crm("Deal won", dealRecord(contact, amount, `${owner}@harbour.test`, calendar.now()));
-  const pay = async (payer: Person, total: number) => {
-    await books(invoicePayload(payer, "sent", total, calendar.now() - MINUTE));
-    await books(invoicePayload(payer, "paid", total, calendar.now()));
+  const sales: Sale[] = [];
+  const pay = async (payer: Person, total: number, details: InvoiceDetails & { isVoided?: boolean } = {}) => {
+    const { currency = "EUR", isRenewal, isVoided } = details;
+    const at = calendar.now();
+    await books(invoicePayload(payer, "sent", total, at - MINUTE, details));
+    await books(invoicePayload(payer, "paid", total, at, details));
+    if (isVoided) await books(invoicePayload(payer, "void", total, calendar.now(), details));
+    const who = payer.firstName.toLowerCase();
+    sales.push({ who, at, total, currency, isRenewal, without: isVoided ? "cancelled" : undefined });
   };
   const solveTicket = async (author: Person) => {
     await desk(ticketEvent(author, "Open", calendar.now() - MINUTE));
@@ -141,11 +162,14 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
 
   await calendar.advanceTo(day(1));
   await pay(ada, 4_800);
+  await pay(ada, 4_800, { sequence: 1, isVoided: true });
+  await pay(ada, 250, { sequence: 2, isRenewal: true });
   await win(ada, 4_800);
   await desk(ticketEvent(bo, "Closed", calendar.now()));
   await desk(ticketEvent(bo, "Open", calendar.now() - MINUTE));
   await pay(bookkeeper, 3_000);
   await reply(jon.email);
+  await pay(jon, 900, { currency: "USD" });
   await reply(dan.email, { "Auto-Submitted": "auto-replied" });
   await solveTicket(cleo);
   await crm("Contact changed", contactRecord(eve, true, calendar.now()));
@@ -153,7 +177,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   await calendly(inviteeEvent("canceled", booking("Gro", 3, "America/New_York"), calendar.now() - 1_000, true));
   await calendly(inviteeEvent("canceled", booking("Ines", 3), calendar.now()));
 
-  await calendar.advanceTo(day(5));
+  await calendar.advanceTo(day(5) + HOUR);
   await solveTicket(ada);
   await pay(bo, 2_400);
   await pay(eve, 600);
@@ -178,7 +202,7 @@ test("a consultancy's onboarding and appointments", { tags: ["slow"], timeout: 6
   expect(business.inbox().filter((email) => email.calendar !== "")).toEqual([]);
   expect(moved?.text).not.toContain("Unsubscribe");
 
-  expect(await revenueOnPage(business, "onboarding")).toMatch(expectedRevenue);
+  expect(await expectRevenueOf(business, sales, [onboarding])).toEqual(expectedRevenue);
   await user.open(`/w/${workspace}/customers#email=${jon.email}`);
   await user.page.getByText(/^Replied: “Re: Welcome aboard/).waitFor();
   await saveScreenshot(user, "customer-with-reply");

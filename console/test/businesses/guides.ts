@@ -92,7 +92,7 @@ async function followSoftwareGuide(showPicture: ShowPicture, browser?: Browser) 
     "notice",
   );
   expect(notice?.text).toContain("Hi Ada,");
-  expect(await revenueOnPage(business, "failed_payment")).toMatch(/^US\$49(\.00)? from 1 conversion/);
+  expect(await revenueOnPage(business, "failed_payment")).toMatch(/^US\$49(\.00)? from 1 order/);
   await showPicture(user, "software-revenue.png");
   expect(user.errors).toEqual([]);
 }
@@ -118,7 +118,7 @@ async function followConsultancyGuide(showPicture: ShowPicture, browser?: Browse
   await books(invoicePayload(ada, "sent", 4_800, calendar.now() - MINUTE));
   await books(invoicePayload(ada, "paid", 4_800, calendar.now()));
   expectMessages(business, { welcome: /^Welcome aboard/ }, [[0, "ada", "welcome"]]);
-  expect(await revenueOnPage(business, "onboarding")).toMatch(/^€4,800(\.00)? from 1 conversion/);
+  expect(await revenueOnPage(business, "onboarding")).toMatch(/^€4,800(\.00)? from 1 order/);
 
   // The browser's clock is a script, which logs errors in the sandboxed email previews of a journey's page.
   await user.open(`/w/${workspace}/customers#email=${ada.email}`);

@@ -126,8 +126,8 @@ test(
 
     expectLedger(shop, ledger);
     expect(emailsTo(shop, "ann", "checkout1")[0]?.text).toMatch(/Hi ANN,.*3 × Tea rose.*£31\.50.*basket\/81/s);
-    // Two journeys led to Ann's order, which Home counts once.
-    await expectRevenue(shop, "£31.50", { "Abandoned checkout": "£31.50", "Welcome series": "£31.50" });
+    // Two journeys wrote to Ann before her order, which counts only for the later email.
+    await expectRevenue(shop, "£31.50", { "Abandoned checkout": "£31.50" });
     expect(user.errors).toEqual([]);
   },
 );

@@ -6,12 +6,12 @@ import { type Business, openBusiness } from "./support/business";
 import { MINUTE } from "./support/calendar";
 import { connectShopify } from "./support/connection";
 import { expectPlainWords } from "./support/plain-words";
+import { expectRevenueOf, type Sale, type SendingJourney } from "./support/revenue";
 import {
   confirm,
   createSignUpForm,
   emailsTo,
   expectLedger,
-  expectRevenue,
   fern,
   type Ledger,
   onDay,
@@ -32,6 +32,8 @@ import {
   orderBody,
   ordersExport,
   refundBody,
+  shopTime,
+  totalOf,
 } from "./support/shopify";
 
 /** What the owner expects. Nobody else may get anything, and the comments say why. */
@@ -97,9 +99,23 @@ const ledger: Ledger = {
   ned: [],
 };
 
-/** Only Eve, Ann and Jon bought after a journey's email. Eve's later refund is not deducted. */
-const revenue = { "Abandoned checkout": "£44.50", "Welcome series": "£18.00", "Win-back": "£30.00" };
-const totalRevenue = "£92.50";
+/**
+ * Only Eve, Ann and Jon bought after a journey's email. Eve is refunded £19.50 of her £44.50. Ann's renewal and her
+ * cancelled order earn nothing, and neither does Jon's unpaid one.
+ */
+const revenue = { "Abandoned checkout": "£25.00", "Welcome series": "£18.00", "Win-back": "£30.00 and €18.00" };
+
+const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) => source).join("|"));
+const journeys: SendingJourney[] = [
+  {
+    name: "welcome_series",
+    title: "Welcome series",
+    subjects: anyOf(subjects.welcome1, subjects.welcome2, subjects.welcome3),
+  },
+  { name: "abandoned_checkout", title: "Abandoned checkout", subjects: anyOf(subjects.checkout1, subjects.checkout2) },
+  { name: "review_request", title: "Review request", subjects: subjects.review },
+  { name: "win_back", title: "Win-back", subjects: anyOf(subjects.winBack1, subjects.winBack2) },
+];
 
 const people = Object.keys(ledger);
 const buyer = (name: string): Buyer => ({
@@ -113,9 +129,20 @@ const clayPot: Line = ["Clay pot", null, 1, 19.5];
 const mister: Line = ["Brass mister", null, 1, 18];
 const seeds: Line = ["Meadow seeds", null, 3, 10];
 
+const saleOf = ({ buyer: { email }, placedAt, lines, currency = "GBP", isRenewal, isTest, isUnpaid }: Order): Sale => ({
+  who: email.replace(/@.*/, ""),
+  at: placedAt,
+  total: Number(totalOf(lines)),
+  currency,
+  isRenewal,
+  without: isTest ? "test" : isUnpaid ? "unpaid" : undefined,
+});
+
 /** Shopify, which delivers everything twice. */
 class Store {
   private readonly orders = new Map<number, Order>();
+  /** The shop's own books, by order number. */
+  readonly sales = new Map<number, Sale>();
 
   constructor(
     private readonly shop: Business,
@@ -139,11 +166,12 @@ class Store {
   take(number: number, name: string, lines: Line[], more: Partial<Order> = {}): Order {
     const order = { number, buyer: buyer(name), lines, placedAt: this.now(), ...more };
     this.orders.set(number, order);
+    this.sales.set(number, saleOf(order));
     return order;
   }
 
   async announce(order: Order) {
-    await this.send("orders/paid", orderBody(order, order.placedAt), order.placedAt);
+    if (!order.isUnpaid) await this.send("orders/paid", orderBody(order, order.placedAt), order.placedAt);
     await this.send("orders/create", orderBody(order, order.placedAt), order.placedAt);
   }
 
@@ -152,11 +180,16 @@ class Store {
   fulfil = (number: number) =>
     this.send("orders/fulfilled", orderBody(this.find(number), this.now(), { fulfillment_status: "fulfilled" }));
 
-  cancel = (number: number) =>
-    this.send("orders/cancelled", orderBody(this.find(number), this.now(), { cancel_reason: "customer" }));
+  async cancel(number: number) {
+    const changes = { cancel_reason: "customer", cancelled_at: shopTime(this.now()) };
+    await this.send("orders/cancelled", orderBody(this.find(number), this.now(), changes));
+    this.sales.set(number, { ...saleOf(this.find(number)), without: "cancelled" });
+  }
 
-  refund = (number: number, amount: number) =>
-    this.send("refunds/create", refundBody(this.find(number), amount, this.now()));
+  async refund(number: number, amount: number) {
+    await this.send("refunds/create", refundBody(this.find(number), amount, this.now()));
+    this.sales.set(number, { ...saleOf(this.find(number)), refunded: amount });
+  }
 
   private find(number: number): Order {
     const order = this.orders.get(number);
@@ -165,7 +198,7 @@ class Store {
   }
 }
 
-async function importExports(shop: Business) {
+async function importExports(shop: Business, store: Store) {
   const { user } = shop;
   const { page } = user;
   const connectionPage = page.url();
@@ -179,12 +212,9 @@ async function importExports(shop: Business) {
   await user.sees("Import finished");
 
   const daysAgo = { ida: 200, jon: 85, lea: 85, kay: 85, ned: 85, max: 10 };
-  const orders = Object.entries(daysAgo).map(([name, days], index) => ({
-    number: 901 + index,
-    buyer: buyer(name),
-    lines: [bostonFern, clayPot],
-    placedAt: onDay(shop, -days, 2),
-  }));
+  const orders = Object.entries(daysAgo).map(([name, days], index) =>
+    store.take(901 + index, name, [bostonFern, clayPot], { placedAt: onDay(shop, -days, 2) }),
+  );
   await page.goto(connectionPage);
   await user.link("Import past orders").click();
   await page.getByLabel("Orders export").setInputFiles(ordersExport(orders));
@@ -245,14 +275,19 @@ async function followingWeeks(shop: Business, store: Store) {
 
   await reach(4);
   await store.sell(1012, "ann", [mister]);
+  await store.sell(1014, "ann", [seeds], { isRenewal: true });
+  await store.sell(1015, "ann", [bostonFern]);
   await store.checkout("fay", [seeds]);
 
   await reach(5);
+  await store.cancel(1015);
   await waitForEmail(shop, "jon", "winBack1");
   await waitForEmail(shop, "lea", "winBack1");
 
   await reach(8);
   await store.sell(1013, "jon", [seeds]);
+  await store.sell(1016, "jon", [mister], { currency: "EUR" });
+  await store.sell(1017, "jon", [clayPot], { isUnpaid: true });
 
   await reach(9);
   await store.consent("bea", "subscribed");
@@ -267,7 +302,7 @@ test("a Shopify shop's customers get exactly the right emails", { tags: ["slow"]
   const shop = await openBusiness(fern);
   const { user } = shop;
   const store = new Store(shop, await connectShopify(shop));
-  await importExports(shop);
+  await importExports(shop, store);
   await switchOnFourJourneys(user);
   await button(user.page, "Enrol 1 existing member…").waitFor();
   await saveScreenshot(user, "shop-win-back");
@@ -292,7 +327,9 @@ test("a Shopify shop's customers get exactly the right emails", { tags: ["slow"]
   expect(emailsTo(shop, "max")[0]?.text).toMatch(/Order #1006.*Brass mister/s);
   expect(emailsTo(shop, "max")[0]?.html).toContain(reviewLink);
 
-  await expectRevenue(shop, totalRevenue, revenue);
+  expect(await expectRevenueOf(shop, [...store.sales.values()], journeys)).toEqual(revenue);
+  await user.open("/");
+  await user.sees("Revenue from emails");
   await saveScreenshot(user, "shop-home");
   expect(user.errors).toEqual([]);
 });

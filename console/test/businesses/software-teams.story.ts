@@ -119,7 +119,7 @@ test("a software company's teams", { tags: ["slow"], timeout: 600_000 }, async (
   expect(emails(5, "eve", "payment failed")[0]?.text).toMatch(/Hi EVE,.*Team globex.*\$99\.00/);
 
   // The journey's page counts the people who got the reminder, and the team in which nobody could.
-  expect(await revenueOnPage(business, "trial_ending")).toMatch(/^US\$49(\.00)? from 1 conversion/);
+  expect(await revenueOnPage(business, "trial_ending")).toMatch(/^US\$49(\.00)? from 1 order/);
   await user.sees("1 had no member with the role");
   await saveScreenshot(user, "teams-journey");
   await user.click(user.button(/^2 sent/));

@@ -4,8 +4,16 @@ import { type Business, openBusiness } from "./support/business";
 import { DAY, MINUTE } from "./support/calendar";
 import { connectSegment, connectStripe } from "./support/connection";
 import { switchOn } from "./support/gallery";
-import { expectMessages, type Message, revenueOnPage } from "./support/outcomes";
-import { customerEvent, type Invoice, invoiceEvent, invoiceUrl, subscriptionEvent } from "./support/stripe";
+import { expectMessages, type Message } from "./support/outcomes";
+import { expectRevenueOf, type Sale, type SendingJourney } from "./support/revenue";
+import {
+  customerEvent,
+  type Invoice,
+  invoiceEvent,
+  invoiceUrl,
+  refundEvents,
+  subscriptionEvent,
+} from "./support/stripe";
 
 const subjects = {
   "trial ending": /trial ends/,
@@ -30,10 +38,10 @@ const expectedMessages: Message<keyof typeof subjects>[] = [
   [5, "gro", "payment failed"],
   [8, "gro", "still unpaid"],
   [12, "gro", "offer of help"],
-  // Hal pays $99 on day 7.
+  // Hal pays $99 on day 7, and is refunded $20 on day 14.
   [5, "hal", "payment failed"],
   // Jo's payment is reported before the failure that preceded it, and Lou's first payment is declined. They owe nothing.
-  // Kai has two invoices in yen, of which one is voided on day 7.
+  // Kai has two invoices in yen, of which one is voided on day 7. He pays the other on day 14.
   [5, "kai", "payment failed"],
   [5, "kai", "payment failed"],
   [8, "kai", "still unpaid"],
@@ -44,11 +52,14 @@ const expectedMessages: Message<keyof typeof subjects>[] = [
   [5, "ned", "payment failed"],
 ];
 
-// Only a real payment that follows a message is that journey's revenue, so Dan's, Jo's and Ned's are not.
-const expectedRevenue = {
-  trial_ending: /^US\$49(\.00)? from 1 conversion/,
-  failed_payment: /^US\$99(\.00)? from 1 conversion/,
-};
+// Only a real payment that a message was about is that journey's revenue. So Dan's, Jo's and Ned's are not, and neither is
+// the renewal that Mia pays without a reminder.
+const expectedRevenue = { "Trial ending": "US$49.00", "Failed payment": "JP¥4,900 and US$79.00" };
+
+const journeys: SendingJourney[] = [
+  { name: "trial_ending", title: "Trial ending", subjects: subjects["trial ending"] },
+  { name: "failed_payment", title: "Failed payment", subjects: /didn’t go through|unpaid/, isRequired: true },
+];
 
 const trialUsers = ["ada", "bo", "cleo", "dan", "eve", "finn", "ines"];
 const payingUsers = ["gro", "hal", "jo", "kai", "lou", "mia", "ned"];
@@ -140,6 +151,7 @@ test("a software company's trials and failed payments", { tags: ["slow"], timeou
     invoiceEvent("voided", renewals.kaiVoided, now),
     invoiceEvent("marked_uncollectible", renewals.mia, now),
     invoiceEvent("paid", renewals.ned, now),
+    invoiceEvent("paid", invoice("mia", 8, 1_500), now),
   ]);
 
   // Day 14: Ada is charged, an hour after her trial has ended.
@@ -148,6 +160,8 @@ test("a software company's trials and failed payments", { tags: ["slow"], timeou
   await stripe([
     invoiceEvent("paid", invoice("ada", 2, 4_900), now),
     subscriptionEvent("updated", trial("ada"), day(14), ...becomesActive),
+    invoiceEvent("paid", renewals.kaiOpen, now),
+    ...refundEvents(renewals.hal, 2_000, now),
   ]);
   await calendar.advanceTo(day(30));
 
@@ -162,7 +176,17 @@ test("a software company's trials and failed payments", { tags: ["slow"], timeou
   expect(textOf(5, "hal", "payment failed")).toContain(invoiceUrl(renewals.hal));
   expect(textOf(8, "kai", "still unpaid")).toMatch(/¥4,900(?!\.)/);
 
-  for (const [journey, revenue] of Object.entries(expectedRevenue))
-    expect(await revenueOnPage(business, journey)).toMatch(revenue);
+  const renewal = { currency: "USD", isRenewal: true };
+  const recovery = { ...renewal, subjectOf: "failed_payment" };
+  const sales: Sale[] = [
+    { who: "dan", at: day(5), total: 49, currency: "USD", subjectOf: "trial_ending" },
+    { who: "jo", at: day(5), total: 99, ...recovery },
+    { who: "hal", at: day(7), total: 99, refunded: 20, ...recovery },
+    { who: "ned", at: day(7), total: 99, ...recovery, without: "test" },
+    { who: "mia", at: day(7), total: 15, ...renewal },
+    { who: "ada", at: now, total: 49, ...renewal, subjectOf: "trial_ending" },
+    { who: "kai", at: now, total: 4_900, ...recovery, currency: "JPY" },
+  ];
+  expect(await expectRevenueOf(business, sales, journeys)).toEqual(expectedRevenue);
   expect(user.errors).toEqual([]);
 });

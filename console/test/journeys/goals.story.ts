@@ -3,7 +3,7 @@ import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
 import { button, chooseOption, fillField, stepsCanvas } from "../support/canvas";
 import { pickValue } from "../support/picker";
-import { expectFitsPhone, saveScreenshot } from "../support/screens";
+import { expectFitsPhone, expectTexts, saveScreenshot } from "../support/screens";
 import { type Api, startSojournWithPublicUrl } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, send } from "../support/world";
@@ -73,7 +73,7 @@ test("a goal that is added later counts orders after the last email, with their 
   const lists: [RegExp, RegExp[]][] = [
     [/^40% /, [/^cy@.*Still thinking\?£25.00$/, /^bo@.*Still thinking\?€40.50$/]],
     [/^£25.00 revenue/, [/^cy@.*£25.00$/]],
-    [/^€40.50 and £25.00/, [/^cy@.*£25.00$/, /^bo@.*€40.50$/]],
+    [/^€40.50 and £25.00 after sending only/, [/^cy@.*£25.00$/, /^bo@.*€40.50$/]],
   ];
   for (const [name, expected] of lists) {
     await page.getByRole("button", { name }).click();
@@ -88,12 +88,15 @@ test("a goal that is added later counts orders after the last email, with their 
   await goal.getByText("order.placed within 7 days of the entry.").waitFor();
   expect(await goal.getByRole("definition").allTextContents()).toEqual([
     "40% 2 of 5 entries",
-    "€40.50 from 1 conversion, before refunds",
-    "£25.00 from 1 conversion, before refunds",
-    "1 not in the rate or the revenue",
+    "1 not in the rate",
     "2 may yet reach the goal",
   ]);
-  await goal.getByRole("row", { name: /Still thinking\? Reminded 3 2 €40.50 and £25.00/ }).waitFor();
+  const revenue = page.getByRole("region", { name: "Revenue" });
+  await expectTexts(revenue.getByRole("definition"), [
+    "€40.50 from 1 order, after refunds",
+    "£25.00 from 1 order, after refunds",
+  ]);
+  await revenue.getByRole("row", { name: /Still thinking\? Reminded 3 2 €40.50 and £25.00/ }).waitFor();
   await saveScreenshot(user, "goal-results");
   expect(await user.accessibilityViolations()).toEqual([]);
   await expectFitsPhone(user, "goal-results");

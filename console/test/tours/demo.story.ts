@@ -58,7 +58,7 @@ test("the shop's pages open on revenue and designed emails, without a warning or
   const user = await visit("");
   const main = user.page.locator("main");
   const pages = {
-    "": /Revenue from journeys\s+£[\d,]+\.\d\d/,
+    "": /Revenue from emails\s+£[\d,]+\.\d\d/,
     "journeys/abandoned_checkout": /Revenue\s+£[\d,]+\.\d\d/,
     "journeys/welcome_series": /Revenue\s+£[\d,]+\.\d\d/,
     "journeys/review_request": /How was your order\?/,

@@ -1,13 +1,13 @@
 // Adds signal goals to the counts by day and by week, which know only how executions ended.
 import { useMemo } from "react";
 import { useCan } from "../access/can";
+import { call } from "../core/client";
 import { type ReadState, useApiQuery } from "../core/read";
-import { type GoalPeriod, Goals, type ListGoalResultsResponse } from "../generated/sojourn/v1/goals_pb";
+import { type GoalPeriod, Goals } from "../generated/sojourn/v1/goals_pb";
 import type { CountByWeekResponse } from "../generated/sojourn/v1/weeks_pb";
 import type { DailyCountsResponse } from "./daily";
-import { waitForReport } from "./long-reports";
 
-const REFRESH_MS = 60_000;
+const REFRESH_MS = 10_000;
 
 interface CountedPeriod {
   from: bigint;
@@ -18,8 +18,6 @@ interface CountedPeriod {
 export interface GoalSummary {
   /** The journeys whose conversions are those of their signal goal. */
   journeys: readonly string[];
-  /** The revenue of the current period. Absent unless some goal has an amount. */
-  current?: GoalPeriod;
   warnings: readonly string[];
 }
 
@@ -44,10 +42,7 @@ export function withGoalConversions<P extends CountedPeriod>(
   return { ...period, journeys };
 }
 
-/**
- * The first of `periods` is the current one. The ends of the periods move with the clock, so they are not in the
- * query's key: a new key would cancel a report that takes longer than a minute.
- */
+/** The first of `periods` is the current one. Their ends move with the clock, so they are not in the query's key. */
 function useGoalPeriods(workspace: string, periods: readonly (CountedPeriod | undefined)[]) {
   const spans = periods.map((period) => ({ from: period?.from ?? 0n, to: period?.to ?? 0n }));
   const starts = spans.map(({ from }) => from).join(" ");
@@ -55,17 +50,15 @@ function useGoalPeriods(workspace: string, periods: readonly (CountedPeriod | un
 
   const read = useApiQuery(
     ["goal periods", workspace, starts],
-    (signal) => waitForReport(Goals.method.listResults, { workspace, periods: spans }, { signal }),
+    (signal) => call(Goals.method.listResults, { workspace, periods: spans, allowCounting: true }, signal),
     { every: REFRESH_MS, when: seesReports && periods[0] !== undefined },
   );
-  return { results: read.data, error: read.error, isPending: seesReports && !read.data && !read.error };
+  const isLoading = seesReports && !read.data && !read.error;
+  const isCounting = read.data !== undefined && read.data.counting && read.data.journeys.length > 0;
+  return { results: read.data, error: read.error, isPending: isLoading || isCounting };
 }
 
-function summarise(results: ListGoalResultsResponse | undefined): GoalSummary {
-  if (!results) return NO_GOALS;
-  const { journeys, hasAmounts, periods, warnings } = results;
-  return { journeys, current: hasAmounts ? periods[0] : undefined, warnings };
-}
+const summarise = (results: GoalSummary | undefined) => results ?? NO_GOALS;
 
 type GoalCounts<T> = ReadState<WithGoals<T>> & { goalError: ReadState<T>["error"] };
 

@@ -30,6 +30,7 @@ test("a signal goal replaces the outcome's rate, and leaves out those who reache
     warnings: ["paid was not recorded"],
   });
   expect(successRateOf(journey, reportWith(2n), undefined)).toBeUndefined();
+  expect(successRateOf(journey, reportWith(2n), { ...results, counting: true })).toBeUndefined();
   expect(successRateOf(journey, reportWith(2n), results)).toEqual({
     measure: "goal",
     successes: 4n,

@@ -3,18 +3,16 @@ import { useQueries } from "@tanstack/react-query";
 import type { Journey } from "../../document/model";
 import { canConvert } from "../../document/success";
 import { useCan } from "../access/can";
-import { queryKeyOf } from "../core/read";
+import { call } from "../core/client";
+import { queryKeyOf, useRead } from "../core/read";
 import { type GetGoalResponse, Goals } from "../generated/sojourn/v1/goals_pb";
 import type { JourneyInfo, ReportResponse } from "../generated/sojourn/v1/journeys_pb";
 import { useJourneys } from "../journeys/journey";
-import { useLongReport, waitForReport } from "./long-reports";
 import { conversionDenominator, countEnds, type JourneyReports } from "./reports";
 
 export type { GetGoalResponse };
 
-/** Goals are counted from history, so they are refreshed less often than reports. */
-const PAGE_REFRESH_MS = 15_000;
-const LIST_REFRESH_MS = 60_000;
+const REFRESH_MS = 10_000;
 
 export interface SuccessRate {
   measure: "goal" | "converted";
@@ -31,7 +29,7 @@ export function successRateOf(
   results: GetGoalResponse | undefined,
 ): SuccessRate | undefined {
   if (live?.goalSignals) {
-    if (!results?.goal) return undefined;
+    if (!results?.goal || results.counting) return undefined;
     const mayBeLow = results.warnings.length > 0;
     return { measure: "goal", successes: results.reached, entries: results.executions, mayBeLow };
   }
@@ -45,10 +43,7 @@ export function successRateOf(
 
 /** The results of the live version's signal goal, for the executions of one version or of all. */
 export const useGoalResults = (workspace: string, journey: string, version: number | undefined, when: boolean) =>
-  useLongReport(Goals.method.get, { workspace, journey, version }, (response) => response, {
-    every: PAGE_REFRESH_MS,
-    when,
-  });
+  useRead(Goals.method.get, { workspace, journey, version, allowCounting: true }, { every: REFRESH_MS, when });
 
 /** Looks up the rates of the journeys in a list. */
 export function useSuccessRates(workspace: string, journeys: readonly JourneyInfo[], reports: JourneyReports) {
@@ -57,12 +52,12 @@ export function useSuccessRates(workspace: string, journeys: readonly JourneyInf
   const find = useJourneys(workspace, seesReports ? journeys.map(versionOf) : []);
 
   const withGoal = journeys.filter((info) => find(versionOf(info))?.goalSignals).map(({ name }) => name);
+  const requestFor = (journey: string) => ({ workspace, journey, allowCounting: true });
   const answers = useQueries({
     queries: withGoal.map((journey) => ({
-      queryKey: queryKeyOf(Goals.method.get, { workspace, journey }),
-      queryFn: ({ signal }: { signal: AbortSignal }) =>
-        waitForReport(Goals.method.get, { workspace, journey }, { signal }),
-      refetchInterval: LIST_REFRESH_MS,
+      queryKey: queryKeyOf(Goals.method.get, requestFor(journey)),
+      queryFn: ({ signal }: { signal: AbortSignal }) => call(Goals.method.get, requestFor(journey), signal),
+      refetchInterval: REFRESH_MS,
     })),
   });
 

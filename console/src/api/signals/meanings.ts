@@ -1,5 +1,5 @@
-// What the workspace's signal types mean, such as "an order was placed". Pages use a meaning only to write an ordinary
-// journey, goal or card.
+// What the workspace's signal types mean, such as "an order was placed". Revenue follows the meanings of purchases.
+// Pages use the others only to write an ordinary journey, goal or card.
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { useState } from "react";
 import { type ApiError, OperationError } from "../../format/api-error";
@@ -7,7 +7,7 @@ import { currentUserName } from "../../format/me";
 import { useCan } from "../access/can";
 import { callWrite } from "../core/client";
 import { toApiError } from "../core/errors";
-import { queryClient, type ReadState, useRead } from "../core/read";
+import { type ReadState, refreshAll, useRead } from "../core/read";
 import {
   type BusinessEvent,
   type ListMeaningsResponse,
@@ -41,11 +41,11 @@ export const keyOf = ({ fields }: Pick<BusinessEvent, "fields">) =>
 export const amountOf = ({ fields }: Pick<BusinessEvent, "fields">): string | undefined =>
   fields["total"] ?? fields["amount"];
 
-/** Changes the workspace's own meanings or its choice of purchases, and reloads them. */
+/** Changes the workspace's own meanings, its choice of purchases or its main currency, and reloads the page's data. */
 export async function saveMeanings(workspace: string, change: MessageInitShape<typeof PutMeaningsRequestSchema>) {
   const request = create(PutMeaningsRequestSchema, change);
   const saved = await callWrite(Meanings.method.put, { ...request, workspace, actor: currentUserName() });
-  await queryClient.invalidateQueries({ queryKey: [Meanings.typeName] });
+  await refreshAll();
   return saved;
 }
 
@@ -68,7 +68,9 @@ export function usePurchaseChoice(workspace: string) {
   };
 
   const current = purchaseChoices.find(({ source }) => source === picked) ?? purchase;
-  const titleOf = (source: string) => sources.find(({ name }) => name === source)?.title ?? source;
+  // A choice that comes from a goal belongs to no application.
+  const titleOf = ({ source, sentence }: BusinessEvent) =>
+    sources.find(({ name }) => name === source)?.title ?? sentence;
   return {
     purchase: current,
     isLoaded: read.data !== undefined || read.error !== undefined,
@@ -78,7 +80,7 @@ export function usePurchaseChoice(workspace: string) {
       label: "Count purchases from",
       hint: "Several applications report purchases. Choose one, so that no sale is added twice.",
       value: current?.source,
-      options: purchaseChoices.map(({ source }) => ({ value: source, label: titleOf(source) })),
+      options: purchaseChoices.map((choice) => ({ value: choice.source, label: titleOf(choice) })),
       set: choose,
     },
     // Without its meanings, a form would guess the purchase, and might count an order twice.

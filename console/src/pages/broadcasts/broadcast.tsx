@@ -2,6 +2,7 @@
 import { useId, useState } from "react";
 import { Link, navigate, useCan } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
+import { useResults } from "../../api/analytics/results";
 import { Audiences, type Broadcast, BroadcastState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import {
   CliEquivalent,
@@ -27,10 +28,11 @@ import { type BroadcastChoices, completeChoices, withSubject } from "./choices";
 import { DuplicateButton } from "./drafts";
 import { EditEmailPage } from "./edit-email";
 import { EditSubjectsDialog } from "./edit-subjects";
+import { LinksPanel } from "./links";
 import { RecipientsPanel } from "./recipients";
 import { RenameButton } from "./rename";
 import { RevenuePanel } from "./revenue";
-import { EmailPanel, LinksPanel } from "./sent-email";
+import { EmailPanel } from "./sent-email";
 import { ContentRows, BroadcastProgress, StateTag } from "./status";
 import { hasCompleteTimes, isDateTime, TimeFields } from "./steps";
 import { SubjectTestResults } from "./subject-test-results";
@@ -254,10 +256,9 @@ function BroadcastResults({ broadcast }: { broadcast: Broadcast }) {
 function BroadcastDetails({ workspace, broadcast }: Props) {
   const { name, note, missingShards, content, timeZone, atMost, createdAt, actor, endedAt } = broadcast;
   const mayList = useCan("executions.read");
-  const mayReadPaths = useCan("paths.read");
-  const mayReadSignals = useCan("signals.read");
-  const showsRevenue = useCan("reports.read") && mayReadSignals && mayReadPaths && !!broadcast.counts?.sent;
-  const showsLinks = mayReadPaths && !!broadcast.counts?.clicked;
+  const hasSent = !!broadcast.counts?.sent;
+  const showsRevenue = useCan("reports.read") && hasSent;
+  const results = useResults({ workspace, broadcast: name }, hasSent);
   return (
     <>
       {note !== "" && <Notice tone="warn">{toSentence(note)}</Notice>}
@@ -272,8 +273,8 @@ function BroadcastDetails({ workspace, broadcast }: Props) {
       <BroadcastResults broadcast={broadcast} />
       <SubjectTestResults workspace={workspace} broadcast={broadcast} />
       <WebVersionPanel workspace={workspace} broadcast={broadcast} />
-      {showsRevenue && <RevenuePanel workspace={workspace} broadcast={broadcast} />}
-      {showsLinks && <LinksPanel workspace={workspace} broadcast={broadcast} />}
+      {showsRevenue && <RevenuePanel workspace={workspace} broadcast={broadcast} read={results} />}
+      {!!broadcast.counts?.clicked && <LinksPanel workspace={workspace} broadcast={broadcast} read={results} />}
       {mayList && !!broadcast.listed && <RecipientsPanel workspace={workspace} name={name} />}
       <div className={style.columns}>
         <EmailPanel workspace={workspace} broadcast={broadcast} />

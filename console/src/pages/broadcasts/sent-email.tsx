@@ -1,18 +1,13 @@
-// The email that a broadcast sent or will send, and the clicks on its links.
+// The email that a broadcast sent or will send.
 import { useState } from "react";
 import { call, useApiQuery, useRead } from "../../api";
-import { type Card, CardHeadingKind, useCards } from "../../api/analytics/dashboards";
 import { Audiences, type Broadcast, type BroadcastEmailCopy } from "../../api/audiences/audiences";
-import { useEmailLinks } from "../../api/messaging/email-links";
 import { Templates } from "../../api/messaging/templates";
-import { type Column, MutedText, Notice, Panel, ReadResult, SelectField, Table } from "../../components";
+import { MutedText, Notice, Panel, ReadResult, SelectField } from "../../components";
 import { EmailView, type RenderedEmail } from "../../components/email/email";
-import { groupClicks, type LinkClicks } from "../../document/email-links";
 import { emailWithSamples } from "../../document/samples";
-import { formatNumber, formatPercent, pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import { formatDateTime } from "../../format/times";
-import { trackedCount } from "../../api/messaging/tracking";
 import style from "./broadcasts.module.css";
 
 interface Props {
@@ -82,67 +77,6 @@ export function EmailPanel({ workspace, broadcast }: Props) {
             <EmailCopies copies={copies} />
           ) : (
             <CurrentEmail workspace={workspace} broadcast={broadcast} />
-          )
-        }
-      </ReadResult>
-    </Panel>
-  );
-}
-
-const clicksCard = (broadcast: string): Card => ({
-  title: "Links",
-  type: "bar",
-  messages: true,
-  metric: "events",
-  activities: ["email.clicked"],
-  by: "event.url",
-  where: { "event.broadcast": broadcast },
-});
-
-export function LinksPanel({ workspace, broadcast: { name, journey, counts } }: Props) {
-  const read = useCards({ workspace, cards: [clicksCard(name)] });
-  const links = useEmailLinks(workspace, { journey }).data ?? [];
-  const card = read.data?.result.cards[0];
-  const missing = read.data?.result.missingShards.length ?? 0;
-  const clicked = (card?.rows ?? [])
-    .filter(({ heading }) => heading?.kind !== CardHeadingKind.TOTAL)
-    .map(({ heading, cells }) => ({ url: heading?.label ?? "", clicks: cells.at(-1)?.value ?? 0 }));
-
-  const tracked = counts ? Number(trackedCount(counts)) : 0;
-  const columns: Column<LinkClicks>[] = [
-    {
-      key: "link",
-      title: "Link",
-      main: true,
-      render: ({ url, label }) => (
-        <span className={style.link}>
-          {label || url} {label && <MutedText>{url}</MutedText>}
-        </span>
-      ),
-    },
-    {
-      key: "clicks",
-      title: "Clicked",
-      number: true,
-      render: ({ clicks }) => `${formatNumber(clicks)} (${formatPercent(clicks, tracked)})`,
-    },
-  ];
-  return (
-    <Panel title="Clicks by link" flush>
-      {missing > 0 && (
-        <Notice tone="warn">The counts are incomplete: {pluralise(missing, "shard")} unavailable.</Notice>
-      )}
-      <ReadResult read={read} lines={2}>
-        {() =>
-          card?.error ? (
-            <Notice tone="warn">{toSentence(card.error)}</Notice>
-          ) : (
-            <Table
-              caption="Clicks by link"
-              columns={columns}
-              rows={groupClicks(clicked, links)}
-              keyOf={({ url }) => url}
-            />
           )
         }
       </ReadResult>

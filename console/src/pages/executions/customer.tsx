@@ -40,6 +40,7 @@ import { ExecutionCard } from "./whyview";
 
 const AccountsPanel = lazy(() => import("./accounts"));
 const MembersPanel = lazy(() => import("./members"));
+const OrdersPanel = lazy(() => import("./orders"));
 
 /** The most executions that are shown in full. */
 const MAX_EXPANDED_EXECUTIONS = 3;
@@ -140,6 +141,9 @@ function CustomerDetails({
             {known.memberCount > 0 && (
               <MembersPanel workspace={workspace} account={key} memberCount={known.memberCount} />
             )}
+          </Suspense>
+          <Suspense>
+            <OrdersPanel workspace={workspace} customer={key} />
           </Suspense>
           <MessagesPanel workspace={workspace} customer={key} />
           <TimelineView

@@ -1,8 +1,7 @@
-// Numbers that link to the records that they count, and their change since an earlier period.
+// Numbers that link to the records that they count.
 import type { ReactNode } from "react";
 import { type Filter, Link, type Route } from "../../routing";
-import { ScreenReaderText } from "../../components";
-import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { isGeneratedJourney } from "../../format/states";
 import type { JourneyInfo } from "../../api";
 import type { GoalSummary } from "../../api/analytics/goal-periods";
@@ -61,21 +60,6 @@ export function CountLink({ count, what }: { count: LinkedCount | undefined; wha
     <Link to={count.to} className="plain-link" aria-label={`${text} ${what}`}>
       {text}
     </Link>
-  );
-}
-
-/** The relative change, if there is one. It is `neutral` where more is not better. */
-export function RelativeChange({ now, before, neutral }: { now: bigint; before: bigint; neutral?: boolean }) {
-  if (now === before || before === 0n) return null;
-  const isUp = now > before;
-  return (
-    <>
-      <span className={style.change} data-tone={neutral ? undefined : isUp ? "good" : "bad"}>
-        <span aria-hidden>{isUp ? "↑" : "↓"}</span>
-        <ScreenReaderText>{isUp ? "up" : "down"}</ScreenReaderText>{" "}
-        {formatPercent(isUp ? now - before : before - now, before)}
-      </span>{" "}
-    </>
   );
 }
 

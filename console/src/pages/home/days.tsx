@@ -1,5 +1,6 @@
 // The last 7, 30 or 90 days: headline numbers, their trend, and emails.
 import { type Column, Notice, Panel, MutedText, LoadingSkeleton } from "../../components";
+import { RelativeChange } from "../../components/change";
 import { AreaChart, LegendKey } from "../../components/chart/areas";
 import { SegmentBar, Sparkline } from "../../components/chart/small";
 import { EntryTrend } from "../../components/journey-cells";
@@ -18,7 +19,6 @@ import {
 import type { WithGoals } from "../../api/analytics/goal-periods";
 import { trackedCount } from "../../api/messaging/tracking";
 import {
-  RelativeChange,
   type LinkedCount,
   journeyFilterForCount,
   CountLink,
@@ -28,7 +28,7 @@ import {
   routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
-import { RevenueMetric } from "./revenue";
+import { type HomeRevenue, RevenueMetric } from "./revenue";
 
 const measures = [
   { measure: "entered", name: "Entered", colour: "var(--in-progress)" },
@@ -75,13 +75,13 @@ export function daysLabel(all: DailyCountsResponse | undefined): string | undefi
   return `${formatDate(from)} to ${formatDate(to - 1n)} (${all.timeZone}${start})`;
 }
 
-export function DayMetrics({
-  all,
-  journeys,
-}: {
+interface DayMetricsProps {
   all: WithGoals<DailyCountsResponse> | undefined;
   journeys: readonly JourneyInfo[];
-}) {
+  revenue: HomeRevenue | undefined;
+}
+
+export function DayMetrics({ all, journeys, revenue }: DayMetricsProps) {
   return (
     <>
       <div className={style.figures}>
@@ -110,7 +110,7 @@ export function DayMetrics({
             )}
           </HeadlineMetric>
         ))}
-        <RevenueMetric title="Revenue from journeys" goals={all?.goals} />
+        <RevenueMetric revenue={revenue} />
       </div>
       {all && !isPeriodFullyCounted(all, all.current) && (
         <Notice tone="warn">

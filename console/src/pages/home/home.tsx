@@ -15,6 +15,7 @@ import {
   Tag,
 } from "../../components";
 import { ConversionRate } from "../../components/journey-cells";
+import { ResultsStatus } from "../../revenue/status";
 import { CurrentStages } from "../../steps/stage-bar";
 import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
@@ -23,18 +24,21 @@ import { useCan } from "../../api/access/can";
 import { useDailyCounts } from "../../api/analytics/daily";
 import { useDaysWithGoals, useWeeksWithGoals } from "../../api/analytics/goal-periods";
 import { type SuccessRate, useSuccessRates } from "../../api/analytics/goals";
+import { amountsOf } from "../../api/analytics/results";
 import { useIsSample } from "../../api/journeys/sample";
 import { inProgressFilter } from "./counts";
 import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
 import { EmailPanel, useEmailDeliveryMode } from "./email";
 import style from "./home.module.css";
-import { GoalProblems, revenueColumns, withEarnersFirst } from "./revenue";
+import { GoalProblems, revenueColumns, useHomeRevenue, withEarnersFirst } from "./revenue";
 import { COMPARISON_LABEL, useWeeklyCounts, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
 const AttentionPanel = lazy(() => import("./attention"));
 const ChecklistPanel = lazy(() => import("./checklist"));
 const PathsThisWeek = lazy(() => import("./week-paths"));
+const PurchaseQuestion = lazy(() => import("../../revenue/purchase-question"));
+const RevenuePanel = lazy(() => import("./revenue-panel"));
 const WeeklyTrend = lazy(() => import("./trend"));
 
 const periodOptions = [
@@ -124,6 +128,8 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
   const byDay = seesReports && !byWeek;
   const weeks = useWeeksWithGoals(workspace, useWeeklyCounts(workspace, byWeek));
   const counts = byWeek ? weeks : daily;
+  const { read: results, revenue } = useHomeRevenue(workspace, byWeek ? undefined : dayCount, weeks.data);
+  const countsNoPurchases = results.data?.countsPurchases === false && !results.data.progress;
   const isSample = useIsSample(workspace);
   const delivery = useEmailDeliveryMode(workspace, journeys);
   const isUnused = ({ name, active }: JourneyInfo) => active === 0n && reports.get(name)?.started === 0n;
@@ -135,7 +141,7 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
     </Suspense>
   );
   const periodColumns = byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [];
-  const columns = journeyColumns([...periodColumns, ...revenueColumns(counts.data?.goals)], reports, rateOf);
+  const columns = journeyColumns([...periodColumns, ...revenueColumns(revenue)], reports, rateOf);
 
   return (
     <Page
@@ -171,10 +177,17 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
           <ChecklistPanel workspace={workspace} journeys={journeys} />
         </Suspense>
       )}
-      {hasNumbers && byWeek && <WeekMetrics workspace={workspace} all={weeks.data} journeys={journeys} />}
-      {hasNumbers && byDay && <DayMetrics all={daily.data} journeys={journeys} />}
+      <Suspense>{countsNoPurchases && journeys.length > 0 && <PurchaseQuestion workspace={workspace} />}</Suspense>
+      {hasNumbers && byWeek && (
+        <WeekMetrics workspace={workspace} all={weeks.data} journeys={journeys} revenue={revenue} />
+      )}
+      {hasNumbers && byDay && <DayMetrics all={daily.data} journeys={journeys} revenue={revenue} />}
       {hasNumbers && (byWeek || byDay) && !counts.data && counts.error && (
         <ErrorBox error={counts.error} again={counts.again} />
+      )}
+      {hasNumbers && <ResultsStatus results={results.data} />}
+      {hasNumbers && seesReports && !results.data && results.error && (
+        <ErrorBox error={{ ...results.error, title: "The revenue could not be loaded" }} again={results.again} />
       )}
       {hasNumbers && <GoalProblems goals={counts.data?.goals} error={counts.goalError} />}
       {hasNumbers && byDay ? (
@@ -195,13 +208,18 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
               <Table
                 caption="Journeys"
                 columns={columns.filter(({ key }) => seesReports || (key !== "stages" && key !== "rate"))}
-                rows={withEarnersFirst(journeys, counts.data?.goals)}
+                rows={withEarnersFirst(journeys, revenue)}
                 keyOf={(journey) => journey.name}
               />
             )}
           </ReadResult>
         </Panel>
       )}
+      <Suspense>
+        {revenue && amountsOf(revenue.current.revenue, "total").length > 0 && (
+          <RevenuePanel workspace={workspace} revenue={revenue} />
+        )}
+      </Suspense>
       {byWeek && weeks.data && (
         <Suspense>
           <PathsThisWeek workspace={workspace} all={weeks.data} />

@@ -1,5 +1,6 @@
 // This week's numbers. Each links to the list of the records that it counts.
 import { type Column, Notice } from "../../components";
+import { RelativeChange } from "../../components/change";
 import { pluralise } from "../../format/numbers";
 import { formatDate, dayKey, toDate, zoneName } from "../../format/times";
 import { call, Executions, type JourneyInfo, useApiQuery, useCount } from "../../api";
@@ -7,7 +8,6 @@ import { journeyTotal } from "../../api/analytics/daily";
 import type { WithGoals } from "../../api/analytics/goal-periods";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
-  RelativeChange,
   type LinkedCount,
   journeyFilterForCount,
   CountLink,
@@ -19,7 +19,7 @@ import {
   routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
-import { RevenueMetric } from "./revenue";
+import { type HomeRevenue, RevenueMetric } from "./revenue";
 
 export function useWeeklyCounts(workspace: string, when: boolean) {
   const timeZone = zoneName();
@@ -115,9 +115,10 @@ interface WeekMetricsProps {
   workspace: string;
   all: WithGoals<CountByWeekResponse> | undefined;
   journeys: readonly JourneyInfo[];
+  revenue: HomeRevenue | undefined;
 }
 
-export function WeekMetrics({ workspace, all, journeys }: WeekMetricsProps) {
+export function WeekMetrics({ workspace, all, journeys, revenue }: WeekMetricsProps) {
   const filter = { ...inProgressFilter, overdue: ["yes"] };
   const late = useCount(workspace, filter).data;
   const overdue: LinkedCount | undefined = late && {
@@ -144,7 +145,7 @@ export function WeekMetrics({ workspace, all, journeys }: WeekMetricsProps) {
         {renderComparison("entered", "Entered")}
         {renderComparison("exited", "Exited")}
         {renderComparison("converted", "Converted")}
-        <RevenueMetric title="Revenue this week" goals={all?.goals} />
+        <RevenueMetric revenue={revenue} />
         <HeadlineMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
           <CountLink count={overdue} what="overdue" /> overdue,{" "}
           <CountLink count={all?.nextWeek && linkedPeriodCount(all, all.nextWeek, "due")} what="deadlines next week" />{" "}

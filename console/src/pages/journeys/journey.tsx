@@ -1,17 +1,31 @@
 // A published journey, with the results of its steps.
 import { lazy, Suspense, useMemo, useState } from "react";
-import { navigate, Link } from "../../routing";
+import { navigate, Link, type JourneyPeriod } from "../../routing";
 import { journeyFromJson } from "../../document/model";
 import { isNudge } from "../../document/nudge";
 import { readSteps } from "../../document/steps/read";
-import { Button, buttonClass, EmptyState, ErrorBox, Menu, Page, Panel, ReadResult } from "../../components";
+import {
+  Button,
+  buttonClass,
+  ChoiceGroup,
+  EmptyState,
+  ErrorBox,
+  Menu,
+  MutedText,
+  Page,
+  Panel,
+  ReadResult,
+} from "../../components";
 import { Notice } from "../../components/notice";
 import { humaniseId } from "../../format/states";
+import { zoneName } from "../../format/times";
 import { Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
+import { hasRevenue, useResults } from "../../api/analytics/results";
 import { useSession } from "../../api/access/session";
 import { useTitledJourney } from "../../api/signals/wording";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
+import { ResultsStatus } from "../../revenue/status";
 import { useJourneyResults } from "../../steps/results";
 import { JourneySummary } from "../../steps/summary";
 import { JourneyCanvas, defaultView } from "./canvas";
@@ -24,6 +38,8 @@ const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
 const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
 const NudgePanels = lazy(() => import("./nudge"));
+const PeriodSummary = lazy(() => import("./period-summary"));
+const RevenuePanel = lazy(() => import("./revenue"));
 const RolloutNotice = lazy(() => import("./rollout"));
 const ChangeStateDialog = lazy(async () => ({ default: (await import("./state")).ChangeStateDialog }));
 const PauseNotice = lazy(async () => ({ default: (await import("./state")).PauseNotice }));
@@ -31,8 +47,15 @@ const DeleteJourneyDialog = lazy(async () => ({ default: (await import("./state"
 const DuplicateJourneyDialog = lazy(async () => ({ default: (await import("./copies")).DuplicateJourneyDialog }));
 const RestoreVersionDialog = lazy(async () => ({ default: (await import("./copies")).RestoreVersionDialog }));
 
+const periodOptions = [
+  ["all", "All time"],
+  ["7d", "7 days"],
+  ["30d", "30 days"],
+  ["90d", "90 days"],
+] as const satisfies readonly (readonly [JourneyPeriod | "all", string])[];
+
 export default function JourneyPage({ place }: { place: JourneyRoute }) {
-  const { workspace, name, version, show = "customers", at } = place;
+  const { workspace, name, version, show = "customers", at, period } = place;
   const read = useRead(Journeys.method.get, { workspace, journey: name, version, values: true });
   const seesReports = useCan("reports.read");
   const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "copy" | "restore">();
@@ -46,14 +69,19 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const values = read.data?.values ?? "";
   const written = useMemo(() => journeyFromJson(values), [values]);
   const journey = useTitledJourney(workspace, written);
-  const { report, goal, live, results, rate } = useJourneyResults({
+  const reading = useMemo(() => journey && readSteps(journey), [journey]);
+  const as = place.as ?? defaultView(place, reading);
+  const { report, goal, stored, live, results, rate } = useJourneyResults({
     workspace,
     journey: name,
     liveVersion: info?.liveVersion,
     version,
+    inside: reading !== undefined && (as !== "steps" || at !== undefined),
   });
-  const reading = useMemo(() => journey && readSteps(journey), [journey]);
-  const as = place.as ?? defaultView(place, reading);
+  const days = period && Number.parseInt(period);
+  const inPeriod = useResults({ workspace, journey: name, version, days, timeZone: zoneName() }, days !== undefined);
+  const shown = days === undefined ? stored : inPeriod;
+  const periodTitle = days === undefined ? "All time" : `Last ${days} days`;
   const title = journey?.title ?? info?.title ?? humaniseId(name);
   const shownVersion = read.data?.version ?? 0;
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
@@ -132,7 +160,36 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       <Suspense>
         {journey && !isOld && isNudge(journey.definition) && <NudgePanels workspace={workspace} journey={journey} />}
       </Suspense>
-      {results && <JourneySummary results={results} live={live} rate={rate} />}
+      {results &&
+        (results.report.started + results.report.migratedIn > 0n || results.report.missingShards.length > 0) && (
+          <div className={style.results}>
+            {days === undefined && <JourneySummary results={results} live={live} rate={rate} />}
+            <Suspense>
+              {days !== undefined && shown.data && (
+                <PeriodSummary
+                  workspace={workspace}
+                  days={days}
+                  results={results}
+                  stored={shown.data}
+                  canConvert={rate?.measure === "converted"}
+                />
+              )}
+            </Suspense>
+            <div className={style.period}>
+              <ChoiceGroup
+                label="Period"
+                value={period ?? "all"}
+                options={periodOptions}
+                choose={(next) => navigate({ ...place, period: next === "all" ? undefined : next }, true)}
+              />
+              {period && <MutedText>The canvas counts all time.</MutedText>}
+            </div>
+          </div>
+        )}
+      <ResultsStatus results={shown.data} />
+      {seesReports && shown.error && !shown.data && !report.error && (
+        <ErrorBox error={{ ...shown.error, title: "The revenue could not be loaded" }} again={shown.again} />
+      )}
       {read.data && <Toolbar place={place} show={show} as={as} info={info} />}
       {seesReports && report.error && !report.data && (
         <ErrorBox
@@ -156,8 +213,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
                   <StagePanel
                     place={place}
                     journey={journey}
-                    report={report.data}
-                    goalResults={results?.goal}
+                    results={results}
                     at={at}
                     close={() => navigate({ ...place, at: undefined }, true)}
                   />
@@ -173,8 +229,27 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
         }
       </ReadResult>
       <Suspense>
-        {live && journey && (live.goalSignals ?? live.goal) && (
-          <GoalPanel workspace={workspace} live={live} journey={journey} report={report.data} results={goal} />
+        {journey && report.data && hasRevenue(shown.data) && (
+          <RevenuePanel
+            name={name}
+            version={version}
+            journey={journey}
+            report={report.data}
+            results={shown.data}
+            periodTitle={periodTitle}
+          />
+        )}
+      </Suspense>
+      <Suspense>
+        {live && (live.goalSignals ?? live.goal) && (
+          <GoalPanel
+            workspace={workspace}
+            live={live}
+            report={report.data}
+            results={goal}
+            counts={shown.data?.current?.journeys[name]?.goal}
+            periodTitle={periodTitle}
+          />
         )}
       </Suspense>
       <Suspense>

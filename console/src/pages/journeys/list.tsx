@@ -15,6 +15,8 @@ import {
   Time,
 } from "../../components";
 import { ConversionRate, EntryTrend } from "../../components/journey-cells";
+import { RevenueCell } from "../../revenue/amounts";
+import { ResultsStatus } from "../../revenue/status";
 import { CurrentStages } from "../../steps/stage-bar";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
@@ -22,6 +24,7 @@ import { call, type Draft, type JourneyInfo, Journeys, useApiQuery, useRead, use
 import { useCan } from "../../api/access/can";
 import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
 import { useSuccessRates } from "../../api/analytics/goals";
+import { hasRevenue, useResults } from "../../api/analytics/results";
 import { ChangeStateDialog } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";
@@ -68,7 +71,12 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
   const [changing, setChanging] = useState<JourneyInfo>();
   const mayPublish = useCan("journeys.publish");
   const daily = useDailyCounts(workspace, 30).data;
-  const hidden = [...(useCan("reports.read") ? [] : ["stages", "converted"]), ...(daily ? [] : ["trend"])];
+  const results = useResults({ workspace }).data;
+  const hidden = [
+    ...(useCan("reports.read") ? [] : ["stages", "converted"]),
+    ...(daily ? [] : ["trend"]),
+    ...(hasRevenue(results) ? [] : ["revenue"]),
+  ];
   const columns: Column<JourneyInfo>[] = [
     {
       key: "journey",
@@ -142,6 +150,18 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       number: true,
       render: (journey) => <ConversionRate rate={rateOf(journey)} />,
     },
+    {
+      key: "revenue",
+      title: "Revenue, all time",
+      number: true,
+      render: (journey) => (
+        <RevenueCell
+          revenue={results?.current?.journeys[journey.name]?.revenue}
+          selection={{ journey: journey.name }}
+          what={`from ${journeyTitle(journey)}`}
+        />
+      ),
+    },
   ];
   return (
     <Page
@@ -162,6 +182,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
         </>
       }
     >
+      {journeys.length > 0 && <ResultsStatus results={results} />}
       <Panel flush>
         <ReadResult read={read}>
           {() =>

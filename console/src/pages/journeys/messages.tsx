@@ -5,13 +5,11 @@ import { describeEmptyTeam } from "../../document/members";
 import type { Action, Stage } from "../../document/model";
 import { fillWithSamples } from "../../document/samples";
 import { MutedText } from "../../components";
-import { formatRevenue } from "../../format/money";
 import { formatNumber, formatPercent } from "../../format/numbers";
-import type { ReportResponse } from "../../api";
-import type { GetGoalResponse } from "../../api/analytics/goals";
 import { parsePlace } from "../../document/place";
 import { trackedCount } from "../../api/messaging/tracking";
-import { type MessageCounts, findEmailResults } from "../../steps/results";
+import { FigureLink } from "../../steps/figures";
+import { type EmailStep, type JourneyResults, type MessageCounts, revenueFigures } from "../../steps/results";
 import style from "./stage-panel.module.css";
 
 function skipReasons(
@@ -45,33 +43,21 @@ function countLines(counts: MessageCounts, action: Action | undefined) {
 const isOnMoveAction = ({ place }: MessageCounts) => parsePlace(place).part === "on_move";
 
 /** Undefined if only an earlier version has the message, or if it belongs to no stage. */
-export const findMessageAction = (stage: Stage | undefined, { place }: MessageCounts) =>
+export const findMessageAction = (stage: Stage | undefined, { place }: EmailStep) =>
   stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
 
-function GoalLines({ results, counts }: { results: GetGoalResponse; counts: MessageCounts }) {
-  const { conversions, revenue } = findEmailResults(results, counts);
-  return (
-    <>
-      <dt>Conversions</dt>
-      <dd>{formatNumber(conversions)}</dd>
-      {results.goal?.amount && (
-        <>
-          <dt>Revenue</dt>
-          <dd>{formatRevenue(revenue)}</dd>
-        </>
-      )}
-    </>
-  );
-}
+const RevenueLines = ({ results, counts }: { results: JourneyResults; counts: MessageCounts }) =>
+  revenueFigures(results, counts).map(({ words, ...figure }) => (
+    <Fragment key={words}>
+      <dt>Revenue {words}</dt>
+      <dd>
+        <FigureLink results={results} figure={{ ...figure, words: "" }} subject={`revenue ${words}`} />
+      </dd>
+    </Fragment>
+  ));
 
-interface StageMessagesProps {
-  stage: Stage;
-  report: ReportResponse | undefined;
-  goalResults: GetGoalResponse | undefined;
-}
-
-export function StageMessages({ stage, report, goalResults }: StageMessagesProps) {
-  const messages = report?.messages.filter((counts) => counts.stage === stage.name || isOnMoveAction(counts)) ?? [];
+export function StageMessages({ stage, results }: { stage: Stage; results: JourneyResults }) {
+  const messages = results.report.messages.filter((counts) => counts.stage === stage.name || isOnMoveAction(counts));
   return messages.map((counts, index) => {
     const action = findMessageAction(stage, counts);
     const label = action?.label ?? fillWithSamples(counts.label);
@@ -90,9 +76,7 @@ export function StageMessages({ stage, report, goalResults }: StageMessagesProps
               </dd>
             </Fragment>
           ))}
-          {goalResults && counts.kind === "email" && !action?.team && (
-            <GoalLines results={goalResults} counts={counts} />
-          )}
+          <RevenueLines results={results} counts={counts} />
         </dl>
         {!counts.untracked && counts.sentUntracked > 0n && (
           <MutedText>

@@ -1,6 +1,7 @@
 // Leads a nudge's page with its result, and offers to update an outdated nudge.
 import { Link, useCan } from "../../routing";
 import { MutedText, Notice, Panel } from "../../components";
+import { Figure, FigureList } from "../../components/figure-list";
 import type { ExperimentGroup, ExperimentMetric, ExperimentPeriod } from "../../api/analytics/experiments";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import type { Journey } from "../../document/model";
@@ -8,7 +9,6 @@ import { isOutdatedNudge, NUDGE_SPLIT } from "../../document/nudge";
 import { formatMoney } from "../../format/money";
 import { formatNumber, formatPercent } from "../../format/numbers";
 import { formatPercentagePoints, useExperiments, whyNoWinner } from "./experiments";
-import { Figure } from "./goal";
 import style from "./goal.module.css";
 
 const EMAIL_GROUP = "email";
@@ -73,7 +73,7 @@ function NudgeResult({ workspace, journey }: { workspace: string; journey: strin
         <MutedText>{failure ? `Couldn’t count who reached the goal: ${failure}` : "Counting…"}</MutedText>
       ) : (
         <div className={style.stack}>
-          <dl className={style.figures}>
+          <FigureList>
             <GroupRate title="Nudged" group={emailed} />
             <GroupRate title="Held out" group={heldOut} />
             {revenue.map((metric) => (
@@ -86,7 +86,7 @@ function NudgeResult({ workspace, journey }: { workspace: string; journey: strin
                 note={period.signalGoal.amount ? "none yet" : "choose the goal’s amount in the journey’s settings"}
               />
             )}
-          </dl>
+          </FigureList>
           <Verdict period={period} emailed={emailed} />
         </div>
       )}

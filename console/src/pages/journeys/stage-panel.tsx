@@ -6,8 +6,8 @@ import { buttonClass, IconButton, Panel } from "../../components";
 import { formatNumber } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
-import { countEntries, type ReportResponse } from "../../api";
-import type { GetGoalResponse } from "../../api/analytics/goals";
+import { countEntries } from "../../api";
+import type { JourneyResults } from "../../steps/results";
 import style from "./stage-panel.module.css";
 import { StageMessages } from "./messages";
 
@@ -24,20 +24,19 @@ const countFilters: Record<"held" | "overdue" | "stalled" | "incident", Filter> 
 export default function StagePanel({
   place,
   journey,
-  report,
-  goalResults,
+  results,
   at,
   close,
 }: {
   place: JourneyRoute;
   journey: Journey;
-  report: ReportResponse | undefined;
-  goalResults: GetGoalResponse | undefined;
+  results: JourneyResults | undefined;
   at: string;
   close: () => void;
 }) {
   const stage = journey.stages.find((one) => one.name === at);
   if (!stage) return null;
+  const report = results?.report;
   const figures = report?.stages.find((one) => one.stage === at);
   const title = (name: string) => journey.stages.find((one) => one.name === name)?.title ?? humaniseId(name);
   const flows = (key: "from" | "to", other: "from" | "to") =>
@@ -91,7 +90,7 @@ export default function StagePanel({
                 </dd>
               </Fragment>
             ))}
-          {!ended && figures && figures.here > 0n && (
+          {!ended && figures && figures.hereLongestSeconds > 0 && (
             <>
               <dt>Median time in stage</dt>
               <dd>{formatDuration(figures.hereMedianSeconds)}</dd>
@@ -142,7 +141,7 @@ export default function StagePanel({
               </div>
             ),
         )}
-        <StageMessages stage={stage} report={report} goalResults={goalResults} />
+        {results && <StageMessages stage={stage} results={results} />}
       </div>
     </Panel>
   );

@@ -31,7 +31,8 @@ import {
 import { useMeanings } from "../../api/signals/meanings";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitleLookup } from "../../api/journeys/titles";
-import { MeaningPanel, meaningTitles, PurchasesPanel } from "./meanings/panel";
+import { MeaningPanel, meaningTitles } from "./meanings/panel";
+import { RevenuePanel } from "./meanings/revenue";
 import { SendSignal } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
@@ -260,7 +261,7 @@ function AllTypes({ workspace }: { workspace: string }) {
       }
     >
       <SignalTabs current="catalogue" />
-      <PurchasesPanel workspace={workspace} />
+      <RevenuePanel workspace={workspace} />
       <ReadResult read={read} lines={8}>
         {(catalogue) => <SignalTypeList workspace={workspace} catalogue={catalogue} />}
       </ReadResult>

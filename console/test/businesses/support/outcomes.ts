@@ -30,7 +30,7 @@ export function expectMessages<Kind extends string>(
       .map(({ email }) => Object.assign(email, { text: email.text.replaceAll(/\s+/g, " ") }));
 }
 
-/** The revenue on a journey's page, as in "€40.00 from 2 conversions, before refunds". */
+/** The revenue on a journey's page, as in "€40.00 from 2 orders, after refunds". */
 export async function revenueOnPage({ user }: Business, journey: string): Promise<string> {
   await user.open(`/w/${workspace}/journeys/${journey}`);
   const figure = user.page

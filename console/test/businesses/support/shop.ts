@@ -85,12 +85,13 @@ export async function expectRevenue(business: Business, total: string, byJourney
   const { page } = user;
   await page.clock.setSystemTime(calendar.now());
   await user.open("/");
-  const headline = page.getByText("Revenue from journeys").locator("..").locator("strong");
+  const headline = page.getByText("Revenue from emails").locator("..").locator("strong");
   await expect.poll(() => headline.innerText()).toBe(total);
 
   for (const [title, amount] of Object.entries(byJourney)) {
     const row = page.getByRole("table", { name: "Journeys" }).getByRole("row", { name: title });
-    await row.getByRole("link", { name: amount, exact: true }).click();
+    await row.getByRole("button", { name: `${amount} from ${title}`, exact: true }).waitFor();
+    await row.getByRole("link", { name: title, exact: true }).click();
     await page.getByRole("heading", { level: 1, name: title }).waitFor();
     await user.sees(amount);
     await page.goBack();

@@ -17,12 +17,18 @@ export interface Order {
   /** The buyer ticked the box for marketing. */
   subscribes?: boolean;
   isTest?: boolean;
+  /** By default, GBP. */
+  currency?: string;
+  /** It awaits a bank transfer. */
+  isUnpaid?: boolean;
+  /** A subscription placed it. */
+  isRenewal?: boolean;
 }
 
 /** In the shop's own time zone, which is five hours behind UTC. */
-const shopTime = (time: number) => `${new Date(time - 5 * 3_600_000).toISOString().slice(0, 19)}-05:00`;
+export const shopTime = (time: number) => `${new Date(time - 5 * 3_600_000).toISOString().slice(0, 19)}-05:00`;
 
-const totalOf = (lines: readonly Line[]) =>
+export const totalOf = (lines: readonly Line[]) =>
   lines.reduce((sum, [, , quantity, price]) => sum + quantity * price, 0).toFixed(2);
 
 const orderId = ({ number }: Order) => 5_820_982_910_000 + number;
@@ -99,10 +105,11 @@ export const orderBody = (order: Order, time: number, changes: Record<string, un
   created_at: shopTime(order.placedAt),
   updated_at: shopTime(time),
   cancelled_at: null,
-  currency: "GBP",
-  presentment_currency: "GBP",
+  source_name: order.isRenewal ? "subscription_contract" : "web",
+  currency: order.currency ?? "GBP",
+  presentment_currency: order.currency ?? "GBP",
   total_price: totalOf(order.lines),
-  financial_status: "paid",
+  financial_status: order.isUnpaid ? "pending" : "paid",
   fulfillment_status: null,
   order_status_url: `https://fern.test/orders/${order.number}/authenticate?key=k2`,
   line_items: lineItems(order.lines),

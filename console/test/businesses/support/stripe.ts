@@ -122,3 +122,31 @@ export function invoiceEvent(type: keyof typeof invoiceStatuses, invoice: Invoic
   };
   return event(`invoice.${type}`, time, object);
 }
+
+/** The events of a partial refund. Only the first connects the invoice with the payment that the refund names. */
+export function refundEvents({ of, number, amount, currency = "usd" }: Invoice, refunded: number, time: number) {
+  const paymentIntent = `pi_${of}${number}`;
+  const payment = {
+    id: `inpay_${of}${number}`,
+    object: "invoice_payment",
+    amount_paid: amount,
+    currency,
+    invoice: `in_${of}${number}`,
+    livemode: true,
+    payment: { type: "payment_intent", payment_intent: paymentIntent },
+    status: "paid",
+  };
+  const charge = {
+    id: `ch_${of}${number}`,
+    object: "charge",
+    amount,
+    amount_refunded: refunded,
+    currency,
+    customer: `cus_${of}`,
+    livemode: true,
+    payment_intent: paymentIntent,
+    refunded: false,
+    status: "succeeded",
+  };
+  return [event("invoice_payment.paid", time, payment), event("charge.refunded", time, charge)];
+}

@@ -37,16 +37,31 @@ export const contactRecord = (contact: Person, hasOptedOut: boolean, time: numbe
   Modified_Time: localTime(time, "+01:00"),
 });
 
-export const invoicePayload = (payer: Person, status: "sent" | "paid", total: number, time: number) => ({
+export interface InvoiceDetails {
+  /** Distinguishes one payer's invoices. */
+  sequence?: number;
+  currency?: string;
+  /** A recurring invoice's schedule issued it. */
+  isRenewal?: boolean;
+}
+
+export const invoicePayload = (
+  payer: Person,
+  status: "sent" | "paid" | "void",
+  total: number,
+  time: number,
+  { sequence = 0, currency = "EUR", isRenewal }: InvoiceDetails = {},
+) => ({
   invoice: {
-    invoice_id: `98200000056${7_100 + payer.number}`,
-    invoice_number: `INV-${100 + payer.number}`,
+    invoice_id: `98200000056${7_100 + 10 * sequence + payer.number}`,
+    invoice_number: `INV-${100 + 10 * sequence + payer.number}`,
+    recurring_invoice_id: isRenewal ? "982000000567900" : "",
     status,
     customer_id: `98200000056${7_000 + payer.number}`,
     customer_name: `${payer.firstName}’s company`,
     email: payer.email,
     contact_persons_details: [{ first_name: payer.firstName, email: payer.email, is_primary_contact: true }],
-    currency_code: "EUR",
+    currency_code: currency,
     total,
     balance: status === "paid" ? 0 : total,
     invoice_url: `https://books.zoho.eu/portal/harbour/secure?CInvoiceID=${payer.number}`,

@@ -97,7 +97,7 @@ function AmountFields() {
         none="No revenue"
         hint={
           isMeant
-            ? "Before refunds. Each purchase counts once."
+            ? "For tests and experiments. The journey’s page shows revenue without it."
             : "The field with the amount, such as an order’s total."
         }
         value={amount.field}

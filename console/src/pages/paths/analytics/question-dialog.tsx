@@ -53,7 +53,11 @@ export function QuestionDialog({
       act={async () => card && save(card)}
       done="Card added"
     >
-      {question.detail && <p>{question.detail}</p>}
+      {card?.type === "emails" ? (
+        <p>Each order counts for the same email as on Home.</p>
+      ) : (
+        question.detail && <p>{question.detail}</p>
+      )}
       <div className={style.fields}>
         {selects.map((select) => (
           <RequiredSelect key={select.label} {...select} />

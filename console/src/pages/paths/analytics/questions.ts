@@ -2,7 +2,7 @@
 import type { CurrencyKeys } from "../../../api/analytics/currencies";
 import type { Card, PropertyConditions } from "../../../api/analytics/dashboards";
 import { isItemProperty, type ItemList } from "../../../api/analytics/items";
-import type { PurchaseRule } from "../../../api/analytics/purchase";
+import { PURCHASE_ACTIVITY, type PurchaseRule } from "../../../api/analytics/purchase";
 import { SOJOURN_EMAILS_CHOICE, type RoleChoices, type SignalRole } from "../../../api/analytics/signal-roles";
 import { FIRST_TIME_PROPERTY, normaliseCard, toShortestStep } from "./cards";
 
@@ -31,6 +31,25 @@ const firstTimeStep = (is: string, where?: PropertyConditions) => ({
 
 const contactActivity = (contact: string) => (contact === SOJOURN_EMAILS_CHOICE ? "email.sent" : contact);
 
+const revenueByCampaign: Question["card"] = ({ contact, campaign, purchase, amount }, inCurrency) => {
+  const isAboutEmails = contact === SOJOURN_EMAILS_CHOICE;
+  // An emails card reads the credit that is stored with each order.
+  if (isAboutEmails && purchase === PURCHASE_ACTIVITY)
+    return { type: "emails", by: "journey", activities: [purchase], variable: amount, ...inCurrency };
+  return {
+    type: "attribution",
+    messages: isAboutEmails,
+    goals: [purchase],
+    channels: [contactActivity(contact)],
+    channel: campaign,
+    model: "last_touch",
+    credit: "every",
+    window: "30d",
+    variable: amount,
+    ...inCurrency,
+  };
+};
+
 const NEW_CUSTOMER_DETAIL = "A customer is new when they make their first purchase.";
 
 export const questions: readonly Question[] = [
@@ -43,18 +62,7 @@ export const questions: readonly Question[] = [
     title: "Which campaign brought the most revenue?",
     detail: "Each purchase counts for the last campaign that reached the customer in the 30 days before it.",
     roles: ["contact", "campaign", "purchase", "amount"],
-    card: ({ contact, campaign, purchase, amount }, inCurrency) => ({
-      type: "attribution",
-      messages: contact === SOJOURN_EMAILS_CHOICE,
-      goals: [purchase],
-      channels: [contactActivity(contact)],
-      channel: campaign,
-      model: "last_touch",
-      credit: "every",
-      window: "30d",
-      variable: amount,
-      ...inCurrency,
-    }),
+    card: revenueByCampaign,
   },
   {
     title: "Which campaign converts best?",

@@ -1,5 +1,6 @@
 // The part of the card editor that depends on the card's type.
 import type { Metric } from "../../../api/analytics/dashboards";
+import { PURCHASE_ACTIVITY } from "../../../api/analytics/purchase";
 import { SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import {
@@ -221,7 +222,7 @@ function EmailFields(props: FormProps) {
           />
           <TimeWindowField
             label="Time to purchase"
-            none="Default: 7 days"
+            none={card.activities?.includes(PURCHASE_ACTIVITY) ? "Default: as on Home" : "Default: 7 days"}
             value={card.window}
             set={(window) => change({ window })}
           />

@@ -79,3 +79,28 @@ test("a type's name suggests its meaning", () => {
   const names = ["shop.Order_Completed", "shop.order.refunded", "shop.checkout.completed", "web.signup"];
   expect(names.map(guessMeaning)).toEqual(["order.placed", "order.refunded", "order.placed", undefined]);
 });
+
+test("the form of a refund tells this refund's amount from the total refunded so far", () => {
+  const refunded = create(MeaningKindSchema, {
+    name: "order.refunded",
+    fields: [
+      { name: "order", kind: "id", key: true },
+      { name: "refund", kind: "id" },
+      { name: "refund_amount", kind: "amount" },
+      { name: "refunded_total", kind: "amount" },
+    ],
+  });
+  const data = toFields([
+    ["order_id", "number", "1001"],
+    ["refund_id", "text", "r1"],
+    ["amount", "number", "5"],
+    ["total_refunded", "number", "12"],
+  ]);
+  expect(guessChoices(refunded, create(SignalTypeSchema, { data })).fields).toEqual({
+    order: "signal.data.order_id",
+    refund: "signal.data.refund_id",
+    refund_amount: "signal.data.amount",
+    refunded_total: "signal.data.total_refunded",
+  });
+  expect(guessMeaning("bank.payment.refunded")).toBe("payment.refunded");
+});

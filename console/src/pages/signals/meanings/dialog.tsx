@@ -11,8 +11,8 @@ import { dataFields, guessChoices, guessMeaning } from "./guesses";
 
 function MeaningFields({ kind, ...form }: MeaningFormProps & { kind: MeaningKind }) {
   const { type, choices } = form;
-  const amountField = kind.fields.find((field) => field.kind === "amount");
-  const amount = amountField && choices.fields[amountField.name];
+  const amountFields = kind.fields.filter((field) => field.kind === "amount");
+  const amount = amountFields.map(({ name }) => choices.fields[name]).find((chosen) => chosen !== undefined);
   const hasItems = choices.fields["items"] !== undefined;
   const example = dataFields(type).find(({ expression }) => expression === amount)?.example;
   return (
@@ -27,7 +27,7 @@ function MeaningFields({ kind, ...form }: MeaningFormProps & { kind: MeaningKind
       </div>
       {hasItems && <ItemFields {...form} />}
       <FieldTestRow of="where" {...form} />
-      {amountField && <FieldTestRow of="test" {...form} />}
+      {amountFields.length > 0 && <FieldTestRow of="test" {...form} />}
     </>
   );
 }
@@ -65,7 +65,7 @@ export default function MeaningDialog({ title, type, kinds, saved, save, close }
     >
       <RequiredSelect
         label="Meaning"
-        hint="New journeys, goals and cards will use it. Those that exist do not change."
+        hint="Revenue follows it, also for past orders. Existing journeys and goals keep their rules."
         value={choices?.meaning}
         options={kinds.map((one) => ({ value: one.name, label: one.title }))}
         set={(name) => setChoices(startWith(name))}

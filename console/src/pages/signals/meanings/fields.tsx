@@ -64,6 +64,16 @@ function FieldSelect({ none, value = "", isCustom, fields, offersCurrencies, set
   );
 }
 
+const fieldHints: Partial<Record<string, string>> = {
+  placed_at: "Without it, the time of the first signal counts.",
+  paid: "An unpaid order earns nothing until it is paid.",
+  recurring: "No email gets credit for an automatic renewal.",
+  cancelled: "A cancelled order earns nothing.",
+  payment: "Choose it if refunds name the payment instead of the order.",
+  refund: "It keeps a repeated refund from being subtracted twice.",
+  refunded_total: "The sum of all the order’s refunds.",
+};
+
 /** Chooses the signal's field for one field of the meaning. */
 export function MeaningFieldSelect({ field, type, choices, change }: MeaningFormProps & { field: MeaningField }) {
   const { name, title, kind, key } = field;
@@ -76,7 +86,7 @@ export function MeaningFieldSelect({ field, type, choices, change }: MeaningForm
   return (
     <FieldSelect
       label={title}
-      hint={key ? `It must be the same in every signal about this ${name}.` : undefined}
+      hint={key ? `It must be the same in every signal about this ${name}.` : fieldHints[name]}
       none={key ? "Choose a field…" : "Not in this signal"}
       value={choices.fields[name]}
       isCustom={choices.custom[name] !== undefined}

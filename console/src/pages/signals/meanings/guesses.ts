@@ -88,6 +88,12 @@ const usualNames: Record<string, readonly RegExp[] | undefined> = {
   amount: AMOUNT_NAMES,
   currency: [/currency/],
   link: [/(checkout|cart|order|invoice|status|payment)_(url|link)$/, /^(url|link)$/],
+  placed_at: [/^(order_)?(placed|ordered|purchased)(_(at|on|date))?$/, /^order_date$/],
+  paid: [/^(is_)?paid$/],
+  recurring: [/^(is_)?(recurring|renewal)$/],
+  cancelled: [/^(is_)?cancell?ed$/],
+  refund_amount: [/^refund_amount(_(in_)?cents)?$/, /^amount(_(in_)?cents)?$/],
+  refunded_total: [/^((total|amount)_refunded|refunded_total)(_(in_)?cents)?$/],
   pdf: [/pdf/],
   trial_end: [/trial_(end|expir)/],
   has_payment_method: [/payment_method|card/],
@@ -153,6 +159,7 @@ export function guessChoices(kind: MeaningKind, type: ReceivedType): MeaningChoi
 
 /** Names of signal types that suggest a meaning. The first match wins. */
 const usualTypeNames: readonly (readonly [RegExp, string])[] = [
+  [/(payment|invoice|charge).*refund/, "payment.refunded"],
   [/refund/, "order.refunded"],
   [/order.*cancel|cancel.*order/, "order.cancelled"],
   [/order.*(fulfil|shipped|delivered|dispatched)/, "order.fulfilled"],

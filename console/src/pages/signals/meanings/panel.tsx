@@ -1,7 +1,6 @@
-// What one signal type means, and whose purchases count as revenue.
+// What one signal type means.
 import { lazy, Suspense, useState } from "react";
-import { Button, ConfirmDialog, ErrorBox, MutedText, Notice, Panel } from "../../../components";
-import { RequiredSelect } from "../../../components/required-select";
+import { Button, ConfirmDialog, MutedText, Notice, Panel } from "../../../components";
 import { toSentence } from "../../../format/states";
 import type { SignalType } from "../../../api/signals/catalogue";
 import {
@@ -10,7 +9,6 @@ import {
   saveMeanings,
   type SignalMeaning,
   useMeanings,
-  usePurchaseChoice,
 } from "../../../api/signals/meanings";
 import style from "../signals.module.css";
 import type { MeaningExpressions } from "./choices";
@@ -73,8 +71,8 @@ export function MeaningPanel({ workspace, type, title }: MeaningPanelProps) {
       <div className={style.meanings}>
         {meanings.length === 0 && (
           <MutedText>
-            If this signal is an order, a payment or a booking, say so once. Ready journeys, goals and revenue cards
-            will then use it.{!isReceived && " Send one first, so that you can choose from its fields."}
+            If this signal is an order, a payment or a booking, say so once. Revenue, ready journeys and goals will then
+            use it.{!isReceived && " Send one first, so that you can choose from its fields."}
           </MutedText>
         )}
         {meanings.map((meaning) => (
@@ -109,7 +107,7 @@ export function MeaningPanel({ workspace, type, title }: MeaningPanelProps) {
           act={() => save([])}
           done="Meaning removed"
         >
-          <p>Existing journeys, goals and cards keep working as they do now.</p>
+          <p>Existing journeys and goals keep their rules. If the meaning affects revenue, that is counted again.</p>
         </ConfirmDialog>
       )}
       {dialog && dialog.action !== "remove" && (
@@ -124,23 +122,6 @@ export function MeaningPanel({ workspace, type, title }: MeaningPanelProps) {
           />
         </Suspense>
       )}
-    </Panel>
-  );
-}
-
-/** Asks whose purchases count, if several applications report them. */
-export function PurchasesPanel({ workspace }: { workspace: string }) {
-  const { select, error } = usePurchaseChoice(workspace);
-  if (select.options.length < 2) return null;
-  return (
-    <Panel title="Revenue">
-      <div className={style.meanings}>
-        <p>Several applications report purchases. Only one counts as revenue, so that no sale is added twice.</p>
-        <div className={style.pairs}>
-          <RequiredSelect {...select} hint="New goals and cards will use it. Those that exist do not change." />
-        </div>
-        {error && <ErrorBox error={error} />}
-      </div>
     </Panel>
   );
 }

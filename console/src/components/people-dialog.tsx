@@ -1,7 +1,8 @@
-// The dialog in which a figure lists the people whom it counts.
+// The dialog in which a figure lists the people or orders that it counts.
 import type { ReactNode } from "react";
 import { createPortal } from "react-dom";
-import { Button, Dialog, DialogForm } from "../components";
+import { Button } from "./button";
+import { Dialog, DialogForm } from "./dialog";
 
 export function PeopleDialog({ title, close, children }: { title: string; close: () => void; children: ReactNode }) {
   return createPortal(
