@@ -7,6 +7,7 @@
 
 use crate::catalog::subscriptions::SubscriptionInputs;
 use crate::past::PastSignalScan;
+use crate::results::with_current_results;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::queries::scan::{self, RecordDetail};
@@ -15,6 +16,7 @@ use sojourn_journey::customers::audience::{AudienceKey, Audiences, TallyBackfill
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// One shard's share of a workspace's audiences.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -115,7 +117,11 @@ pub fn with_current_memberships(
     record: &CustomerState,
     now: Time,
 ) -> Result<Customer, ReadError> {
-    let mut customer = Customer::clone(&record.customer);
+    let mut customer = if audiences.reads_purchases() {
+        Arc::unwrap_or_clone(with_current_results(context, hash, record)?)
+    } else {
+        Customer::clone(&record.customer)
+    };
     let mut reading = PastSignalScan::for_audiences(context, audiences, record);
     if !audiences.is_empty() && !audiences.is_current(&customer) {
         reading.read_all(context, hash, record)?;

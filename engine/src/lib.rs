@@ -39,6 +39,7 @@ pub mod quota;
 mod recently;
 pub mod record_id;
 pub mod request;
+pub mod results;
 pub mod secrets;
 pub mod shard;
 pub mod spans;

@@ -14,8 +14,8 @@ pub(crate) mod smtp_reply;
 
 pub use delivery::ChannelDelivery;
 pub(crate) use follow::{
-    MessageTracker, decode_if_relevant, enters_journey, may_affect_messages, may_have_events,
-    replay,
+    MessageTracker, decode_if_relevant, ends_execution, enters_journey, may_affect_messages,
+    may_have_events, replay,
 };
 pub use smtp_reply::leading_status_codes;
 

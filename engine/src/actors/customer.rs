@@ -27,6 +27,7 @@ mod past;
 mod quota;
 mod record_requests;
 mod repeated_rows;
+mod results;
 mod routed;
 mod state;
 mod time_repair;

@@ -7,6 +7,7 @@ mod forms;
 mod journeys;
 mod member_emails;
 mod purchase_rules;
+mod results;
 mod transactional;
 mod workspace;
 
@@ -147,6 +148,7 @@ impl View {
         }
 
         view.add_endpoints(state, old);
+        results::add_to_view(&mut view, state);
         view
     }
 

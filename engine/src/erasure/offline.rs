@@ -130,7 +130,14 @@ pub fn reapply_erasures(
 impl Restore<'_> {
     fn erase(&mut self, id: RecordId, erasure: &stored::Erasure) -> Result<(), String> {
         let workspace = erasure.workspace.as_str();
-        let (record, _) = self.read_record(id)?;
+        let (record, packed) = self.read_record(id)?;
+        if let Some(evicted) = record.as_ref().filter(|_| packed.is_some()) {
+            // Applying the erasure does this only for a record in memory.
+            let mut state = self.shard(id).0.state.lock();
+            let now = state.last_at;
+            state.results.remove_record(evicted, now);
+        }
+
         let request = stored::EraseRecord {
             record: id.to_string(),
             at: erasure.at,

@@ -14,6 +14,8 @@ use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::language::action_kind::Destination;
+use sojourn_proto::stored::cause::Cause;
+use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
 /// Stored with a webhook's or call's result to show that the action counted as a message to the
 /// customer at the time, even if the contact policy changes later. In records written before level
@@ -96,6 +98,24 @@ fn reported_delivery<'a>(
     let owed = execution.owed.iter().find(|owed| owed.number == *action)?;
     let is_email = owed.action.kind.has_destination(Destination::Relay);
     is_email.then(|| (execution, *action, result.to_json()))
+}
+
+/// The event, without its time, of a pending email that a decision with this cause records as sent.
+/// Returns `None` if the action is not an email.
+pub(crate) fn describe_sent_email(
+    workspace: &str,
+    execution: &Execution,
+    action: u64,
+    cause: &Cause,
+) -> Option<MessageEvent> {
+    let mut event = MessageTracker::describe_pending(workspace, execution, action)?;
+    event.set_kind(Kind::Sent);
+    if let Cause::Action(cause) = cause
+        && let Ok(delivery) = serde_json::from_slice::<Delivery>(&cause.delivery)
+    {
+        delivery.add_to(&mut event);
+    }
+    Some(event)
 }
 
 /// Builds the `email.sent` signal for a sent email that raised none, if a condition has started to

@@ -53,6 +53,9 @@ pub(crate) struct MessageTracker<'a> {
     /// Pending and failed messages, by execution and action number.
     unsent: HashMap<(ExecutionId, u64), (Action, MessageEvent)>,
     sent: HashMap<u64, MessageEvent>,
+    /// The version and the place of each email to members, by execution and action number. Only
+    /// the members' records have events for it.
+    emails_to_members: HashMap<(ExecutionId, u64), (u32, String)>,
     /// The reactions seen so far, such as opens and clicks. Each kind counts once per email and URL.
     reactions: HashSet<(u64, Kind, String)>,
     /// The emails that have an `email.sent` signal.
@@ -151,6 +154,17 @@ impl<'a> MessageTracker<'a> {
             && !self.signalled.contains(&event.email)
     }
 
+    /// The version and the place of an action that has been seen, if it is an email to members.
+    pub fn email_to_members(&self, execution: ExecutionId, action: u64) -> Option<(u32, String)> {
+        self.emails_to_members.get(&(execution, action)).cloned()
+    }
+
+    fn note_email_to_members(&mut self, key: (ExecutionId, u64), version: u32, action: &Action) {
+        if action.is_email_to_members() {
+            self.emails_to_members.insert(key, (version, action.place.clone()));
+        }
+    }
+
     /// Whether an action from before the first added decision has ended or been retried. If it was
     /// a message, its events are missing, so a replay that started midway must start again earlier.
     pub fn has_missed_action(&self) -> bool {
@@ -185,6 +199,7 @@ impl<'a> MessageTracker<'a> {
         let failed =
             execution.failed.iter().map(|f| (f.number, f.key, &f.action, f.awaits_address()));
         for (number, key, action, lacks_address) in owed.chain(failed) {
+            self.note_email_to_members((id, number), execution.version_of(action), action);
             if let Some(mut message) = self.describe_action(workspace, action, lacks_address) {
                 set_message_id(&mut message, idempotency_key(id, key, action));
                 reporting_journey(&execution.journey).clone_into(&mut message.journey);
@@ -253,12 +268,14 @@ impl<'a> MessageTracker<'a> {
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
                 let lacks_address = matches!(&event.what, EventKind::Unrendered { context, .. } if context.lacks_address);
+                let version = self.versions.get(&id).copied().unwrap_or_default();
+                self.note_email_to_members((id, event.number), version, action);
                 let mut message =
                     self.describe_action(&decision.workspace, action, lacks_address)?;
                 set_message_id(&mut message, idempotency_key(id, event.number, action));
                 reporting_journey(&part.journey).clone_into(&mut message.journey);
                 message.instance.clone_from(&part.instance);
-                message.version = self.versions.get(&id).copied().unwrap_or_default();
+                message.version = version;
                 self.events.push(match &event.what {
                     EventKind::Unrendered { error, .. } if lacks_address => {
                         occurs(&message, Kind::Skipped, error)
@@ -494,6 +511,13 @@ pub(crate) fn enters_journey(decision: &[u8], journey: &str) -> Result<bool, Unr
         Ok(wire::field(part, PART_JOURNEY_FIELD)?.bytes == journey.as_bytes()
             && any_field_at(part, &STARTED_FIELD_PATH, &|_| Ok(true))?)
     })
+}
+
+/// Whether an encoded decision ends any execution.
+pub(crate) fn ends_execution(decision: &[u8]) -> Result<bool, Unreadable> {
+    const ENDED_FIELD_PATH: [u32; 3] = [PARTS_FIELD, PART_EVENTS_FIELD, 32];
+
+    any_field_at(decision, &ENDED_FIELD_PATH, &|_| Ok(true))
 }
 
 /// Whether an encoded decision may affect the messages of these journeys, or of any if the list is

@@ -37,14 +37,19 @@ impl Drop for DueQueueGuard<'_> {
     }
 }
 
-/// Keeps memberships up to date while this node owns the shard, once any workspace has audiences.
+/// Keeps memberships and results up to date while this node owns the shard, once any workspace has
+/// definitions for them.
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.watch_catalog_position();
     let is_needed = || {
         let view = context.view();
-        let defined = view.workspaces.values().any(|w| !w.audiences.is_empty());
-        !view.suspended && (defined || !context.state.lock().audiences.0.is_empty())
+        let mut workspaces = view.workspaces.values();
+        let is_defined = workspaces.any(|w| !w.audiences.is_empty() || !w.results.is_empty());
+        let state = context.state.lock();
+        let was_defined =
+            !state.audiences.0.is_empty() || state.results.workspace_names().next().is_some();
+        !view.suspended && (is_defined || was_defined)
     };
     while !is_needed() {
         // This cannot fail, because the context holds the sender.

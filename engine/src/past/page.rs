@@ -4,10 +4,12 @@
 //! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed
 //! that signal at the time.
 
+use super::run_events::DecidedInput;
 use crate::convert::{Unreadable, require_field};
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::messages::{
-    MessageTracker, SENT_SIGNAL, build_email_signal, enters_journey, may_affect_messages,
+    MessageTracker, SENT_SIGNAL, build_email_signal, ends_execution, enters_journey,
+    may_affect_messages,
 };
 use crate::shard::decision::Decision;
 use crate::shard::leader::context::ShardContext;
@@ -16,6 +18,7 @@ use crate::shard::replica::customer::CustomerState;
 use crate::wire;
 use prost::Message;
 use sojourn_journey::customers::audience::parse_notice_type;
+use sojourn_journey::customers::is_generated_journey;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
@@ -47,6 +50,9 @@ pub(crate) fn read(
         Some((page, true)) => page,
         _ => from_history(context, hash, record, request)?,
     };
+    if request.runs {
+        page.deleted_before = record.expired.as_ref().map(|expired| expired.cutoff);
+    }
     if request.with_expiry {
         let first = read::decisions_at(context, hash, record.first_index)?;
         page.expired_at = first.iter().find(|d| d.is_expiry()).map(|d| d.at.0);
@@ -103,7 +109,7 @@ fn audience_notice_types(request: &PastRequest) -> impl Iterator<Item = &String>
 }
 
 fn needs_messages(request: &PastRequest) -> bool {
-    request.messages || request.types.contains_key(SENT_SIGNAL)
+    request.messages || request.runs || request.types.contains_key(SENT_SIGNAL)
 }
 
 fn lacks_messages_in_trace(record: &CustomerState, request: &PastRequest) -> bool {
@@ -246,8 +252,9 @@ fn replay_page(
             count += 1;
         }
 
-        let needs_effects =
-            follower.is_some() && may_affect_messages(encoded, &request.broadcast_journeys)?;
+        let needs_effects = follower.is_some()
+            && (may_affect_messages(encoded, &request.broadcast_journeys)?
+                || request.runs && ends_execution(encoded)?);
         if !needs_effects && !may_contribute_to_page(&page, request, encoded)? {
             return Ok(true);
         }
@@ -262,6 +269,10 @@ fn replay_page(
         let events = follower.as_mut().map(|follower| follower.add(&decision)).transpose()?;
         if index < from {
             return Ok(true);
+        }
+
+        if let Some(follower) = follower.as_ref().filter(|_| request.runs) {
+            bytes += add_run_events(&mut page, &decision, follower);
         }
 
         let mut signal = match decision.cause {
@@ -316,6 +327,25 @@ fn replay_page(
 
     lacks_context |= follower.is_some_and(|follower| follower.has_missed_action());
     Ok((page, lacks_context))
+}
+
+/// Adds the run events of a decision that `follower` has seen, and returns their size.
+fn add_run_events(
+    page: &mut PastPage,
+    decision: &Decision,
+    follower: &MessageTracker<'_>,
+) -> usize {
+    let mut bytes = 0;
+    // Generated journeys, such as those of broadcasts, have no goals.
+    for part in decision.parts.iter().filter(|part| !is_generated_journey(&part.journey)) {
+        let id = decision.execution_id(part);
+        let email_to_members = |action| follower.email_to_members(id, action);
+        for event in DecidedInput::from(decision).run_events(id, part, email_to_members) {
+            bytes += event.encoded_len();
+            page.run_events.push(event);
+        }
+    }
+    bytes
 }
 
 /// Whether an encoded decision has a signal that is wanted, or is the earliest so far. Most have

@@ -120,17 +120,7 @@ pub struct DecidedState {
 impl Decision {
     /// The ID of a part's execution.
     pub fn execution_id(&self, part: &DecisionPart) -> ExecutionId {
-        let instance = part.instance.as_deref();
-        match &part.origin {
-            Some(origin) => {
-                ExecutionId::new(&self.workspace, &origin.key, &part.journey, instance, origin.run)
-            }
-            None => ExecutionId {
-                customer: self.hash,
-                slot: slot_hash(&part.journey, instance),
-                run: part.run,
-            },
-        }
+        execution_id(&self.workspace, self.hash, part)
     }
 
     /// Whether this decision expires all of its customer's earlier history.
@@ -241,6 +231,19 @@ impl Decision {
             }),
             outcome: None,
         })
+    }
+}
+
+/// The ID of a part's execution, in a decision of the customer with this hash.
+pub(crate) fn execution_id(workspace: &str, hash: u64, part: &DecisionPart) -> ExecutionId {
+    let instance = part.instance.as_deref();
+    match &part.origin {
+        Some(origin) => {
+            ExecutionId::new(workspace, &origin.key, &part.journey, instance, origin.run)
+        }
+        None => {
+            ExecutionId { customer: hash, slot: slot_hash(&part.journey, instance), run: part.run }
+        }
     }
 }
 

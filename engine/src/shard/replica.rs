@@ -13,6 +13,7 @@ pub mod machine;
 pub mod mentions;
 mod opened;
 pub(crate) mod restoring;
+pub mod results;
 pub mod retention;
 pub mod send_log;
 pub mod state;

@@ -180,6 +180,7 @@ pub(super) fn verification_to_json(response: &v1::VerifyResponse) -> Value {
                 .collect();
             json!({
                 "shard": s.shard, "position": s.at.map(|at| at.index), "equal": s.equal, "replicas": replicas,
+                "sums_problem": text_or_null(&s.sums_problem),
             })
         })
         .collect();

@@ -501,6 +501,8 @@ fn agreement_label(shard: &v1::ShardVerdict) -> &'static str {
         "equal"
     } else if hashes.len() > 1 {
         "DIFFERENT"
+    } else if !shard.sums_problem.is_empty() {
+        "WRONG SUMS"
     } else {
         "NOT KNOWN"
     }
@@ -512,11 +514,16 @@ pub(super) fn verification_summary(response: &v1::VerifyResponse) -> String {
     if response.equal {
         return format!("equal: every replica of {total} shards");
     }
-    let differ = response.shards.iter().filter(|s| agreement_label(s) == "DIFFERENT").count();
-    let silent = response.shards.iter().filter(|s| !s.equal).count() - differ;
-    format!(
+    let count = |label| response.shards.iter().filter(|s| agreement_label(s) == label).count();
+    let differ = count("DIFFERENT");
+    let silent = count("NOT KNOWN");
+    let mut lines = vec![format!(
         "NOT equal: of {total} shards, {differ} differ and {silent} have replicas that did not respond"
-    )
+    )];
+    for shard in response.shards.iter().filter(|shard| !shard.sums_problem.is_empty()) {
+        lines.push(format!("shard {}: {}", shard.shard, shard.sums_problem));
+    }
+    lines.join("\n")
 }
 
 /// One line for each difference between two statuses.

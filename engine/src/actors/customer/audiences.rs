@@ -2,6 +2,7 @@
 
 use super::AwakeCustomer;
 use super::draft::Response;
+use super::results::ResultCounter;
 use crate::history::id_hash;
 use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
@@ -16,7 +17,7 @@ use std::sync::Arc;
 const MAX_WAIT_FOR_MERGING_SIGNAL: Span = Span::from_seconds(10);
 
 impl AwakeCustomer {
-    /// A copy of the pending record with up-to-date memberships. For `force`, see
+    /// A copy of the pending record with up-to-date results and memberships. For `force`, see
     /// [`turn::TurnInput::CatchUp`].
     pub(super) async fn record_with_current_audiences(
         &mut self,
@@ -24,8 +25,10 @@ impl AwakeCustomer {
     ) -> Result<CustomerState, Reply> {
         let mut record = self.state.record_or_blank();
         let view = self.state.context.view();
-        let audiences = &view.workspace_or_empty(&self.state.customer_key.workspace).audiences;
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
+        let audiences = &workspace.audiences;
         let may_be_behind = !audiences.is_current(&record.customer)
+            || ResultCounter::new(&self.state, workspace).is_behind()
             || record.customer.audiences.due().is_some()
             || audiences.has_stale_subscriptions(&record.customer);
         if may_be_behind

@@ -7,6 +7,7 @@ use crate::messages::{SENT_SIGNAL, is_about_broadcast};
 use crate::record_id::RecordId;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply, Request, Responder};
+use crate::results::links;
 use crate::shard::decision::delivery::is_untracked_email;
 use crate::shard::decision::{CounterInputs, DecidedState, Decision};
 use crate::shard::leader::proposer::Proposal;
@@ -16,8 +17,9 @@ use crate::{bugs, event_stream};
 use sojourn_journey::customers::audience::Memberships;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::customers::results::ResultsChange;
 use sojourn_journey::customers::turn::{Changes, DecisionPart};
-use sojourn_proto::stored::{self, cause::Cause};
+use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -68,6 +70,12 @@ pub(super) fn routine_cause(why: &str) -> Cause {
         routine: true,
         ..Default::default()
     })
+}
+
+/// Whether a decision's merge or unlink step sets the record's customer by itself.
+fn replaces_customer(cause: &Cause) -> bool {
+    let Cause::Link(stored::LinkStep { step: Some(step), .. }) = cause else { return false };
+    matches!(step, Step::Adopt(_) | Step::Finish(_) | Step::Detach(_))
 }
 
 impl AwakeCustomer {
@@ -159,8 +167,20 @@ impl AwakeCustomer {
             changes.change.audiences = Some(changes.customer.audiences.clone());
         }
 
+        // Replicas apply the change after a merge step, and some steps replace the whole customer.
+        let base = match &draft.record {
+            Some(record) if replaces_customer(&draft.cause) => Some(&**record),
+            _ => self.state.record.as_ref(),
+        };
+        let base_results = base.map_or(&None, |record| &record.customer.results);
+        changes.change.results = match &draft.cause {
+            Cause::Link(stored::LinkStep { step: Some(Step::Erase(_)), .. }) => None,
+            _ => ResultsChange::between(base_results, &changes.customer.results),
+        };
+
         let view = self.state.context.view();
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
+        let link_click = links::count_first_click(workspace, &draft.cause, &mut changes);
         let subscribed = if workspace.streams_consent {
             event_stream::consent_change(
                 &draft.cause,
@@ -180,7 +200,9 @@ impl AwakeCustomer {
             }
             self.state.record = Some(*record);
         }
-        self.add_origins(&mut changes);
+        if let Some(record) = &self.state.record {
+            add_origins(record, &mut changes);
+        }
 
         let id = self.state.session.next_id();
         let previous = self.state.last_decision();
@@ -219,7 +241,7 @@ impl AwakeCustomer {
                 manual_skips,
                 subscribed,
                 hourly_untracked,
-                link_click: None,
+                link_click: link_click.map(Box::new),
             }),
             outcome: Some(outcome),
         };
@@ -255,28 +277,27 @@ impl AwakeCustomer {
 
         !is_internal(&sent.r#type) && !is_broadcast_entry && !is_broadcast_send
     }
+}
 
-    /// Adds the original key and run number to each part whose execution arrived in a merge. The
-    /// execution's ID derives from them, and must be computable from the decision alone.
-    fn add_origins(&self, changes: &mut Changes) {
-        let Some(known) = self.state.record.as_ref().filter(|k| !k.linking.adopted.is_empty())
-        else {
-            return;
-        };
+/// Adds the original key and run number to each part whose execution arrived in a merge. The
+/// execution's ID derives from them, and must be computable from the decision alone.
+pub(super) fn add_origins(known: &CustomerState, changes: &mut Changes) {
+    if known.linking.adopted.is_empty() {
+        return;
+    }
 
-        let executions = changes
-            .executions
-            .iter()
-            .chain(&known.executions)
-            .map(|e| (&e.journey, &e.instance, e.run, &e.origin));
-        let runs = known.customer.runs.iter();
-        let all = executions.chain(runs.map(|r| (&r.journey, &r.instance, r.run, &r.origin)));
+    let executions = changes
+        .executions
+        .iter()
+        .chain(&known.executions)
+        .map(|e| (&e.journey, &e.instance, e.run, &e.origin));
+    let runs = known.customer.runs.iter();
+    let all = executions.chain(runs.map(|r| (&r.journey, &r.instance, r.run, &r.origin)));
 
-        for part in &mut changes.parts {
-            let wanted = (&part.journey, &part.instance, part.run);
-            let found =
-                all.clone().find(|&(journey, instance, run, _)| (journey, instance, run) == wanted);
-            part.origin = found.and_then(|(.., origin)| origin.clone());
-        }
+    for part in &mut changes.parts {
+        let wanted = (&part.journey, &part.instance, part.run);
+        let found =
+            all.clone().find(|&(journey, instance, run, _)| (journey, instance, run) == wanted);
+        part.origin = found.and_then(|(.., origin)| origin.clone());
     }
 }

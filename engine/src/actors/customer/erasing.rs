@@ -81,6 +81,16 @@ impl Erasure {
         Ok(Erasure { step: link_step::Step::Erase(step) })
     }
 
+    /// Drafts the decision that brings an evicted record back into memory, if it has results.
+    /// Replicas take those out of their sums, and the erasure itself must not tell them the amounts.
+    pub(super) fn draft_reload(state: &PendingState) -> Option<DecisionDraft> {
+        state.reloaded_bytes.as_ref()?;
+        let record = state.record.as_ref().filter(|record| record.customer.results.is_some())?;
+        let active_at = record.last_activity().0;
+        let cause = stored::LeaveCause { stays: true, active_at, ..Default::default() };
+        Some(state.empty_draft(stored::cause::Cause::Leave(cause), record.customer.clone()))
+    }
+
     /// Drafts the decision. It must contain none of the customer's data, so this also drops the
     /// packed record.
     pub(super) fn into_draft(self, state: &mut PendingState) -> DecisionDraft {

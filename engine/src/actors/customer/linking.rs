@@ -6,6 +6,7 @@ mod unlink;
 
 use super::draft::{DecisionDraft, Response};
 use super::past::read_error_reply;
+use super::results::ResultCounter;
 use super::state::PendingState;
 use crate::convert::linking::{
     cause_from_proto, conflicts_from_proto, link_to_proto, merge_from_proto,
@@ -107,12 +108,18 @@ impl<'a> Linker<'a> {
         &mut self,
         mut offer: stored::Offer,
     ) -> Result<Response, Reply> {
-        let position = self.state.context.view().position;
+        let view = self.state.context.view();
         self.prepare_merge(&mut offer).await?;
-        if self.state.context.view().position != position {
+        if self.state.context.view().position != view.position {
             return Ok(Answer::Busy.into());
         }
-        self.adopt(&offer).map_err(Reply::internal)
+        let mut response = self.adopt(&offer).map_err(Reply::internal)?;
+        if let Response::Decision(draft) = &mut response {
+            let results =
+                ResultCounter::new(self.state, view.workspace_or_empty(&self.record.workspace));
+            results.recount_after_merge(&self.record.customer, &offer, draft).await?;
+        }
+        Ok(response)
     }
 
     fn freeze(&self, freeze: &stored::Freeze) -> Result<Response, Unreadable> {

@@ -36,10 +36,7 @@ impl AwakeCustomer {
                 Box::pin(self.decide_batch_item(sent, &record, item)).await
             }
 
-            CustomerInput::Erase(request) => Ok(match Erasure::plan(&self.state, request) {
-                Ok(erasure) => Response::Decision(erasure.into_draft(&mut self.state)),
-                Err(answer) => answer.into(),
-            }),
+            CustomerInput::Erase(request) => Box::pin(self.decide_erasure(request)).await,
             CustomerInput::ForgetConflicts(request) => {
                 // If the record also has conflicts, the sweep's next pass finds it again.
                 if let Some(response) = accounts::decide_erased_memberships(&self.state, request) {
@@ -104,6 +101,23 @@ impl AwakeCustomer {
             state.load_status = LoadStatus::Evicted;
         }
         Ok(is_applied)
+    }
+
+    async fn decide_erasure(&mut self, request: &stored::EraseRecord) -> Result<Response, Reply> {
+        let erasure = match Erasure::plan(&self.state, request) {
+            Ok(erasure) => erasure,
+            Err(answer) => return Ok(answer.into()),
+        };
+
+        // The reload carries the whole record, so it must be in an earlier log entry than the
+        // erasure, which deletes only the history before its own.
+        if let Some(reload) = Erasure::draft_reload(&self.state) {
+            self.propose_internal(Arc::new(CustomerInput::Evict), reload)?;
+            if !self.await_pending_decisions().await? {
+                return Ok(Answer::Busy.into());
+            }
+        }
+        Ok(Response::Decision(erasure.into_draft(&mut self.state)))
     }
 
     async fn decide_merge_step(&mut self, step: &MergeStep) -> Result<Response, Reply> {

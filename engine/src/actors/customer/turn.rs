@@ -6,6 +6,7 @@ use super::corrected_time::{CorrectedTime, corrected_time};
 use super::draft::{DecisionDraft, Response, housekeeping_cause, routine_cause};
 use super::fetch::fetch_needed_data;
 use super::part::PartContext;
+use super::results::ResultCounter;
 use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::author_to_proto;
 use crate::convert::reason::add_notes;
@@ -14,6 +15,7 @@ use crate::convert::state::execution_to_proto;
 use crate::messages::{UNKNOWN_JOURNEY_CAUSE, delivery};
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::member_email::requested_version;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_journey::customers::plan::Catalog;
@@ -72,13 +74,66 @@ impl AwakeCustomer {
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         reject_if_message_journey_unknown(workspace, sent)?;
 
+        let counter = ResultCounter::new(&self.state, workspace);
+        let mut is_counted = true;
+        let mut caught_up = None;
+        if counter.is_behind() {
+            match Box::pin(counter.catch_up()).await {
+                Ok(customer) => caught_up = customer,
+                // The sweep has yet to reach this record, and recounts it when it does.
+                Err(Reply::Overloaded { .. }) if input.accepts_partial_history() => {
+                    is_counted = false
+                }
+                Err(error) => return Err(error),
+            }
+        }
+
+        let mut draft = match self
+            .decide_turn(sent, input, moment, &view, caught_up.as_ref())
+            .await?
+        {
+            Response::Decision(draft) => draft,
+            reply @ Response::Reply(_) => {
+                let is_refresh =
+                    matches!(input, turn::TurnInput::Audiences | turn::TurnInput::CatchUp { .. });
+                return Ok(match caught_up.filter(|_| is_refresh) {
+                    Some(customer) => Response::Decision(
+                        self.state.empty_draft(routine_cause("results"), customer),
+                    ),
+                    None => reply,
+                });
+            }
+        };
+
+        if is_counted && !workspace.results.is_empty() {
+            let stored = self.state.record.as_ref().map(|known| &known.customer);
+            let before = caught_up.as_ref().or(stored).and_then(|known| known.results.as_deref());
+            let counter = ResultCounter::new(&self.state, workspace);
+            if let Some(rest) = counter.advance(before, &mut draft, recorded_signal(sent)) {
+                Box::pin(counter.complete(before, &mut draft.changes.customer, rest)).await?;
+            }
+        }
+        Ok(Response::Decision(draft))
+    }
+
+    /// Runs the journey rules. `caught_up` replaces the pending record's customer.
+    async fn decide_turn(
+        &mut self,
+        sent: &Arc<CustomerInput>,
+        input: turn::TurnInput<'_>,
+        moment: Moment,
+        view: &View,
+        caught_up: Option<&Arc<Customer>>,
+    ) -> Result<Response, Reply> {
+        let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
+
         // Prepare the turn, fetching whatever it finds missing.
         let mut fetched = FetchedData::default();
         let prepared = loop {
-            match self.prepare_turn(&view, workspace, input, moment, &fetched) {
+            match self.prepare_turn(view, workspace, caught_up, input, moment, &fetched) {
                 Ok(prepared) => break prepared,
                 Err(need) => {
-                    Box::pin(fetch_needed_data(&mut self.state, need, input, &view, &mut fetched))
+                    Box::pin(fetch_needed_data(&mut self.state, need, input, view, &mut fetched))
                         .await?
                 }
             }
@@ -151,6 +206,7 @@ impl AwakeCustomer {
         &self,
         view: &View,
         workspace: &WorkspaceView,
+        caught_up: Option<&Arc<Customer>>,
         input: turn::TurnInput<'_>,
         moment: Moment,
         fetched: &FetchedData,
@@ -161,7 +217,7 @@ impl AwakeCustomer {
             catalog: workspace,
             key: &self.state.customer_key.key,
             record: self.state.record.as_ref().map(|known| RecordBeforeTurn {
-                customer: &known.customer,
+                customer: caught_up.unwrap_or(&known.customer),
                 executions: &known.executions,
                 last_at: known.last_at,
                 is_vacant: self.state.is_vacant,
@@ -332,6 +388,14 @@ impl AwakeCustomer {
             Response::Reply(_) => {}
         }
         Ok(response)
+    }
+}
+
+/// The signal that a decision on this input records, if any.
+fn recorded_signal(sent: &CustomerInput) -> Option<&Signal> {
+    match sent {
+        CustomerInput::Signal { signal, .. } => Some(signal),
+        _ => None,
     }
 }
 

@@ -7,7 +7,7 @@ use crate::quota::Allowance;
 use sojourn_journey::customers::activity::ActivityWatchers;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::plan::{Catalog, JourneyState, TypeIndex};
-use sojourn_journey::customers::results::rules::PurchaseRules;
+use sojourn_journey::customers::results::{PurchaseRules, ResultDefinitions};
 use sojourn_journey::customers::waiting::JourneyPause;
 use sojourn_journey::data::draw::is_in_share;
 use sojourn_journey::data::signal::Identifier;
@@ -32,6 +32,8 @@ pub struct WorkspaceView {
     pub audiences: Arc<Audiences>,
     /// How signals report purchases.
     pub purchase_rules: Arc<PurchaseRules>,
+    /// The purchase rules and goals by which customers' results are counted.
+    pub results: Arc<ResultDefinitions>,
     /// Endpoints by name.
     pub endpoints: BTreeMap<String, v1::Endpoint>,
     /// The parsed definitions of the endpoints that have one.
@@ -221,6 +223,10 @@ impl Catalog for WorkspaceView {
 
     fn audiences(&self) -> &Audiences {
         &self.audiences
+    }
+
+    fn result_definitions(&self) -> &ResultDefinitions {
+        &self.results
     }
 
     fn records(&self, kind: &str) -> bool {

@@ -1,4 +1,5 @@
-//! Brings a shard's records up to date after a workspace's audiences or date entries have changed.
+//! Brings a shard's records up to date after a workspace's audiences, date entries, purchase rules
+//! or goals have changed.
 //!
 //! The sweep reads every record, and asks for a decision only where something changes. It commits
 //! its cursor, so that a new owner continues where it stopped.
@@ -6,13 +7,18 @@
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
 use crate::audience;
+use crate::catalog::WorkspaceView;
 use crate::past::PastSignalScan;
 use crate::request::CustomerKey;
+use crate::results::staleness;
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;
 use crate::shard::queries::read::ReadError;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::results::ResultDefinitions;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{self, AudienceSweep};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,8 +32,36 @@ const COMMIT_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause before a page is tried again.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// The workspaces that need a sweep, with their definitions.
-type PendingSweeps = BTreeMap<String, Arc<Audiences>>;
+/// The workspaces that need a sweep, with their definitions. One pass serves all of them.
+#[derive(Default)]
+struct PendingSweeps {
+    audiences: BTreeMap<String, Arc<Audiences>>,
+    results: BTreeMap<String, Arc<ResultDefinitions>>,
+}
+
+impl PendingSweeps {
+    fn is_empty(&self) -> bool {
+        self.audiences.is_empty() && self.results.is_empty()
+    }
+
+    /// Whether the pass must start again, because definitions have changed since it began.
+    fn is_outdated(&self, context: &ShardContext) -> bool {
+        let (pending, _) = pending_sweeps(context);
+        let view = context.view();
+        let has_new_audiences = |(name, audiences): (&String, &Arc<Audiences>)| {
+            view.workspace_or_empty(name).audiences.fingerprint() != audiences.fingerprint()
+        };
+        let has_new_results = |(name, results): (&String, &Arc<ResultDefinitions>)| {
+            view.workspace_or_empty(name).results.fingerprint() != results.fingerprint()
+        };
+        // A recount takes long, so an audience that is saved meanwhile must not wait for its end.
+        let is_waiting =
+            |name: &String| !self.audiences.contains_key(name) && self.results.contains_key(name);
+        self.audiences.iter().any(has_new_audiences)
+            || self.results.iter().any(has_new_results)
+            || pending.audiences.keys().any(is_waiting)
+    }
+}
 
 pub(super) async fn run(shard: &Shard) {
     let mut catalog = shard.context.watch_catalog_position();
@@ -50,15 +84,19 @@ fn pending_sweeps(context: &ShardContext) -> (PendingSweeps, u64) {
     let view = context.view();
     let state = context.state.lock();
     let names = view.workspaces.keys().chain(state.audiences.0.keys());
-    let mut wanted = PendingSweeps::new();
+    let mut wanted = PendingSweeps::default();
     let mut from = u64::MAX;
-    for name in names.collect::<BTreeSet<_>>() {
-        let audiences = view.workspace(name).map(|w| w.audiences.clone()).unwrap_or_default();
+    for name in names.chain(state.results.workspace_names()).collect::<BTreeSet<_>>() {
+        let WorkspaceView { audiences, results, .. } = view.workspace_or_empty(name);
         let sweep = state.audiences.latest_sweep(name);
         let is_same = sweep.definitions == audiences.fingerprint();
         if let Some(next) = if is_same { sweep.next } else { Some(0) } {
             from = from.min(next);
-            wanted.insert(name.clone(), audiences);
+            wanted.audiences.insert(name.clone(), audiences.clone());
+        }
+        if let Some(next) = staleness::sweep_cursor(state.results.get(name), results) {
+            from = from.min(next);
+            wanted.results.insert(name.clone(), results.clone());
         }
     }
     (wanted, from)
@@ -75,12 +113,7 @@ async fn sweep(shard: &Shard, wanted: Arc<PendingSweeps>, from: u64) -> Result<(
     let mut next = Some(from);
     let mut committed = Instant::now();
     while let Some(from) = next {
-        let view = context.view();
-        let is_outdated = |(name, audiences): (&String, &Arc<Audiences>)| {
-            let current = view.workspace(name).map(|w| w.audiences.fingerprint());
-            current.unwrap_or(0) != audiences.fingerprint()
-        };
-        if wanted.iter().any(is_outdated) {
+        if wanted.is_outdated(context) {
             return Ok(());
         }
 
@@ -109,7 +142,7 @@ async fn sweep(shard: &Shard, wanted: Arc<PendingSweeps>, from: u64) -> Result<(
     Ok(())
 }
 
-/// The records in one page whose audiences need updating, and the start of the next page. Blocks.
+/// The records in one page that need updating, and the start of the next page. Blocks.
 fn outdated_records(
     context: &ShardContext,
     wanted: &PendingSweeps,
@@ -119,26 +152,41 @@ fn outdated_records(
     let mut behind = Vec::new();
     let next =
         audience::scan_all_customers(context, from, BUCKETS_PER_PAGE, &mut |hash, record| {
-            let audiences = wanted.get(&record.workspace);
-            if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
-                let mut reading = PastSignalScan::for_audiences(context, audiences, record);
-                // Don't read merged records on other shards here, one at a time. Ask the customer
-                // to update itself, so that many such reads run concurrently.
-                if reading.needs_other_records() {
-                    behind.push(CustomerKey::from_record(hash, record));
-                    return Ok(());
-                }
-
-                reading.read_local_record(context, hash, record)?;
-                let fill = reading.into_backfill(context, record);
-                let mut customer = Customer::clone(&record.customer);
-                if audiences.catch_up(&mut customer, fill, now) {
-                    behind.push(CustomerKey::from_record(hash, record));
-                }
+            let mut is_behind = false;
+            if let Some(results) = wanted.results.get(&record.workspace) {
+                is_behind = staleness::needs_decision(context, results, hash, record)?;
             }
+            if !is_behind && let Some(audiences) = wanted.audiences.get(&record.workspace) {
+                is_behind = has_outdated_memberships(context, audiences, hash, record, now)?;
+            }
+            behind.extend(is_behind.then(|| CustomerKey::from_record(hash, record)));
             Ok(())
         })?;
     Ok((behind, next))
+}
+
+fn has_outdated_memberships(
+    context: &ShardContext,
+    audiences: &Audiences,
+    hash: u64,
+    record: &CustomerState,
+    now: Time,
+) -> Result<bool, ReadError> {
+    if audiences.is_current(&record.customer) {
+        return Ok(false);
+    }
+
+    let mut reading = PastSignalScan::for_audiences(context, audiences, record);
+    // Don't read merged records on other shards here, one at a time. Ask the customer to update
+    // itself, so that many such reads run concurrently.
+    if reading.needs_other_records() {
+        return Ok(true);
+    }
+
+    reading.read_local_record(context, hash, record)?;
+    let fill = reading.into_backfill(context, record);
+    let mut customer = Customer::clone(&record.customer);
+    Ok(audiences.catch_up(&mut customer, fill, now))
 }
 
 async fn commit_sweep_cursor(
@@ -146,7 +194,7 @@ async fn commit_sweep_cursor(
     wanted: &PendingSweeps,
     next: Option<u64>,
 ) -> Result<(), String> {
-    let sweeps = wanted.iter().map(|(workspace, audiences)| {
+    let audience_sweeps = wanted.audiences.iter().map(|(workspace, audiences)| {
         let sweep = AudienceSweep {
             definitions: audiences.fingerprint(),
             position: audiences.position(),
@@ -154,7 +202,14 @@ async fn commit_sweep_cursor(
         };
         (workspace.clone(), sweep)
     });
-    let entry =
-        stored::CatalogAt { audience_sweeps: sweeps.collect(), ..stored::CatalogAt::default() };
+    let results_sweeps = wanted
+        .results
+        .iter()
+        .map(|(workspace, results)| (workspace.clone(), staleness::sweep_for(results, next)));
+    let entry = stored::CatalogAt {
+        audience_sweeps: audience_sweeps.collect(),
+        results_sweeps: results_sweeps.collect(),
+        ..stored::CatalogAt::default()
+    };
     proposer::commit(&shard.group, entry).await
 }

@@ -114,6 +114,9 @@ pub fn apply(
     let customer = &mut bucket[place];
     let memberships = customer.customer.audiences.clone();
     let awaited = customer.customer.awaited_journeys();
+    let may_change_results =
+        decision.change.results.is_some() || matches!(decision.cause, Cause::Link(_));
+    let old_results = may_change_results.then(|| customer.customer.results.clone());
 
     let link_result = match &decision.cause {
         Cause::Link(step) => link_record::apply(customer, step, &mut counters).map(Some),
@@ -154,6 +157,9 @@ pub fn apply(
 
     let membership_change = (memberships != customer.customer.audiences)
         .then(|| (memberships, customer.customer.audiences.clone()));
+    let results_change = old_results
+        .filter(|before| *before != customer.customer.results)
+        .map(|before| (customer.id(), before, customer.customer.results.clone()));
     let should_evict = decision.evicts(was_evicted) && idle_since(bucket).is_some();
     if let Some(before) = found_before {
         let after = findings(bucket);
@@ -164,6 +170,17 @@ pub fn apply(
     state.count_hourly(decision, hourly_since, notes.occurrences);
     if let Some((before, after)) = membership_change {
         state.audiences.count_membership_change(&decision.workspace, &before, &after, decision.at);
+    }
+    if let Some((id, before, after)) = results_change {
+        state.results.count_change(
+            (&decision.workspace, id),
+            before,
+            after.as_deref(),
+            decision.at,
+        );
+    }
+    if let Some(click) = decision.counted.as_ref().and_then(|c| c.link_click.as_deref()) {
+        state.results.count_link_click(&decision.workspace, click);
     }
     state.customers += u64::from(is_new);
     if let Some(customers) = customers_added {

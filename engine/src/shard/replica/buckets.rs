@@ -64,6 +64,13 @@ impl Buckets {
         self.iter_from(Bound::Unbounded)
     }
 
+    /// The lowest and the highest hash, unless there are none.
+    pub fn hash_range(&self) -> Option<(u64, u64)> {
+        let (first, _) = self.iter().next()?;
+        let last = self.sorted.last().map(|(hash, _)| hash).max(self.added.keys().next_back())?;
+        Some((*first, *last))
+    }
+
     /// A copy of all hashes, in ascending order.
     pub fn hashes(&self) -> Vec<u64> {
         self.iter().map(|(hash, _)| *hash).collect()

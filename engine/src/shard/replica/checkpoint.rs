@@ -9,6 +9,7 @@ use crate::history::waiting::Batch;
 use crate::history::{RetentionLimits, Store};
 use crate::shard::replica::batch_list::BatchLists;
 use crate::shard::replica::customer::Slot;
+use crate::shard::replica::results::ShardResults;
 use crate::shard::replica::state::{ShardState, SharedState};
 use crate::shard::replica::traces::Traces;
 use bytes::Bytes;
@@ -147,6 +148,7 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
         merge_steps: state.merge_steps,
         batches: state.batches.to_stored(),
         audiences: state.audiences.0.clone(),
+        results: state.results.to_stored(),
         history_up_to: index,
         audit: state.audit.clone(),
         last_entry: state.last_entry,
@@ -169,6 +171,7 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.merge_steps = meta.merge_steps;
     state.batches = BatchLists::from_stored(meta.batches);
     state.audiences.0 = meta.audiences;
+    state.results = ShardResults::from_stored(meta.results)?;
     state.last_entry = meta.last_entry;
     Ok(())
 }

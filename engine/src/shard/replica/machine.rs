@@ -274,11 +274,13 @@ impl ShardMachine {
             state.batches.apply(step);
         }
         state.audiences.record_sweeps(entry.audience_sweeps);
+        state.results.record_sweeps(entry.results_sweeps);
         state.catalog = state.catalog.max(entry.catalog);
         state.last_at = state.last_at.max(Time(entry.at));
         if entry.rewinds {
             state.last_at = Time(entry.at);
             state.hourly.since = state.hourly.since.min(Some(Time(entry.at)));
+            state.results.rewind_to(Time(entry.at));
         }
         state.applied = index;
         state.last_entry = index;

@@ -17,6 +17,7 @@ use crate::shard::replica::buckets::Buckets;
 use crate::shard::replica::customer::{
     Bucket, CustomerState, Slot, bucket_chain_hash, customer_of, pack,
 };
+use crate::shard::replica::results::ShardResults;
 use crate::shard::replica::traces::Traces;
 use parking_lot::Mutex;
 use sojourn_journey::data::signal::Identifier;
@@ -66,6 +67,8 @@ pub struct ShardState {
     pub audiences: AudienceState,
     /// The buckets whose audience memberships must be re-evaluated soon. Local to the owner.
     pub audiences_due: DueRecords,
+    /// The sums of the records' orders and goal runs.
+    pub results: ShardResults,
     /// Each batch operation's list of items on this shard, and its progress.
     pub batches: BatchLists,
     /// The latest link of the hash chain over the shard's audit rows; `None` before the first row.
@@ -272,6 +275,7 @@ impl ShardState {
         hasher.update(&self.ignored.to_be_bytes());
         self.traces.hash_into(|bytes| hasher.update(bytes));
         self.audiences.hash_into(|bytes| hasher.update(bytes));
+        self.results.hash_into(|bytes| hasher.update(bytes));
         self.batches.hash_into(|bytes| hasher.update(bytes));
         if let Some(chain) = &self.audit {
             hasher.update(chain.hash.as_bytes());

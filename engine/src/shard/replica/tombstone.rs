@@ -99,6 +99,9 @@ pub(crate) fn revive(record: &mut CustomerState, decision: &Decision) -> bool {
 }
 
 /// Applies an erasure, unless the record has changed since the decision was made.
+///
+/// The decision outlives the customer's data, so it has no amounts. The owner therefore reloads an
+/// evicted record that has results before it erases it.
 pub(crate) fn apply(
     state: &mut ShardState,
     (index, sub): (u64, u32),
@@ -145,6 +148,7 @@ pub(crate) fn apply(
     if let Some(record) = record {
         let awaited = record.customer.awaited_journeys();
         state.counters.count_waiting(&decision.workspace, &awaited, &Default::default());
+        state.results.remove_record(record, decision.at);
     }
 
     write_unchecked(state, index, decision, step)?;

@@ -6,6 +6,7 @@ mod consent;
 mod hook_events;
 pub(super) mod lines;
 pub(super) mod record;
+mod results;
 
 use super::peer;
 use super::subject::DataSubject;

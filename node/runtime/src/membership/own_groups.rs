@@ -11,10 +11,13 @@ use sojourn_cluster::{
 use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::state_of_change;
 use sojourn_engine::limits::STUCK_MERGE_THRESHOLD;
+use sojourn_engine::owner::Shard;
+use sojourn_engine::results;
 use sojourn_engine::secrets::key_problem;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::v1;
+use std::sync::Arc;
 use tokio::time::Instant;
 
 /// The status of a local replica.
@@ -215,7 +218,8 @@ pub async fn hash_at(
     }
 }
 
-/// Proposes an entry at which every replica hashes its state, if this node owns the shard.
+/// If this node owns the shard, proposes an entry at which every replica hashes its state, and checks
+/// the shard's sums of results.
 pub async fn propose_verify(
     membership: &ClusterContext,
     shard: u32,
@@ -228,11 +232,26 @@ pub async fn propose_verify(
     let until = Instant::now() + crate::limits::DEFAULT_REQUEST_DEADLINE;
     let proposed = shard.group.propose(EntryKind::Verify, bytes::Bytes::new(), until).await;
     match proposed {
-        Ok(proposed) => answer.index = proposed.at.index,
+        Ok(proposed) => {
+            answer.index = proposed.at.index;
+            answer.sums_problem = check_sums(shard).await.err().unwrap_or_default();
+        }
         Err(ProposeError::NotOwner { .. }) => answer.not_owner = true,
         Err(error) => answer.why = error.to_string(),
     }
     answer
+}
+
+/// Compares a shard's sums of revenue and goals with its customers' records.
+async fn check_sums(shard: Arc<Shard>) -> Result<(), String> {
+    let executor = shard.context.env.executor.clone();
+    let wrong = executor.blocking(move || results::find_wrong_sums(&*shard)).await?;
+    let wrong = wrong.map_err(|error| format!("its sums cannot be checked: {error}"))?;
+    if wrong.is_empty() {
+        return Ok(());
+    }
+    let workspaces = wrong.join(", ");
+    Err(format!("the sums of revenue and goals differ from the customers' records in {workspaces}"))
 }
 
 /// Whether a step belongs to the change in progress, as far as this node knows. A late step would

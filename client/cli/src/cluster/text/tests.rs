@@ -172,6 +172,13 @@ fn verification_distinguishes_differing_replicas_from_unresponsive_ones() {
         verification_summary(&answer),
         "NOT equal: of 3 shards, 1 differ and 1 have replicas that did not respond"
     );
+
+    let sums_problem = "the sums differ".to_owned();
+    let wrong = v1::ShardVerdict { sums_problem, ..shard(4, false, vec![hash(1, "aa")]) };
+    let answer = v1::VerifyResponse { shards: vec![wrong], equal: false };
+    let table = replica_hash_table(&answer, &NodeNames::from_status(&healthy_status()));
+    assert!(table.to_string().contains("WRONG SUMS"));
+    assert!(verification_summary(&answer).ends_with("did not respond\nshard 4: the sums differ"));
 }
 
 #[test]

@@ -3,6 +3,8 @@
 
 use super::{Linker, Response};
 use crate::actors::customer::past::read_error_reply;
+use crate::actors::customer::results::ResultCounter;
+use crate::catalog::WorkspaceView;
 use crate::convert::linking::{link_to_proto, merge_from_proto, merge_to_proto};
 use crate::convert::value::identifier_from_proto;
 use crate::convert::{Unreadable, require_field};
@@ -111,7 +113,7 @@ impl Linker<'_> {
     }
 
     /// Recounts the customer's signals of these `types` after an unlink, and adds the new activity
-    /// summary and audience counts to the decision. `None` recounts every type, for the record that
+    /// summary, results and audience counts to the decision. `None` recounts every type, for the record that
     /// was split off.
     async fn recount_signals(
         &mut self,
@@ -157,6 +159,10 @@ impl Linker<'_> {
             );
         }
 
+        ResultCounter::new(self.state, workspace)
+            .recount(&mut changes.customer, Vec::new())
+            .await?;
+
         record.customer = changes.customer.clone();
         record.last_at = now;
         let fill = audiences
@@ -166,8 +172,10 @@ impl Linker<'_> {
 
         // The definitions may have changed during the reads.
         let newest = context.view();
-        let audiences = &newest.workspace_or_empty(&self.state.customer_key.workspace).audiences;
-        Ok(if audiences.is_empty() || audiences.is_current(&changes.customer) {
+        let WorkspaceView { audiences, results, .. } =
+            newest.workspace_or_empty(&self.state.customer_key.workspace);
+        let has_current_audiences = audiences.is_empty() || audiences.is_current(&changes.customer);
+        Ok(if has_current_audiences && results.fingerprint() == workspace.results.fingerprint() {
             Response::Decision(draft)
         } else {
             Answer::Busy.into()

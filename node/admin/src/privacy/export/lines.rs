@@ -2,6 +2,7 @@
 //! `docs/reference/privacy-rules.md`.
 
 use super::audiences::{measures_to_json, memberships_to_json};
+use super::results::{folded_orders_to_json, goal_runs_to_json, orders_to_json};
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::hashed_address;
@@ -100,6 +101,9 @@ pub(super) fn customer_line(
         "audiences": memberships_to_json(audiences, &customer.audiences),
         "measures": measures_to_json(audiences, &customer.audiences),
         "lookback_facts": early.collect::<Json>(),
+        "orders": orders_to_json(customer),
+        "earlier_orders": folded_orders_to_json(customer),
+        "goals": goal_runs_to_json(customer),
     });
     line.to_string()
 }

@@ -10,6 +10,9 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::Status;
 
+const RESULTS_STAY_WARNING: &str = "each customer's orders (their IDs, times and amounts) and goal \
+    results stay in their record, so revenue does not change; only erasing the customer removes them";
+
 pub(in crate::privacy) async fn get(
     api: &PrivacyService,
     _: &CallContext,
@@ -48,13 +51,11 @@ pub(super) fn set_cutoff_and_warnings(
     let longer = (period > asked.0).then(|| {
         format!("history is kept for {} instead, because the deduplication window, a frequency cap or an event stream needs it", Span(period))
     });
-    let warnings = view
-        .workspace_or_empty(space)
-        .audiences
-        .all()
-        .iter()
-        .filter_map(|saved| saved.audience.retention_warning(Span(period)));
-    response.warnings = longer.into_iter().chain(warnings).collect();
+    let workspace = view.workspace_or_empty(space);
+    let audiences = workspace.audiences.all().iter();
+    let warnings = audiences.filter_map(|saved| saved.audience.retention_warning(Span(period)));
+    let results = (!workspace.results.is_empty()).then(|| RESULTS_STAY_WARNING.to_owned());
+    response.warnings = longer.into_iter().chain(warnings).chain(results).collect();
     response.inactive_before = 0;
     response.recorded_before = clock::wall().0 - period;
 }
