@@ -14,6 +14,7 @@ mod names;
 mod order;
 mod print;
 mod random;
+mod results;
 mod scenario;
 mod skipping;
 mod world;

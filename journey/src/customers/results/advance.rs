@@ -292,7 +292,7 @@ impl Update<'_> {
             let is_joined = is.id != was.id;
             (goal.accepts(was) != goal.accepts(is) || (is_joined && goal.accepts(was)))
                 && was.placed_at <= last_signal_at
-                && goal.goal.on.iter().any(|kind| purchases.is_purchase_type(kind))
+                && goal.goal.on.iter().any(|kind| purchases.concerns(kind))
                 && self.has_period_open_at(goal, was.placed_at)
         };
         old.iter().any(|was| self.definitions.goals().any(|goal| changes_goal(goal, was)))

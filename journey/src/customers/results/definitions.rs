@@ -101,9 +101,6 @@ impl ResultDefinitions {
 
     /// The entry that a signal with this event time would make in an empty ledger.
     pub(super) fn read_order(&self, signal: &Signal, occurred: Time) -> Option<Order> {
-        if !self.purchases.concerns(&signal.kind) {
-            return None;
-        }
         self.purchases.read(signal, occurred).map(Order::from)
     }
 }

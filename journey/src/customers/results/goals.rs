@@ -3,7 +3,7 @@
 
 use super::ResultDefinitions;
 use super::facts::ResultFact;
-use super::order::Order;
+use super::order::{Order, OrderState};
 use crate::customers::customer::Customer;
 use crate::data::identifier::{ExecutionId, hash_of, slot_hash};
 use crate::data::signal::Signal;
@@ -120,8 +120,15 @@ pub(super) fn purchase_of(
     signal: &Signal,
     at: Occurrence,
 ) -> Option<Order> {
-    let is_purchase = definitions.purchases().is_purchase_type(&signal.kind);
-    is_purchase.then(|| definitions.read_order(signal, at.time))?
+    let rules = definitions.purchases();
+    let report = rules.read(signal, at.time)?;
+    let places_or_pays = match report.state {
+        Some(OrderState::Paid) => true,
+        // A cancellation can be a goal of its own, even if its type also places orders.
+        Some(OrderState::Cancelled) => report.is_purchase,
+        Some(OrderState::Unpaid) | None => rules.is_purchase_type(&signal.kind),
+    };
+    places_or_pays.then(|| report.into())
 }
 
 /// How an execution has done.

@@ -49,6 +49,8 @@ pub struct OrderReport {
     pub at: Time,
     /// `None` if the signal cannot date the order, as a refund cannot.
     pub placed_at: Option<Time>,
+    /// Whether the signal places the order, and does not only change it.
+    pub is_purchase: bool,
     pub state: Option<OrderState>,
     pub total: Option<i64>,
     pub currency: Option<String>,

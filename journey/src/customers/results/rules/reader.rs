@@ -51,6 +51,7 @@ impl<'a> SignalReader<'a> {
             match role {
                 Role::Update => {}
                 Role::Purchase => {
+                    report.is_purchase = true;
                     report.placed_at.get_or_insert(self.at);
                     report.state.get_or_insert(OrderState::Paid);
                 }
