@@ -20,6 +20,7 @@ events:
   - { name: customer.subscription.deleted, type: stripe.customer.subscription.deleted, purpose: Stops messages about the subscription }
   - { name: invoice.paid, type: stripe.invoice.paid, purpose: Counts revenue and stops payment reminders }
   - { name: charge.refunded, type: stripe.charge.refunded, purpose: Subtracts refunds from revenue, rare: true }
+  - { name: refund.created, type: stripe.refund.created, purpose: Connects a guest’s refund to their Checkout payment, rare: true }
   - name: invoice_payment.paid
     type: stripe.invoice_payment.paid
     purpose: Connects a refund to its invoice, since API version 2025-03-31
