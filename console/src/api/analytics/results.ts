@@ -14,13 +14,12 @@ import {
   Results,
   type ResultsPeriod,
 } from "../generated/sojourn/v1/results_pb";
+import { waitForReport } from "./long-reports";
 
 export type { CurrencyResults, GetResultsResponse, Order, ResultsPeriod };
 
 const REFRESH_MS = 10_000;
 const REFRESH_WHILE_COUNTING_MS = 2_000;
-/** A list reads every customer who has results. */
-const LIST_TIMEOUT_MS = 60_000;
 
 type ResultsRequest = Omit<MessageInitShape<typeof GetResultsRequestSchema>, "$typeName">;
 type OrdersRequest = Omit<MessageInitShape<typeof ListOrdersRequestSchema>, "$typeName">;
@@ -96,7 +95,7 @@ export function useOrders(
   const request = { ...selection, workspace, part: orderParts[part], pageSize };
   const key = queryKeyOf(Results.method.listOrders, request);
   const readPage = async (signal: AbortSignal) => {
-    const page = await call(Results.method.listOrders, { ...request, pageToken: from }, signal, LIST_TIMEOUT_MS);
+    const page = await waitForReport(Results.method.listOrders, { ...request, pageToken: from }, { signal });
     return { ...page, from };
   };
   return useApiQuery([...key, from], readPage, { every, keep: key.length });
