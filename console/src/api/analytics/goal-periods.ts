@@ -55,19 +55,23 @@ function useGoalPeriods(workspace: string, periods: readonly (CountedPeriod | un
   );
   const isLoading = seesReports && !read.data && !read.error;
   const isCounting = read.data !== undefined && read.data.counting && read.data.journeys.length > 0;
-  return { results: read.data, error: read.error, isPending: isLoading || isCounting };
+  return { results: read.data, error: read.error, isCounting, isPending: isLoading || isCounting };
 }
 
 const summarise = (results: GoalSummary | undefined) => results ?? NO_GOALS;
 
-type GoalCounts<T> = ReadState<WithGoals<T>> & { goalError: ReadState<T>["error"] };
+type GoalCounts<T> = ReadState<WithGoals<T>> & { goalError: ReadState<T>["error"]; isCountingGoals: boolean };
 
 export function useDaysWithGoals(
   workspace: string,
   read: ReadState<DailyCountsResponse>,
 ): GoalCounts<DailyCountsResponse> {
   const all = read.data;
-  const { results, error, isPending } = useGoalPeriods(workspace, [all?.current, all?.previous, ...(all?.days ?? [])]);
+  const { results, error, isCounting, isPending } = useGoalPeriods(workspace, [
+    all?.current,
+    all?.previous,
+    ...(all?.days ?? []),
+  ]);
 
   const data = useMemo(() => {
     if (!all || isPending) return all;
@@ -82,7 +86,7 @@ export function useDaysWithGoals(
       days: all.days.map((day, at) => merge(day, at + 2)),
     };
   }, [all, results, isPending]);
-  return { ...read, data, goalError: results ? undefined : error };
+  return { ...read, data, goalError: results ? undefined : error, isCountingGoals: isCounting };
 }
 
 export function useWeeksWithGoals(
@@ -91,7 +95,11 @@ export function useWeeksWithGoals(
 ): GoalCounts<CountByWeekResponse> {
   const all = read.data;
   const weeks = all?.weeks ?? [];
-  const { results, error, isPending } = useGoalPeriods(workspace, [weeks.at(-1), all?.previousToDate, ...weeks]);
+  const { results, error, isCounting, isPending } = useGoalPeriods(workspace, [
+    weeks.at(-1),
+    all?.previousToDate,
+    ...weeks,
+  ]);
 
   const data = useMemo(() => {
     if (!all || isPending) return all;
@@ -105,5 +113,5 @@ export function useWeeksWithGoals(
       weeks: all.weeks.map((week, at) => merge(week, at + 2)),
     };
   }, [all, results, isPending]);
-  return { ...read, data, goalError: results ? undefined : error };
+  return { ...read, data, goalError: results ? undefined : error, isCountingGoals: isCounting };
 }

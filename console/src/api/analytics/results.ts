@@ -59,6 +59,10 @@ export const amountsOf = (revenue: readonly CurrencyResults[] | undefined, part:
     return orders > 0n ? [{ currency: results.currency, amount, orders }] : [];
   });
 
+/** The orders of one part whose total is unknown, so that they add nothing. */
+export const countWithoutAmount = (revenue: readonly CurrencyResults[] | undefined, part: RevenuePart) =>
+  (revenue ?? []).reduce((sum, results) => sum + (results[part]?.withoutAmount ?? 0n), 0n);
+
 export const countOrders = (amounts: readonly Amount[]) => amounts.reduce((sum, { orders }) => sum + orders, 0n);
 
 /** Undefined for all time. */

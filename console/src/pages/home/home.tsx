@@ -189,6 +189,9 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       {hasNumbers && seesReports && !results.data && results.error && (
         <ErrorBox error={{ ...results.error, title: "The revenue could not be loaded" }} again={results.again} />
       )}
+      {hasNumbers && counts.isCountingGoals && results.data && !results.data.progress && (
+        <MutedText>Conversions appear once a new or changed goal has been counted.</MutedText>
+      )}
       {hasNumbers && <GoalProblems goals={counts.data?.goals} error={counts.goalError} />}
       {hasNumbers && byDay ? (
         <div className={style.overview}>

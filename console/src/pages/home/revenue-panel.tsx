@@ -1,5 +1,5 @@
 // The journeys and broadcasts that earned something in Home's period, and their share of all orders.
-import { amountsOf, countOrders, spanOf } from "../../api/analytics/results";
+import { amountsOf, countOrders, countWithoutAmount, spanOf } from "../../api/analytics/results";
 import { useTitleLookup } from "../../api/journeys/titles";
 import { MutedText, Panel } from "../../components";
 import { pluralise } from "../../format/numbers";
@@ -37,6 +37,7 @@ export default function RevenuePanel({ workspace, revenue }: { workspace: string
 
   const all = amountsOf(current.revenue, "total");
   const uncredited = amountsOf(current.revenue, "uncredited");
+  const withoutAmount = countWithoutAmount(current.revenue, "total");
   return (
     <Panel
       title="Revenue"
@@ -63,6 +64,7 @@ export default function RevenuePanel({ workspace, revenue }: { workspace: string
             of that.
           </>
         )}
+        {withoutAmount > 0n && ` ${pluralise(withoutAmount, "order")} had no numeric total.`}
       </p>
     </Panel>
   );

@@ -35,7 +35,7 @@ interface SignalGoalProps {
 
 function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
   const wording = useWording(workspace, undefined);
-  const { goal, warnings, withoutAmount } = results;
+  const { goal, warnings } = results;
   if (!goal) return null;
   return (
     <div className={style.stack}>
@@ -49,9 +49,6 @@ function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
         </Notice>
       ))}
       {counts && <GoalFigures counts={counts} />}
-      {withoutAmount > 0n && (
-        <Notice tone="warn">{pluralise(withoutAmount, "order")} had no numeric total and added no revenue.</Notice>
-      )}
     </div>
   );
 }

@@ -39,7 +39,7 @@ export default function RevenuePanel({ name, version, journey, report, results, 
   if (emails.length === 0) return null;
 
   const rows = emails.map(emailStepOf).map((email): EmailRow => {
-    const label = actionOf(email)?.label ?? fillWithSamples(email.label);
+    const label = actionOf(email)?.label ?? (fillWithSamples(email.label) || "Emails of deleted versions");
     return {
       key: `${email.place} ${email.stage} ${email.label}`,
       label,
