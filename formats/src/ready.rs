@@ -6,6 +6,7 @@
 
 mod answers;
 mod attributes;
+mod corrections;
 mod draft;
 mod events;
 mod expressions;
@@ -19,6 +20,7 @@ mod sample;
 mod tests;
 mod text;
 
+pub use corrections::ReadyCopy;
 pub use draft::{Definition, Draft};
 pub use field_paths::fields_read_by;
 pub use plan::Plan;

@@ -214,6 +214,7 @@ impl ReadSettings {
             title: source.title.clone(),
             export,
             currency: currency.map(currency_code).transpose()?,
+            own_paid_statuses: source.own_paid_statuses.clone(),
         });
         self.mapping.format.get_or_insert(Format::Csv);
         self.mapping.constant = Some(export.signal_type.clone());

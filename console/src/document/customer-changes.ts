@@ -5,6 +5,9 @@ import { isMap, valueAt } from "./values";
 /** The type of a signal that only sets attributes, whether a person or a journey sends it. */
 export const ATTRIBUTE_EDIT_TYPE = "console.attribute.edited";
 
+/** The ready review request keeps the products that it has asked about here, to leave out their renewals. */
+export const ASKED_PRODUCTS_ATTRIBUTE = "products_asked_about";
+
 export const customerChanges = {
   set_attribute: { label: "Set attribute", type: ATTRIBUTE_EDIT_TYPE },
   unsubscribe: { label: "Unsubscribe", type: "email.unsubscribed" },

@@ -1,6 +1,12 @@
 /** Short plain-English labels for the parts of a journey, as shown on cards and in the side panel. */
 import { actionKinds, actionKindOf, isTagAction } from "./actions";
-import { type CustomerChange, attributeToSet, customerChangeOf, customerChanges } from "./customer-changes";
+import {
+  ASKED_PRODUCTS_ATTRIBUTE,
+  type CustomerChange,
+  attributeToSet,
+  customerChangeOf,
+  customerChanges,
+} from "./customer-changes";
 import { humaniseId } from "./ids";
 import { describeTeamRecipient } from "./members";
 import type { Value } from "./nodes";
@@ -30,6 +36,7 @@ function customerChangeLabel(change: CustomerChange, body: Value | undefined): s
   if (name === undefined) return customerChanges[change].label;
 
   const words = name.replaceAll(/_+/g, " ").trim();
+  if (name === ASKED_PRODUCTS_ATTRIBUTE) return "Note which products they are asked about";
   if (value === "{{ now }}") return `Note the time as their ${words}`;
   return `Set ${words} to ${fillWithSamples(textOf(value)) || BLANK_PLACEHOLDER}`;
 }

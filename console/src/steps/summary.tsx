@@ -20,8 +20,17 @@ import style from "./summary.module.css";
 function enteredFigures(results: JourneyResults, live: Journey | undefined): Figure[] {
   const starts = live ? firstStages(live) : [];
   const ends = starts.every(isEndWithoutActions) ? [] : starts.filter(isEndWithoutActions);
-  const endsAtOnce = (stage: string) => ends.some(({ name }) => name === stage);
-  const { started, flows, stages } = results.report;
+  const { started, flows, stages, messages } = results.report;
+  // An earlier version may have had such a stage.
+  const formerEnds = stages.filter(
+    ({ stage, end }) =>
+      end &&
+      live?.stages.every(({ name }) => name !== stage) &&
+      messages.length > 0 &&
+      messages.every((message) => message.stage !== stage),
+  );
+  const endsAtOnce = (stage: string) =>
+    ends.some(({ name }) => name === stage) || formerEnds.some((former) => former.stage === stage);
   const unused = flows
     .filter(({ from, to }) => from === "" && endsAtOnce(to))
     .reduce((sum, { count }) => sum + count, 0n);

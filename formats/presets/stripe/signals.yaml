@@ -184,7 +184,7 @@
       where: >-
         signal.data.status in ["canceled", "incomplete_expired"]
         || (has(signal.data.cancel_at) && signal.data.cancel_at != null
-        && !(signal.data.status == "trialing" && signal.data.cancel_at > signal.data.trial_end))
+        && !(signal.data.status == "trialing" && has(signal.data.trial_end) && signal.data.cancel_at > signal.data.trial_end))
         || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
       test: signal.data.livemode == false
       subscription: signal.data.id
@@ -212,7 +212,7 @@
       where: >-
         signal.data.status in ["canceled", "incomplete_expired"]
         || (has(signal.data.cancel_at) && signal.data.cancel_at != null
-        && !(signal.data.status == "trialing" && signal.data.cancel_at > signal.data.trial_end))
+        && !(signal.data.status == "trialing" && has(signal.data.trial_end) && signal.data.cancel_at > signal.data.trial_end))
         || (has(signal.data.cancel_at_period_end) && signal.data.cancel_at_period_end == true)
       test: signal.data.livemode == false
       subscription: signal.data.id

@@ -7,7 +7,8 @@ customers:
 orders:
   help: >-
     In WordPress, export all orders with Advanced Order Export for WooCommerce, or with WebToffee’s Order Export & Order
-    Import. Use English headings, and include the order’s ID and currency.
+    Import. Use English headings, and include the order’s ID and currency. If the shop has statuses of its own, such as
+    Shipped, first name them in this connection’s settings.
   recognised_by: [Email (Billing), billing_email, Order Total Amount]
   columns:
     number: [Order Number, Order ID]

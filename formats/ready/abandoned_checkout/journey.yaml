@@ -22,6 +22,9 @@ variables:
   total: ${checkout.total?}
   currency: ${checkout.currency?}
   link: ${checkout.link?}
+#if release
+  checkout: ${checkout.checkout}
+#end
 #end
 entry:
   - on: ${checkout.on}
@@ -31,6 +34,12 @@ exit:
   - on: ${order.on}
     where: ${order.where?}
     outcome: converted
+#if release
+  - on: ${release.on}
+    where: ${release.where?}
+    when: ${release.is_same}
+    outcome: neutral
+#end
 #if checkout.items
   - { when: vars.item_count == 0, outcome: emptied }
 #end

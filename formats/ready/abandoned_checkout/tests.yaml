@@ -37,6 +37,19 @@
 #end
       - { after: 7d, expect: { sent: [], outcome: converted } }
 
+#if release
+  - test: a checkout that is finished under another address gets no reminder
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - ${signal checkout checkout=1001 items=2 total currency link}
+      - after: 1m
+        ${signal release id=1002}
+      - { after: 1h, expect: { sent: [${email.first}] } }
+      - ${signal release id=1001}
+      - { after: 7d, expect: { sent: [] } }
+#end
+
 #if no_recent_order
   - test: a checkout update that follows the order starts nothing
     customer: { email: ada@example.com }

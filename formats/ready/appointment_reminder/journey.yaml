@@ -38,11 +38,18 @@ entry:
   - on: ${cancellation.on}
     where: ${cancellation.where?}
     stage: cancelled
+#if has_exits
+exit:
+#end
 #if invitation
 #else
-exit:
   - on: ${cancellation.on}
     where: ${cancellation.where?}
+    outcome: cancelled
+#end
+#if release
+  - on: ${release.on}
+    where: ${release.where?}
     outcome: cancelled
 #end
 stages:

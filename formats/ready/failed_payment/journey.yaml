@@ -19,22 +19,14 @@ variables:
   total: ${failure.total?}
   currency: ${failure.currency?}
   link: ${failure.link?}
+#if follows_subscription
+  subscription: ${failure.subscription}
+#end
 #end
 entry:
   - on: ${failure.on}
     where: ${failure.where?}
     when: ${not_stopped?}
-  # An invoice that closes first uses up its only run.
-#if closure
-  - on: ${closure.on}
-    where: ${closure.where?}
-    stage: closed
-#end
-#if early_payment
-  - on: ${payment.on}
-    where: ${payment.where?}
-    stage: closed
-#end
 exit:
 #if payment
   - on: ${payment.on}
@@ -45,6 +37,28 @@ exit:
   - on: ${closure.on}
     where: ${closure.where?}
     outcome: closed
+#end
+#if release
+  - on: ${release.on}
+    where: ${release.where?}
+    outcome: closed
+#end
+#if ending
+  - on: ${ending.on}
+    where: ${ending.where?}
+    when: ${ending.is_same}
+    outcome: cancelled
+#end
+#if earlier_ending
+  - on: ${earlier_ending.on}
+    where: ${earlier_ending.where?}
+    when: ${earlier_ending.is_same}
+    outcome: cancelled
+#end
+#if lapse
+  - on: ${lapse.on}
+    where: ${lapse.where?}
+    outcome: lapsed
 #end
 stages:
   - stage: failed
@@ -70,4 +84,3 @@ stages:
     transitions:
       - { to: unpaid, after: 7d }
   - { stage: unpaid, title: Still unpaid, end: lost }
-  - { stage: closed, title: Already closed, end: neutral }

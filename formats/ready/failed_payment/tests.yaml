@@ -40,14 +40,28 @@
       - ${signal stop id=1002}
       - { after: 1h, expect: { sent: [${email.first}] } }
 
-  - test: an invoice that closes first gets no email
+  - test: an invoice gets no email if its failure is reported after it has closed
     customer: ${test_customer}
     steps:
       - ${administrator_joins?}
       - ${signal stop id=1001}
       - after: 1m
         ${signal failure id=1001 total currency link}
+        time: -1h
       - { after: 30d, expect: { sent: [] } }
+
+#if ending
+  - test: the end of its subscription stops the emails, and that of another does not
+    customer: ${test_customer}
+    steps:
+      - ${administrator_joins?}
+      - ${signal failure id=1001 subscription=2001 total currency link}
+      - after: 1m
+        ${signal ending id=2002}
+      - { after: 1h, expect: { sent: [${email.first}] } }
+      - ${signal ending id=2001}
+      - { after: 30d, expect: { sent: [], outcome: cancelled } }
+#end
 
   - test: a customer who has unsubscribed is told too
     customer: ${test_customer}

@@ -11,10 +11,13 @@ variables:
   items: ${order.items}
   item_count: ${order.item_count}
 #end
+#if remembers_products
+  products: { from: 'vars.items.map(item, item.name)' }
+#end
 entry:
   - on: ${order.on}
     where: ${order.where?}
-    when: ${not_stopped?}
+    when: ${may_start?}
 #if has_stops
   # A refund or cancellation that comes first uses up the order's only run.
 #if refund
@@ -42,6 +45,11 @@ exit:
 stages:
   - stage: waiting
     title: Waiting
+#if remembers_products
+    enter:
+      # The entry rule reads this attribute to leave out the renewals of these products.
+      - signal: { type: console.attribute.edited, attributes: { products_asked_about: ${latest_products} } }
+#end
     transitions:
       - { to: asked, after: ${days}d }
   - stage: asked

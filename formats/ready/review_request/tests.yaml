@@ -9,6 +9,18 @@
         ${signal order id=1001 items=2 number}
       - { after: ${later}d, expect: { sent: [] } }
 
+#if remembers_products
+  - test: the renewals of one product get one request
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - ${signal order id=1001 items=1 recurring=true number}
+      - { after: ${days}d, expect: { sent: [${email.email}] } }
+      - after: 30d
+        ${signal order id=1002 items=1 recurring=true number}
+      - { after: ${later}d, expect: { sent: [] } }
+#end
+
 #if refund
   - test: a refund stops only its own order
     customer: { email: ada@example.com }

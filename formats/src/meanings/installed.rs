@@ -10,6 +10,9 @@ use std::sync::OnceLock;
 /// The keys of a hook document that decide a signal's type and data.
 const SHAPING_KEYS: [&str; 6] = ["each", "type", "data", "omit", "add", "trim_to"];
 
+/// The settings with the statuses of orders that a shop has been paid for, joined by `+`.
+const PAID_STATUS_SETTINGS: [&str; 2] = ["paid_statuses", "fulfilled_statuses"];
+
 /// The part of an integration's stored record that decides its meanings.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
@@ -46,6 +49,13 @@ impl InstalledPreset {
     /// Reads an integration's record, which the catalog stores as JSON.
     pub fn from_record(json: &str) -> Option<InstalledPreset> {
         serde_json::from_str(json).ok()
+    }
+
+    /// The shop's own order statuses that mean paid or fulfilled.
+    pub fn own_paid_statuses(&self) -> Vec<String> {
+        let settings = PAID_STATUS_SETTINGS.iter().filter_map(|name| self.settings.get(*name));
+        let statuses = settings.flat_map(|list| list.split('+')).filter(|one| !one.is_empty());
+        statuses.map(|status| status.to_ascii_lowercase().replace("wc-", "")).collect()
     }
 
     /// The integration as a source of meanings, given the document that its hook has now.

@@ -38,6 +38,16 @@ pub(crate) struct Shop {
     pub export: &'static OrderExport,
     /// The currency of orders that name none.
     pub currency: Option<String>,
+    /// The shop's own statuses with which an order counts.
+    pub own_paid_statuses: Vec<String>,
+}
+
+impl Shop {
+    /// Exports show a status by its label, or by its name with or without WooCommerce's prefix.
+    fn is_own_paid_status(&self, status: &str) -> bool {
+        let status = squash(status.strip_prefix("wc-").unwrap_or(status));
+        self.own_paid_statuses.iter().any(|own| squash(own) == status)
+    }
 }
 
 pub(crate) struct ExportRows {
@@ -212,7 +222,9 @@ impl ExportRows {
         self.shop.export.leave_out.iter().find_map(|rule| {
             let value = values.get(rule.value.as_str()).map_or("", String::as_str);
             let by_status = || format!("with the status {}", excerpt_for_error(value));
-            excludes(rule, value).then(|| rule.reason.clone().unwrap_or_else(by_status))
+            let is_excluded = excludes(rule, value)
+                && !(rule.value == "status" && self.shop.is_own_paid_status(value));
+            is_excluded.then(|| rule.reason.clone().unwrap_or_else(by_status))
         })
     }
 

@@ -141,7 +141,7 @@ impl Plan<'_> {
     }
 
     /// Returns the test file, and a sentence about each test for which no signal could be made up.
-    fn write_tests(&self, values: &Values) -> Result<(String, Vec<String>), Error> {
+    pub(super) fn write_tests(&self, values: &Values) -> Result<(String, Vec<String>), Error> {
         let mut sampler = Sampler::default();
         let mut tests = Vec::new();
         let mut omitted = Vec::new();

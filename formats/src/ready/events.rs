@@ -10,6 +10,7 @@
 //! | `order.happened` | That of a variable which becomes true |
 //! | `order.has_variants` | Only that its items can have variants |
 //! | `order.source` | The application's name, as HTML |
+//! | `order.is_same` | For a [`Plan::stop_for_variable`], the condition that it names the run's record |
 
 use super::answers::{choice, question};
 use super::expressions::{self, first_items, only_for_event};
@@ -111,6 +112,35 @@ impl Plan<'_> {
         Ok(Some(event))
     }
 
+    /// Chooses a stop that only the trigger's own application can report, such as a release.
+    pub(super) fn own_stop(
+        &mut self,
+        role: &'static str,
+        meaning: &str,
+        trigger: &BusinessEvent,
+    ) -> Option<BusinessEvent> {
+        let mut events = self.workspace.meanings.events.iter();
+        let event =
+            events.find(|one| one.meaning == meaning && one.source == trigger.source)?.clone();
+        self.assign(role, &event);
+        Some(event)
+    }
+
+    /// Like [`Plan::own_stop`], for a stop that reaches all of a customer's runs. It applies to those
+    /// whose variable has its record, which is the trigger's field of that name.
+    pub(super) fn stop_for_variable(
+        &mut self,
+        role: &'static str,
+        meaning: &str,
+        (trigger, variable): (&BusinessEvent, &str),
+    ) -> Option<BusinessEvent> {
+        trigger.fields.get(variable)?;
+        let event = self.own_stop(role, meaning, trigger)?;
+        let is_same = format!("{} == vars.{variable}", key_of(&event));
+        self.set_expression(&format!("{role}.is_same"), Some(is_same));
+        Some(event)
+    }
+
     /// Like [`Plan::follow_up`], for a stop without which the journey would send wrong messages.
     pub(super) fn required_stop(
         &mut self,
@@ -208,12 +238,22 @@ impl Plan<'_> {
     pub(super) fn run_once_per_record(&mut self, keyed: &[(&BusinessEvent, &str)]) {
         self.set_expression("instance_key", Some(expressions::instance_key(keyed)));
         if let Some(((trigger, _), others)) = keyed.split_first() {
-            // A preset's trigger and stops exclude each other, but a workspace's own need not.
-            let own_types = &self.workspace.meanings.own_types;
-            let mut stops = Vec::from_iter(others.iter().map(|(stop, _)| *stop));
-            stops.retain(|stop| stop.on.iter().any(|one| own_types.contains(one)));
-            self.set_expression("not_stopped", expressions::is_no_stop(trigger, &stops));
+            let stops = Vec::from_iter(others.iter().map(|(stop, _)| *stop));
+            self.set_expression("not_stopped", self.is_no_own_stop(trigger, &stops));
         }
+    }
+
+    /// A condition that a trigger is none of the stops. Those of a preset exclude each other, but a
+    /// workspace's own need not.
+    pub(super) fn is_no_own_stop(
+        &self,
+        trigger: &BusinessEvent,
+        stops: &[&BusinessEvent],
+    ) -> Option<String> {
+        let own_types = &self.workspace.meanings.own_types;
+        let mut stops = stops.to_vec();
+        stops.retain(|stop| stop.on.iter().any(|one| own_types.contains(one)));
+        expressions::is_no_stop(trigger, &stops)
     }
 
     pub(super) fn source_of(&self, event: &BusinessEvent) -> Option<&v1::MeaningSource> {

@@ -130,7 +130,11 @@ impl Sampler {
         } else {
             for read in field_reads(source, SIGNAL_DATA) {
                 if options.iter().all(|(path, _)| *path != read.path) {
-                    options.push((read.path, raw_values(field.kind, wanted)));
+                    let mut values = raw_values(field.kind, wanted);
+                    if field.kind == FieldKind::Boolean {
+                        values.extend(literals(source));
+                    }
+                    options.push((read.path, values));
                 }
             }
             self.parse(source)?

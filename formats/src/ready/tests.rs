@@ -1,5 +1,7 @@
 //! Tests of the ready journeys, in workspaces with the built-in presets or signals of their own.
 
+mod corrections;
+mod followed;
 mod questions;
 mod scenarios;
 mod sources;

@@ -215,6 +215,7 @@ pub(super) fn upload(
     let source = |preset: &&str| ImportSource {
         name: "shop".to_owned(),
         preset: (*preset).to_owned(),
+        own_paid_statuses: vec!["in-transit".to_owned()],
         ..ImportSource::default()
     };
     let file = LogUpload::new("orders.csv", text.to_owned().into())
@@ -310,6 +311,18 @@ order_id,order_number,order_date,status,order_total,order_currency,customer_id,b
         ]);
         assert_eq!(data["line_items"], items);
     }
+}
+
+#[test]
+fn an_order_with_one_of_the_shops_own_paid_statuses_is_imported() {
+    let text = "\
+Order Number,Order Status,Order Date,Email (Billing),Order Total Amount
+727,In transit,2026-03-01 10:00,ann@example.org,9
+728,wc-in-transit,2026-03-02 10:00,ann@example.org,9
+729,Quote sent,2026-03-03 10:00,ann@example.org,9";
+    let rows = read_rows(&mut upload(&["woocommerce"], text, "eur").1.unwrap());
+    let ids = Vec::from_iter(rows.iter().map(|row| data(row.as_ref().unwrap())["id"].clone()));
+    assert_eq!(ids, [727, 728]);
 }
 
 #[test]

@@ -465,7 +465,9 @@ public:
       means: { subscription.started: { subscription: sub_1TbGh3JEe0yY0QKrmHd5I4l8 } }
     - case: customer.subscription.deleted
       customer: stripe_id=cus_UZ11RVzkmLf6Cf
-      means: { subscription.cancelled: { subscription: sub_1TbGh3JEe0yY0QKrmHd5I4l8 } }
+      means:
+        subscription.cancelled: { subscription: sub_1TbGh3JEe0yY0QKrmHd5I4l8 }
+        subscription.ended: { subscription: sub_1TbGh3JEe0yY0QKrmHd5I4l8 }
     - case: customer.subscription.trial_will_end
       customer: stripe_id=cus_UZ11RVzkmLf6Cf
       means: { trial.updated: { trial_end: "2026-05-27T08:53:52Z", has_payment_method: true } }

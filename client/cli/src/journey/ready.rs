@@ -1,5 +1,7 @@
 //! `journey ready`: lists the ready journeys, and turns one into a draft or into files.
 
+mod corrections;
+
 use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{ActorArgs, GlobalOpts, Output};
@@ -21,6 +23,8 @@ pub enum ReadyCommand {
     Create(CreateArgs),
     /// Write a ready journey's files to a directory for `sojourn apply`, and save nothing
     Write(WriteArgs),
+    /// List the live copies of ready journeys that lack a correction
+    Corrections(corrections::CorrectionsArgs),
 }
 
 /// A ready journey, with the answers to its questions.
@@ -128,6 +132,7 @@ pub(super) async fn run(
         ReadyCommand::Show(args) => show(&args.fetch(global).await?.0, output),
         ReadyCommand::Create(args) => create(&args, global, output).await?,
         ReadyCommand::Write(args) => write(&args, global, output).await?,
+        ReadyCommand::Corrections(args) => corrections::list(&args, global, output).await?,
     }
     Ok(Exit::Done)
 }

@@ -35,6 +35,22 @@ impl Client {
         self.call_patiently(rpc::readyjourneys::Get, request).await
     }
 
+    /// Lists the live copies of ready journeys that lack a correction. With a `journey`, the result
+    /// has only that one, and includes its corrected definition unless it has been edited.
+    ///
+    /// # Errors
+    /// Fails if the request cannot be completed.
+    pub async fn ready_corrections(
+        &self,
+        journey: &str,
+    ) -> Result<Vec<v1::ReadyCorrection>, Error> {
+        let request = v1::ListReadyCorrectionsRequest {
+            workspace: self.workspace.to_string(),
+            journey: journey.to_owned(),
+        };
+        Ok(self.call_patiently(rpc::readyjourneys::ListCorrections, request).await?.corrections)
+    }
+
     /// Saves a ready journey as a draft, with its tests, emails and audience. `journey` is the
     /// draft's name, or empty for the default. It gets a number if it is taken.
     ///

@@ -15,6 +15,7 @@ import {
   parseCondition,
   parseMembership,
 } from "../condition";
+import { ASKED_PRODUCTS_ATTRIBUTE } from "../customer-changes";
 import { spellOutDuration } from "../duration";
 import { readEmailActivities } from "../email-activity";
 import { humaniseId } from "../ids";
@@ -323,6 +324,29 @@ function describeNegatedRow(source: string, wording: RuleWording): ConditionWord
   return operator && isGuarded ? describeRow({ ...row, operator, includesMissing: true }, wording) : undefined;
 }
 
+/** A test that the rule's signal is about the record in one of the execution's variables. */
+function describeSameRecord(source: string, wording: RuleWording): ConditionWords | undefined {
+  const { left = "", symbol, right = "" } = splitComparison(source) ?? {};
+  const { vocabulary, signals = [], events = [] } = wording;
+  const field = findMeantField(left, signals, vocabulary, events)?.field;
+  if (symbol !== "==" || field?.kind !== "id" || right !== `vars.${field.name}`) return undefined;
+  return { statement: `it is the same ${field.name}`, question: `is it the same ${field.name}` };
+}
+
+/** The ready review request's test for the renewal of products that it has already asked about. */
+function describeRepeatedRenewal(source: string): ConditionWords | undefined {
+  const isNegated = /^!\(_+\)$/.test(maskNestedParts(source) ?? "");
+  if (!isNegated || !source.endsWith(`.all(item, item.name in customer.${ASKED_PRODUCTS_ATTRIBUTE}))`))
+    return undefined;
+
+  const renewal = "products that they were already asked about";
+  return {
+    statement: `it does not renew ${renewal}`,
+    question: `does it not renew ${renewal}`,
+    opposite: `it renews ${renewal}`,
+  };
+}
+
 function describeExpression(source: string, wording: RuleWording): ConditionWords {
   const membership = parseMembership(source);
   if (membership)
@@ -337,7 +361,9 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
   const comparison = describeComparison(source, wording);
   if (wording.isTechnical) return comparison ?? { statement: source, question: source };
   return (
+    describeSameRecord(source, wording) ??
     comparison ??
+    describeRepeatedRenewal(source) ??
     describeFilteredHistory(source, wording) ??
     describeExclusion(source, wording) ??
     describeNegatedRow(source, wording) ??

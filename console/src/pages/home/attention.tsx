@@ -22,6 +22,7 @@ import {
 import { alertTitle, alertRoute, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
 import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
+import { useCorrections } from "../../api/journeys/corrections";
 import { useTitleLookup } from "../../api/journeys/titles";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { inProgressFilter } from "./counts";
@@ -72,6 +73,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
   const tasks = useRead(Tasks.method.list, { workspace }, { every: 15_000 }).data;
   const alerts = useFiringAlerts(workspace);
   const titles = useTitleLookup(workspace, stalledJourneys(alerts.data?.alerts ?? []));
+  const corrections = useCorrections(workspace);
   if (useCan("cluster.read") && !cluster) return undefined;
   const issues: AttentionIssue[] = (cluster ? clusterProblems(cluster) : []).map(
     ({ text, advice, grave, node, shard }) => ({
@@ -111,6 +113,15 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       to: { page: "cluster" },
       title: "The upgrade is not finished",
       detail: "New features stay off until you finish it",
+    });
+  }
+  for (const { journey, title, edited, faults } of corrections) {
+    issues.push({
+      key: `correction ${journey}`,
+      tone: "warn",
+      to: { page: "journey", name: journey },
+      title: `${title} ${edited ? "needs a correction" : "has a corrected version"}`,
+      detail: faults[0]?.problem,
     });
   }
   const failing = (endpoints?.states ?? []).filter((state) => state.breaker !== Breaker.CLOSED);

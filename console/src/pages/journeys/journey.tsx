@@ -35,6 +35,7 @@ import { type JourneyRoute, Toolbar } from "./toolbar";
 
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
+const CorrectionNotice = lazy(() => import("./correction"));
 const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
 const NudgePanels = lazy(() => import("./nudge"));
@@ -149,6 +150,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       <Suspense>
         {info?.state === JourneyState.HELD && <PauseNotice journey={info} />}
         {info?.rollout && <RolloutNotice workspace={workspace} journey={info} rollout={info.rollout} />}
+        {info && !isOld && <CorrectionNotice key={name} workspace={workspace} journey={info} />}
       </Suspense>
       {read.data?.literalTags && (
         <Notice tone="warn">

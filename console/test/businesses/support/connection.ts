@@ -90,9 +90,10 @@ export async function connectShopify(owner: Owner) {
   const url = await copy(user, "the webhook URL");
 
   /** `topic` is one such as `orders/create`, and `time` is when the event occurred. */
-  return function send(topic: string, payload: object, time = owner.calendar.now()) {
+  return function send(topic: string, payload: object, time = owner.calendar.now(), headers = {}) {
     const body = JSON.stringify(payload);
     return post(url, body, {
+      ...headers,
       "x-shopify-topic": topic,
       "x-shopify-event-id": hashOf(topic + body),
       "x-shopify-triggered-at": new Date(time).toISOString(),
@@ -101,8 +102,13 @@ export async function connectShopify(owner: Owner) {
   };
 }
 
-export async function connectWooCommerce({ user }: Owner) {
-  await connect(user, "WooCommerce");
+/** `fulfilledStatuses` are the shop's own statuses for orders that have been sent. */
+export async function connectWooCommerce({ user }: Owner, { fulfilledStatuses = "" } = {}) {
+  await connect(user, "WooCommerce", async (dialog) => {
+    if (fulfilledStatuses === "") return;
+    await user.click(dialog.getByText("Advanced"));
+    await enter(user, field(dialog, "Fulfilled statuses"), fulfilledStatuses);
+  });
   await expectPlainWords(user);
   const url = await copy(user, "the webhook URL");
   const secret = await copy(user, "the secret");

@@ -10,10 +10,10 @@ export async function connectPostmarkReplies({ user, inbox }: Business) {
   await saveScreenshot(user, "connect-replies");
   const url = await copy(user, "the webhook URL");
 
-  /** Replies to the latest email to this address. */
-  return function reply(from: string, extraHeaders: Record<string, string> = {}) {
-    const answered = inbox().findLast(({ to }) => to === from);
-    if (!answered) throw new Error(`${from} has no email to answer`);
+  /** Replies to the latest email to `recipient`. */
+  return function reply(recipient: string, extraHeaders: Record<string, string> = {}, from = recipient) {
+    const answered = inbox().findLast(({ to }) => to === recipient);
+    if (!answered) throw new Error(`${recipient} has no email to answer`);
 
     const headers = { "Message-ID": `<reply.${from}>`, "In-Reply-To": answered.messageId, ...extraHeaders };
     const inbound = {

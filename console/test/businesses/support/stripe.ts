@@ -150,3 +150,24 @@ export function refundEvents({ of, number, amount, currency = "usd" }: Invoice, 
   };
   return [event("invoice_payment.paid", time, payment), event("charge.refunded", time, charge)];
 }
+
+/** A one-time payment in Checkout, which has no invoice. */
+export function sessionEvent(type: "completed" | "async_payment_succeeded", of: string, isPaid: boolean, time: number) {
+  const session = {
+    id: `cs_${of}`,
+    object: "checkout.session",
+    amount_total: 9_900,
+    currency: "usd",
+    customer: null,
+    customer_details: { email: `${of}@example.org`, name: null },
+    invoice: null,
+    invoice_creation: { enabled: false },
+    livemode: true,
+    mode: "payment",
+    payment_intent: `pi_${of}`,
+    payment_status: isPaid ? "paid" : "unpaid",
+    status: "complete",
+    subscription: null,
+  };
+  return event(`checkout.session.${type}`, time, session);
+}

@@ -15,7 +15,7 @@ export interface WooOrder {
   refunded?: number;
 }
 
-type Status = "pending" | "processing" | "completed" | "cancelled" | "refunded";
+type Status = "pending" | "processing" | "completed" | "cancelled" | "refunded" | "shipped";
 
 /** UTC, but without a zone. */
 const wooTime = (time: number | undefined) => (time === undefined ? null : new Date(time).toISOString().slice(0, 19));

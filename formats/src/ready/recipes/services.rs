@@ -21,10 +21,9 @@ pub(super) fn appointment_reminder(plan: &mut Plan<'_>) -> Result<(), Error> {
     plan.require_field("booking", &booking, "start");
     let same = (&booking, Relation::SameRecord);
     let cancellation = plan.required_stop("cancellation", "appointment.cancelled", same)?;
-    plan.run_once_per_record(&[
-        (&booking, key_of(&booking)),
-        (&cancellation, key_of(&cancellation)),
-    ]);
+    let release = plan.own_stop("release", "appointment.released", &booking);
+    let events = [&booking, &cancellation].into_iter().chain(&release);
+    plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
 
     let has_zone = plan.has("booking.time_zone");
     plan.set("in_zone", if has_zone { ", vars.time_zone" } else { "" });
@@ -37,6 +36,7 @@ pub(super) fn appointment_reminder(plan: &mut Plan<'_>) -> Result<(), Error> {
         as_clause(&booking.sentence)
     ));
     offer_invitation(plan, &booking)?;
+    plan.set_if("has_exits", release.is_some() || !plan.has("invitation"));
     plan.describe("Sends reminders 24 hours and 1 hour before the start. A late booking gets only those that are still ahead.");
     plan.describe("Stops if the booking is cancelled. After a rescheduling, only the new time gets reminders.");
     plan.describe("Goes to everyone, even if they have unsubscribed from marketing.");

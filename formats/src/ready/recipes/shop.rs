@@ -17,15 +17,20 @@ const IS_ON_TIME: &str =
 const NO_REMINDER_THIS_WEEK: &str = "(!has(customer.last_checkout_reminder) \
     || customer.last_checkout_reminder == null \
     || timestamp(customer.last_checkout_reminder) + duration(\"7d\") <= now)";
+/// The review request keeps the names of the latest products that it has asked about here.
+const ASKED_PRODUCTS: &str = "customer.products_asked_about";
+/// All of a customer's attributes share 8 KiB.
+const MAX_ASKED_PRODUCTS: usize = 16;
 
 pub(super) fn abandoned_checkout(plan: &mut Plan<'_>) -> Result<(), Error> {
     let checkout = plan.trigger("checkout", &["checkout.updated"])?;
     let order = plan.required_stop("order", "order.placed", (&checkout, Relation::SameCustomer))?;
+    let release = plan.stop_for_variable("release", "checkout.released", (&checkout, "checkout"));
     limit_checkout_entries(plan, &checkout, &order);
 
     let has = |plan: &Plan<'_>, field: &str| plan.has(&format!("checkout.{field}"));
     let has_variables = ["items", "total", "currency", "link"].iter().any(|one| has(plan, one));
-    plan.set_if("checkout.has_variables", has_variables);
+    plan.set_if("checkout.has_variables", has_variables || release.is_some());
     plan.set_if("checkout.prices", has(plan, "currency"));
     if !has(plan, "items") {
         plan.omit("The emails list no items, because the checkout does not report them.");
@@ -44,6 +49,9 @@ pub(super) fn abandoned_checkout(plan: &mut Plan<'_>) -> Result<(), Error> {
     plan.describe("Sends a reminder once the checkout has not changed for 1 hour.");
     plan.describe("Sends a second reminder 1 day later.");
     plan.describe(format!("Stops as soon as the customer {}.", as_clause(&order.sentence)));
+    if release.is_some() {
+        plan.describe("Also stops if the checkout is paid or continued under another address.");
+    }
     plan.describe("Sends each customer at most one series of reminders a week.");
     plan.ask_recipients()?;
     plan.goal(&order, "7 days");
@@ -78,6 +86,7 @@ pub(super) fn review_request(plan: &mut Plan<'_>) -> Result<(), Error> {
     let events = std::iter::once(&order).chain(stops.iter().copied());
     plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
     plan.set_if("has_stops", !stops.is_empty());
+    limit_review_entries(plan, &order, &stops);
 
     let help =
         "The button in the email opens this page, such as your page on Google or Trustpilot.";
@@ -99,10 +108,43 @@ pub(super) fn review_request(plan: &mut Plan<'_>) -> Result<(), Error> {
         as_clause(&order.sentence)
     ));
     plan.describe(format!("Asks for a review after {}.", count_of_days(days)));
+    if plan.has("remembers_products") {
+        plan.describe("Leaves out the renewals of products that it has already asked about.");
+    } else if order.fields.contains_key("recurring") {
+        plan.describe("Leaves out renewals.");
+    }
     if !stops.is_empty() {
         plan.describe(format!("Stops for that order if the customer {}.", any_of(stops)));
     }
     plan.ask_recipients()
+}
+
+/// Keeps out an order that is also a stop, and the renewals of products that were asked about.
+fn limit_review_entries(plan: &mut Plan<'_>, order: &BusinessEvent, stops: &[&BusinessEvent]) {
+    let items = order.fields.get("items").filter(|_| plan.has("order.items"));
+    let renewal = order.fields.get("recurring");
+    let mut conditions = Vec::from_iter(plan.is_no_own_stop(order, stops));
+
+    if let Some(renewal) = renewal {
+        let mut is_repeat = format!("has({renewal}) && ({renewal}) == true");
+        if let Some(items) = items {
+            let is_known = format!("item.name in {ASKED_PRODUCTS}");
+            is_repeat =
+                format!("{is_repeat} && has({ASKED_PRODUCTS}) && ({items}).all(item, {is_known})");
+            plan.set("remembers_products", "true");
+            plan.set_expression("latest_products", Some(latest_products()));
+        }
+        conditions.push(format!("!({is_repeat})"));
+    }
+    plan.set_expression("may_start", (!conditions.is_empty()).then(|| conditions.join(" && ")));
+}
+
+/// The new value of [`ASKED_PRODUCTS`], with this order's products first.
+fn latest_products() -> String {
+    let or_empty = |list: &str| format!("(has({list}) ? {list} : [])");
+    let all = format!("({} + {})", or_empty("vars.products"), or_empty(ASKED_PRODUCTS));
+    let positions = Vec::from_iter(0..MAX_ASKED_PRODUCTS);
+    format!("{{{{ {positions:?}.map(n, n < size{all}, {all}[n]) }}}}")
 }
 
 fn confirm_without_refunds(plan: &mut Plan<'_>) -> Result<(), Error> {

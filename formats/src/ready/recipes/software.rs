@@ -66,19 +66,22 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
     let closure = plan.follow_up("closure", "invoice.closed", same)?;
     plan.require("stop", "invoice.closed", closure.clone().or_else(|| payment.clone()));
 
+    let release = plan.own_stop("release", "invoice.released", &failure);
     let stops = Vec::from_iter(payment.iter().chain(&closure));
-    let events = std::iter::once(&failure).chain(stops.iter().copied());
+    let events = std::iter::once(&failure).chain(stops.iter().copied()).chain(&release);
     plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
-    let is_closure = |payment: &BusinessEvent| {
-        closure.as_ref().is_some_and(|closure| {
-            closure.condition.is_empty() && payment.on.iter().all(|one| closure.on.contains(one))
-        })
-    };
-    plan.set_if("early_payment", payment.as_ref().is_some_and(|payment| !is_closure(payment)));
+
+    let subscription = (&failure, "subscription");
+    let ending = plan.stop_for_variable("ending", "subscription.ended", subscription);
+    let earlier_ending =
+        plan.stop_for_variable("earlier_ending", "subscription.released", subscription);
+    let follows_subscription = ending.or(earlier_ending).is_some();
+    plan.set_if("follows_subscription", follows_subscription);
+    let lapse = plan.own_stop("lapse", "trial.lapsed", &failure);
 
     let has = |plan: &Plan<'_>, field: &str| plan.has(&format!("failure.{field}"));
     let has_variables = ["total", "currency", "link"].iter().any(|field| has(plan, field));
-    plan.set_if("failure.has_variables", has_variables);
+    plan.set_if("failure.has_variables", has_variables || follows_subscription);
     if !has(plan, "total") || !has(plan, "currency") {
         plan.omit(
             "The emails show no amount, because the failed payment has no total or no currency.",
@@ -104,6 +107,12 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
         "Tells them after 1 hour, reminds them 3 days later, and offers help after 4 more days.",
     );
     plan.describe(format!("Stops for that invoice if the customer {}.", any_of(stops)));
+    if follows_subscription {
+        plan.describe("Also stops when the invoice’s subscription ends.");
+    }
+    if lapse.is_some() {
+        plan.describe("Sends nothing to someone whose trial lapsed without a payment method.");
+    }
     let recipients = role.map_or_else(
         || "everyone".to_owned(),
         |role| format!("the account’s members with the role {role}"),
@@ -131,6 +140,9 @@ pub(super) fn receipt(plan: &mut Plan<'_>) -> Result<(), Error> {
         "Starts once for each invoice, when a customer {}.",
         as_clause(&payment.sentence)
     ));
+    if plan.source_of(&payment).is_some_and(|source| source.preset == "stripe") {
+        plan.describe("Also starts for a one-time payment in Stripe Checkout, once it is paid.");
+    }
     if has("pdf") {
         plan.describe("Sends a receipt at once, with the invoice as a PDF if there is one.");
         plan.propose_attachment_hosts(&payment);

@@ -12,18 +12,18 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::testing::simulate::Simulation;
 
 const HOUR: i64 = 60;
-const DAY: i64 = 24 * HOUR;
+pub(super) const DAY: i64 = 24 * HOUR;
 
 /// The minute in which an event occurs, its type and its data.
 type Event = (i64, &'static str, Json);
 /// The minute in which an email is sent, and its role in the journey.
 type Sent = (i64, String);
 
-fn at(minutes: i64) -> Time {
+pub(super) fn at(minutes: i64) -> Time {
     Time::parse("2027-03-01T10:30:00Z").unwrap().plus(Span::from_seconds(minutes * 60))
 }
 
-fn unix(minutes: i64) -> i64 {
+pub(super) fn unix(minutes: i64) -> i64 {
     at(minutes).0 / 1_000_000
 }
 
@@ -121,7 +121,7 @@ fn owned(expected: &[(i64, &str)]) -> Vec<Sent> {
     expected.iter().map(|(minute, role)| (*minute, (*role).to_owned())).collect()
 }
 
-fn permutations(count: usize) -> Vec<Vec<usize>> {
+pub(super) fn permutations(count: usize) -> Vec<Vec<usize>> {
     let Some(last) = count.checked_sub(1) else { return vec![Vec::new()] };
     let mut all = Vec::new();
     for shorter in permutations(last) {
@@ -214,6 +214,27 @@ fn a_refund_stops_the_review_request_of_its_own_order_only() {
     ];
     Scenario::new(&["shopify"], "review_request")
         .assert_sends_in_any_order(&events, &[(40 + 7 * DAY, "email")]);
+}
+
+#[test]
+fn the_renewals_of_a_product_bring_one_review_request() {
+    let scenario = Scenario::new(&["shopify"], "review_request");
+    let order = |month: i64, source: &str, product: &str| {
+        let mut event =
+            shopify_order(month * 30 * DAY, "shopify.orders.fulfilled", month.unsigned_abs());
+        event.2["source_name"] = source.into();
+        event.2["line_items"][0]["title"] = product.into();
+        event
+    };
+    let renewal = |month, product| order(month, "subscription_contract", product);
+    let request = |month: i64| (month * 30 * DAY + 7 * DAY, "email");
+
+    let events =
+        [order(0, "web", "Tea"), order(1, "web", "Mug"), renewal(2, "Tea"), renewal(3, "Tea")];
+    scenario.assert_sends(&events, &[request(0), request(1)]);
+    let events =
+        [renewal(0, "Tea"), renewal(1, "Coffee"), renewal(2, "Tea"), order(3, "web", "Tea")];
+    scenario.assert_sends(&events, &[request(0), request(1), request(3)]);
 }
 
 #[test]
@@ -342,6 +363,17 @@ fn the_trial_reminder_follows_an_extension_and_ignores_the_first_invoice() {
 }
 
 #[test]
+fn a_trial_whose_subscription_is_cancelled_much_later_gets_its_reminder() {
+    let distant = json!({ "cancel_at": unix(365 * DAY) });
+    let events = [
+        subscription(0, CREATED, 14 * DAY, &distant),
+        subscription(30, UPDATED, 14 * DAY, &distant),
+    ];
+    Scenario::new(&["stripe"], "trial_ending")
+        .assert_sends_in_any_order(&events, &[(11 * DAY, "email")]);
+}
+
+#[test]
 fn a_cancelled_or_converted_trial_gets_no_reminder() {
     let scenario = Scenario::new(&["stripe"], "trial_ending");
     let converted = json!({ "status": "active", "previous_attributes": { "status": "trialing" } });
@@ -363,8 +395,9 @@ fn a_failed_payment_is_followed_up_once_until_its_own_invoice_closes() {
     let scenario = Scenario::new(&["stripe"], "failed_payment");
     let failed = |minute| invoice(minute, FAILED, "in_1", 0, "subscription_cycle");
     for (event, paid) in [(PAID, 4900), (PAID, 0), ("stripe.invoice.voided", 0)] {
-        let closed = invoice(10, event, "in_1", paid, "subscription_cycle");
-        scenario.assert_sends_in_any_order(&[failed(0), closed, failed(20)], &[]);
+        let closed = invoice(20, event, "in_1", paid, "subscription_cycle");
+        scenario.assert_sends_in_any_order(&[failed(0), failed(10), closed.clone()], &[]);
+        assert_eq!(scenario.run(&[(20, &closed)]).executions().count(), 0);
     }
 
     let other = invoice(10, PAID, "in_2", 4900, "subscription_cycle");

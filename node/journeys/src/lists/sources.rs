@@ -20,6 +20,9 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
         Some(ImportSource {
             links_on_request: !api.catalog.level().has(Feature::IntegrationDefaults)
                 && is_from_before_level_12(api, workspace, &source.name),
+            own_paid_statuses: installed(api, workspace, &source.name)
+                .map(|installed| installed.own_paid_statuses())
+                .unwrap_or_default(),
             name: source.name,
             preset: source.preset,
             title: source.title,
@@ -33,8 +36,11 @@ pub fn import_sources(api: &ApiContext, workspace: &str) -> Vec<ImportSource> {
 
 /// 0.6.0 links such an integration's IDs only on request.
 fn is_from_before_level_12(api: &ApiContext, workspace: &str, name: &str) -> bool {
-    let integrations = api.catalog.texts(TextKind::Integration);
-    let saved = integrations.get(workspace, name);
-    let installed = saved.and_then(|saved| InstalledPreset::from_record(&saved.text));
+    let installed = installed(api, workspace, name);
     installed.is_some_and(|installed| !installed.files.fills_profiles_by_default())
+}
+
+fn installed(api: &ApiContext, workspace: &str, name: &str) -> Option<InstalledPreset> {
+    let integrations = api.catalog.texts(TextKind::Integration);
+    InstalledPreset::from_record(&integrations.get(workspace, name)?.text)
 }

@@ -8,6 +8,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, ReadyJourneysService::from(registry.api.clone()) => readyjourneys {
         List => ReadyJourneysService::list, Receiver, JourneysRead;
         Get => ReadyJourneysService::get, Receiver, JourneysRead, limit MAX_SMALL_MESSAGE_BYTES;
+        ListCorrections => ReadyJourneysService::list_corrections, Receiver, JourneysRead;
         Create => create::create, CatalogOwner, JourneysPublish, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

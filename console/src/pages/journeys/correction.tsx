@@ -1,0 +1,82 @@
+// The faults of a journey that was created from an earlier version of a ready journey, and their correction.
+import { useRef } from "react";
+import { type JourneyInfo, Journeys, callWrite, refreshAll } from "../../api";
+import { useCorrections } from "../../api/journeys/corrections";
+import { useCanMigrate } from "../../api/journeys/migrations";
+import { startBatch } from "../../api/executions/batches";
+import type { ReadyCorrection } from "../../api/journeys/ready";
+import { Button, ErrorBox, Notice, useWrite } from "../../components";
+import { newIdempotencyId } from "../../format/ids";
+import { currentUserName } from "../../format/me";
+import style from "./correction.module.css";
+
+const REASON = "Corrected version of the ready journey";
+
+interface Props {
+  workspace: string;
+  journey: JourneyInfo;
+}
+
+function CorrectionOffer({ workspace, journey, correction }: Props & { correction: ReadyCorrection }) {
+  const { text, tests, version, faults } = correction;
+  const migrates = useCanMigrate();
+  // A second attempt continues where the first one failed.
+  const attempt = useRef({ id: newIdempotencyId(), published: 0 });
+
+  const correct = useWrite(async () => {
+    const actor = currentUserName();
+    const request = { workspace, text, tests, actor, note: REASON, expectedLive: version };
+    attempt.current.published ||= (await callWrite(Journeys.method.publish, request)).version;
+
+    const { id, published } = attempt.current;
+    if (migrates) {
+      const operation = { case: "migrate", value: { fromVersion: version, toVersion: published } } as const;
+      const filter = { journeys: [journey.name] };
+      await startBatch({ workspace, id, actor, reason: REASON, operation: { operation }, filter });
+    }
+    await refreshAll();
+  });
+
+  return (
+    <>
+      <Notice tone="warn">
+        This journey has a corrected version, which fixes the following.
+        <ul className={style.faults}>
+          {faults.map(({ problem }) => (
+            <li key={problem}>{problem}</li>
+          ))}
+        </ul>
+        Its emails stay as they are. Customers in progress {migrates ? "move to it too" : "stay on this version"}.{" "}
+        <Button small needs="journeys.publish" busy={correct.busy} onClick={() => void correct.run()}>
+          Use the corrected version
+        </Button>
+      </Notice>
+      {correct.error && <ErrorBox error={correct.error} />}
+    </>
+  );
+}
+
+const CorrectionSteps = ({ faults }: Pick<ReadyCorrection, "faults">) => (
+  <Notice tone="warn">
+    The ready journey has been corrected since this copy was created. This copy has been edited, so make these changes
+    in its code, publish it, and migrate the customers in progress.
+    <ul className={style.faults}>
+      {faults.map(({ problem, remedy, example }) => (
+        <li key={problem}>
+          <details>
+            <summary>{problem}</summary>
+            <p>{remedy}</p>
+            {example && <pre>{example}</pre>}
+          </details>
+        </li>
+      ))}
+    </ul>
+  </Notice>
+);
+
+export default function CorrectionNotice({ workspace, journey }: Props) {
+  const [correction] = useCorrections(workspace, journey.name);
+  if (!correction) return null;
+  if (correction.edited) return <CorrectionSteps faults={correction.faults} />;
+  return <CorrectionOffer workspace={workspace} journey={journey} correction={correction} />;
+}
