@@ -1,10 +1,11 @@
-//! Backups in an S3-compatible store that has only the core API, without bulk deletion.
+//! Backups in an S3-compatible store that has only the core API, without bulk deletion. Like a
+//! bucket with Object Lock, it refuses uploads without a checksum.
 
 use crate::support::json;
 use anyhow::{Context, Result, ensure};
 use axum::body::Bytes;
 use axum::extract::State;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use parking_lot::Mutex;
 use sojourn_chaos_tests::cli;
@@ -19,6 +20,7 @@ pub async fn serve(
     State(objects): State<Objects>,
     method: Method,
     uri: Uri,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Response {
     let mut objects = objects.lock();
@@ -30,6 +32,9 @@ pub async fn serve(
             Some(object) => (etag, object.clone()).into_response(),
             None => StatusCode::NOT_FOUND.into_response(),
         },
+        Method::PUT if !headers.contains_key("x-amz-checksum-sha256") => {
+            StatusCode::BAD_REQUEST.into_response()
+        }
         Method::PUT => {
             objects.insert(key.to_owned(), body);
             etag.into_response()

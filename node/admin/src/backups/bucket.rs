@@ -5,7 +5,7 @@
 //! complete.
 
 use super::BackupError;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
 use object_store::{ClientConfigKey, RetryConfig};
 use sojourn_cluster::transport::dial::describe_error_chain;
 use sojourn_node_runtime::config::BucketCredentials as Source;
@@ -65,6 +65,18 @@ fn missing_setting(builder: &AmazonS3Builder, source: Source) -> Option<&'static
     (!is_complete).then_some(needs)
 }
 
+/// Adds a checksum to every upload, because a bucket with Object Lock refuses one without. For a
+/// store that rejects checksums, the variable that AWS's own tools use turns them off.
+fn with_checksums(builder: AmazonS3Builder) -> AmazonS3Builder {
+    let calculation = std::env::var("AWS_REQUEST_CHECKSUM_CALCULATION").unwrap_or_default();
+    let is_chosen = builder.get_config_value(&Key::Checksum).is_some();
+    if is_chosen || calculation.eq_ignore_ascii_case("when_required") {
+        builder
+    } else {
+        builder.with_checksum_algorithm(Checksum::SHA256)
+    }
+}
+
 /// Opens a bucket. Temporary credentials are fetched with the first request, and renewed before
 /// they expire.
 pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> {
@@ -75,7 +87,7 @@ pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> 
     if let Some(needs) = missing_setting(&builder, source) {
         return Err(BackupError::Usage(needs.to_owned()));
     }
-    let builder = builder
+    let builder = with_checksums(builder)
         // This affects only an endpoint that starts with http://.
         .with_allow_http(true)
         // Not every S3-compatible store has bulk deletion, and objects are deleted one at a time
