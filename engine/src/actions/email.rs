@@ -73,7 +73,7 @@ const SIGNING_KEY_RETRY_DELAY: Span = Span::from_seconds(1);
 /// A message that is ready to be sent.
 struct ComposedEmail {
     email: Email,
-    /// The local part of its `Message-ID`.
+    /// Its [`message_id`].
     id: String,
     mime: Message,
     /// Warnings about links that had to be left out.
@@ -382,11 +382,15 @@ fn compose(
             if is_required && extras.is_untracked {
                 email.unsubscribe_url.clear();
             }
-            let (parts, notes) =
+            let (mut parts, notes) =
                 extras::add_to_email(context, attempt, (&extras, files), &mut email)?;
             let senders = context.senders(&attempt.customer.workspace);
             senders.check(&email.from)?;
             let id = compose::message_id(&attempt.idempotency_key());
+            let level = context.endpoints.catalog_state().cluster.level;
+            let local_part = compose::traceable_id(attempt.execution(), &id, level);
+            parts.starts_thread = relay.replaces_message_ids();
+            let return_path = &relay.from().email;
             Ok(ComposedEmail {
                 delivery: Delivery {
                     to: attempt.action.to.clone(),
@@ -395,7 +399,7 @@ fn compose(
                     untracked: !(is_tracking && email.html.is_some()),
                     ..rendered
                 },
-                mime: compose::encode_mime_with(email.clone(), parts, &id, &relay.from().email)?,
+                mime: compose::encode_mime_with(email.clone(), parts, &local_part, return_path)?,
                 email,
                 id,
                 omitted,

@@ -130,7 +130,7 @@ fn preview_event(email: InboundEmail) -> Event {
         identifiers: vec![v1::Identifier { name: "email".to_owned(), value: email.from }],
         ..v1::Signal::default()
     };
-    let note = "it counts only if the sender is a customer who was sent the email that it answers";
+    let note = "it counts only if it answers an email that Sojourn sent to a customer";
     Event { signal, notes: vec![note.to_owned()], ..Event::default() }
 }
 
@@ -177,9 +177,10 @@ fn postmark_headers(fields: &RequestFields) -> Option<Headers> {
 
     let mut headers = Headers::default();
     headers.add("From", fields.json("FromFull")["Email"].as_str());
-    for name in ["From", "Subject", "Date"] {
+    for name in ["From", "To", "Subject", "Date"] {
         headers.add(name, fields.text(name));
     }
+    headers.add("Reply-To", fields.text("ReplyTo"));
     headers.add_list(&fields.json("Headers"));
     headers.add("Message-ID", fields.text("MessageID"));
     Some(headers)

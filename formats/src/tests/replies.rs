@@ -132,6 +132,30 @@ fn an_automatic_answer_a_bounce_or_a_report_is_not_a_reply_in_any_format() {
 }
 
 #[test]
+fn a_rule_or_a_group_that_passes_on_an_email_does_not_make_it_automatic() {
+    let redirected = "Auto-Submitted: auto-generated\nResent-From: <hello@shop.example>\n\
+                      X-MS-Exchange-Inbox-Rules-Loop: hello@shop.example";
+    let group = "From: hello@shop.example\nX-Original-From: Ann <ann@example.org>\n\
+                 List-Id: <hello.shop.example>\nPrecedence: bulk";
+    for route in [redirected, group, "Auto-Submitted: auto-forwarded"] {
+        for (own, is_reply) in [
+            ("Subject: Re: Offer", true),
+            ("Subject: Automatic reply: Offer", false),
+            ("Auto-Submitted: auto-replied", false),
+            (
+                "Auto-Submitted: auto-generated\nX-MS-Exchange-Inbox-Rules-Loop: ann@example.org",
+                false,
+            ),
+            ("Content-Type: multipart/report", false),
+        ] {
+            let email = email_with(&format!("{route}\n{own}\nIn-Reply-To: <abc@shop.example>"));
+            assert_eq!(email.from, "ann@example.org");
+            assert_eq!(email.why_not_reply().is_none(), is_reply, "{route}\n{own}");
+        }
+    }
+}
+
+#[test]
 fn an_empty_envelope_sender_marks_a_bounce() {
     let head = raw_headers(&HEADERS);
     for (format, request) in [

@@ -87,7 +87,9 @@ async fn a_reply_moves_its_journey_once_and_its_text_is_kept_nowhere() -> Result
     let with = |name: &'static str, value: &str| {
         postmark_body(&[vec![(name, value.to_owned())], reply.clone()].concat())
     };
-    for ignored in [with("Auto-Submitted", "auto-replied"), with("From", "stranger@example.org")] {
+    let unrelated =
+        vec![("From", "stranger@example.org".to_owned()), ("Subject", "Re: Offer".to_owned())];
+    for ignored in [with("Auto-Submitted", "auto-replied"), postmark_body(&unrelated)] {
         ensure!(post(&url, &[], &ignored).await?.with_status(200)?.json()["outcome"] == "ignored");
     }
     let broken = format!("{{\"TextBody\": \"{RESET_TOKEN}\"");
@@ -102,6 +104,13 @@ async fn a_reply_moves_its_journey_once_and_its_text_is_kept_nowhere() -> Result
     ensure!(stage_of(&shop, "ann").await? == "replied");
     let listed = ["customer", "messages", "id=ann", "--only", "replied"];
     ensure!(shop.server.commands().json(&listed).await?["reply_subject"] == "Yes, please");
+
+    // A colleague answers for Bo, and becomes no customer.
+    let mut forwarded = offer_to(&shop, "bo").await?;
+    forwarded[0].1 = "colleague@example.org".to_owned();
+    post(&url, &[], &postmark_body(&forwarded)).await?.with_status(200)?;
+    ensure!(stage_of(&shop, "bo").await? == "replied");
+    ensure!(!shop.run(&["customer", "list"]).await?.contains("colleague"));
 
     let shown = shop.run(&["--json", "hook", "show", "postmark_replies"]).await?;
     ensure!(!shown.contains(RESET_TOKEN) && !shop.server.stderr().contains(RESET_TOKEN));

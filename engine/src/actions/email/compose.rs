@@ -22,9 +22,11 @@ use sojourn_email::content::{RenderedContent, Sender};
 use sojourn_email::encoded_words::decode_words_from_source;
 use sojourn_email::template::{Library, Recipient, Source};
 use sojourn_journey::customers::broadcast::subject_test::SUBJECTS_KEY;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::ROUND_VARIABLE;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Body;
 use sojourn_journey::language::email_extras::EmailExtras;
 use sojourn_journey::language::outline::MOVE_KEY;
@@ -314,10 +316,20 @@ pub(super) fn finish_email(
     })
 }
 
-/// The local part of a `Message-ID`. It is the same for every attempt, so receivers can recognise a
-/// repeat.
+/// Identifies an email, and ends the local part of its `Message-ID`. It is the same for every
+/// attempt, so receivers can recognise a repeat.
 pub fn message_id(idempotency_key: &str) -> String {
     hex::encode(&Sha256::digest(idempotency_key.as_bytes())[..16])
+}
+
+/// The local part of a journey's `Message-ID`. Its execution leads a reply to the customer, whoever
+/// writes it.
+pub(super) fn traceable_id(execution: ExecutionId, message_id: &str, level: u32) -> String {
+    if Feature::TraceableMessageIds.is_available_at(level) {
+        format!("{execution}.{message_id}")
+    } else {
+        message_id.to_owned()
+    }
 }
 
 /// Whether mail clients may unsubscribe with one POST to `url`. RFC 8058 requires HTTPS. A loopback
@@ -357,9 +369,10 @@ pub(super) fn encode_mime_with(
     let recipients = std::iter::once(&to).chain(&cc).chain(&bcc).map(|one| one.email.clone());
     let envelope = Envelope::new(Some(return_path.clone()), recipients.collect());
 
+    let full_id = format!("<{id}@{}>", from.email.domain());
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
-        .message_id(Some(format!("<{id}@{}>", from.email.domain())))
+        .message_id(Some(full_id.clone()))
         // Use a placeholder, and set the real sender after building. lettre's builder parses this
         // header again, and would reject `_` in the domain.
         .raw_header(header("From", "sender@invalid"))
@@ -368,6 +381,9 @@ pub(super) fn encode_mime_with(
         .date_now()
         // RFC 3834: no automatic replies.
         .raw_header(header("Auto-Submitted", "auto-generated"));
+    if parts.starts_thread {
+        message = message.raw_header(header("References", &full_id));
+    }
     if !cc.is_empty() {
         message = message.raw_header(cc_header(cc));
     }

@@ -17,6 +17,8 @@ use sojourn_proto::v1::{Email, SuppressionReason};
 pub(super) struct ExtraParts {
     pub calendar: Option<SinglePart>,
     pub files: Vec<SinglePart>,
+    /// Whether to repeat the `Message-ID` in `References`, which replies quote too.
+    pub starts_thread: bool,
 }
 
 /// Fills in the extras of `email`. Returns their MIME parts, and notes for the timeline.

@@ -275,6 +275,11 @@ impl Relay {
         self.config.tracking
     }
 
+    /// Whether the relay is Amazon SES, which gives every email a `Message-ID` of its own.
+    pub(super) fn replaces_message_ids(&self) -> bool {
+        self.config.relay.contains(".amazonaws.com")
+    }
+
     /// The retry policy for email.
     pub(super) fn backoff(&self) -> Backoff {
         Backoff::for_endpoint(&self.limits)

@@ -1,6 +1,7 @@
 //! Finds the customer who wrote a reply, and the email that it answers.
 //!
-//! A `Message-ID` does not lead to a shard, so the search starts from the sender's address.
+//! A `Message-ID` names the execution that sent the email, so it leads to the customer whoever
+//! answers. Without such an ID, the search starts from the author's addresses.
 
 use crate::hooks::HooksService;
 use crate::hooks::feedback::find_customers_by_address;
@@ -9,16 +10,17 @@ use serde_json::json;
 use sojourn_engine::actions::email::message_id;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::clock;
-use sojourn_engine::convert::value::identifier_to_proto;
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
 use sojourn_engine::messages::{
     OWN_SIGNAL_SOURCE, all_events_request, build_email_signal, is_customer_email,
     read_customer_history,
 };
 use sojourn_formats::hook::inbound::InboundEmail;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::{Identifier, REPLIED};
 use sojourn_journey::data::time::Span;
-use sojourn_node_journeys::executions::read_error_status;
+use sojourn_node_journeys::executions::{ExecutionsService, read_error_status};
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -27,7 +29,7 @@ use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// How long after an email a reply counts, if it does not name the email's ID.
 const UNNAMED_REPLY_WINDOW: Span = Span::from_seconds(90 * 86_400);
@@ -35,6 +37,9 @@ const UNNAMED_REPLY_WINDOW: Span = Span::from_seconds(90 * 86_400);
 const MAX_AUTHOR_CLOCK_LAG: Span = Span::from_seconds(60);
 /// The wait for the record of an email that the relay may just have accepted.
 const SEND_RECORDING_DELAY: Duration = Duration::from_secs(1);
+
+/// The executions in a reply's thread that are looked up.
+const MAX_QUOTED_EXECUTIONS: usize = 5;
 
 /// Why an incoming email raises no signal.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,7 +50,7 @@ pub(super) enum NoSignal {
 
 type SignalOrReason = Result<v1::Signal, NoSignal>;
 
-/// The emails of the customers who have the sender's address.
+/// The emails of the customers whom a reply may concern.
 #[derive(Default)]
 struct Candidates {
     /// The event that sent each email, with its customer's key.
@@ -83,6 +88,33 @@ pub(super) async fn reply_signal(
     Ok(candidates.to_signal(reply, &from, clock::wall().0))
 }
 
+/// The key of the customer who has an execution now; `None` if it is unknown or has been erased.
+async fn customer_of_execution(
+    api: &Arc<ApiContext>,
+    workspace: &str,
+    id: ExecutionId,
+) -> Result<Option<Identifier>, Status> {
+    let execution = v1::ExecutionRef {
+        workspace: workspace.to_owned(),
+        id: id.to_string(),
+        ..v1::ExecutionRef::default()
+    };
+    let request = v1::GetExecutionRequest { execution: Some(execution), options: None };
+    let executions = ExecutionsService::from(api.clone());
+
+    match Box::pin(executions.get(CallContext::internal(), request)).await {
+        Ok(found) => Ok(found.execution.and_then(|one| one.customer).map(identifier_from_proto)),
+        Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => Ok(None),
+        Err(status) => Err(status),
+    }
+}
+
+/// How far back in a reply's thread an email is. Amazon SES replaces our ID with its own.
+fn distance_in_thread(reply: &InboundEmail, sent: &MessageEvent) -> Option<usize> {
+    let own = reply.distance_to_message(&message_id(&sent.id));
+    own.or_else(|| reply.distance_to_message(&sent.provider_id))
+}
+
 impl Candidates {
     async fn find(
         api: &Arc<ApiContext>,
@@ -91,8 +123,19 @@ impl Candidates {
         from: &str,
     ) -> Result<Candidates, Status> {
         let mut candidates = Candidates::default();
-        if let Ok(identifier) = Identifier::new(EMAIL_CHANNEL, from) {
-            candidates.add_customer(api, workspace, &identifier).await?;
+        for execution in reply.quoted_executions().take(MAX_QUOTED_EXECUTIONS) {
+            if let Some(key) = customer_of_execution(api, workspace, execution).await? {
+                candidates.add_customer(api, workspace, &key).await?;
+            }
+            if candidates.named_by(reply).is_some() {
+                return Ok(candidates);
+            }
+        }
+
+        for address in [from, reply.reply_to.as_str()] {
+            if let Ok(identifier) = Identifier::new(EMAIL_CHANNEL, address) {
+                candidates.add_customer(api, workspace, &identifier).await?;
+            }
         }
 
         // Customers who have the address only as an attribute take a search.
@@ -135,19 +178,26 @@ impl Candidates {
         Ok(())
     }
 
-    /// The latest email in the reply's thread. Amazon SES replaces our ID with its own.
+    /// The latest email in the reply's thread.
     fn named_by(&self, reply: &InboundEmail) -> Option<&(MessageEvent, Identifier)> {
-        let named = self.sent.iter().filter_map(|candidate| {
-            let (sent, _) = candidate;
-            let own = reply.distance_to_message(&message_id(&sent.id));
-            Some((own.or_else(|| reply.distance_to_message(&sent.provider_id))?, candidate))
-        });
+        let named = self
+            .sent
+            .iter()
+            .filter_map(|candidate| Some((distance_in_thread(reply, &candidate.0)?, candidate)));
         named.min_by_key(|(distance, _)| *distance).map(|(_, candidate)| candidate)
     }
 
     fn to_signal(&self, reply: &InboundEmail, from: &str, now: i64) -> SignalOrReason {
         if self.customers.is_empty() {
-            return Err(NoSignal::Ignored("the sender is not a customer"));
+            return Err(NoSignal::Ignored(
+                "the email quotes none of Sojourn's, and its sender is not a customer",
+            ));
+        }
+        if let Some((sent, _)) = self.named_by(reply)
+            && let Some(distance) = distance_in_thread(reply, sent)
+            && normalize(&sent.to).is_ok_and(|to| reply.is_from_staff_to(&to, distance))
+        {
+            return Err(NoSignal::Ignored("your own team wrote the email to the customer"));
         }
 
         // A repeated delivery could match a newer email, such as the journey's answer to this reply.
@@ -262,6 +312,25 @@ mod tests {
         let later = Candidates { reply_signal_ids: vec![first.id], ..ann() };
         assert_eq!(signal_of(&later, &headers("one")).err(), Some(NoSignal::AlreadyRecorded));
         assert!(signal_of(&later, &headers("two")).unwrap().id.starts_with("second_tip."));
+    }
+
+    #[test]
+    fn anyones_reply_answers_the_email_that_it_quotes_unless_the_team_wrote_to_the_customer() {
+        let execution = ExecutionId { customer: 1, slot: 2, run: 1 };
+        let quoted = format!("<{execution}.{}@mail.shop.test>", message_id("welcome"));
+        for (from, to, is_reply) in [
+            ("colleague@example.org", "hello@shop.test, Ann <ann@example.org>", true),
+            ("hello@shop.test", "hello@shop.test", true),
+            ("sam@shop.test", "Ann <ANN@example.org>", false),
+        ] {
+            let body = format!("From: {from}\nTo: {to}\nIn-Reply-To: {quoted}\n\nHello").into();
+            let read = InboundFormat::Mime.read(Request { body, ..Request::default() }).unwrap();
+            let reply = read.email.unwrap();
+            assert_eq!(Vec::from_iter(reply.quoted_executions()), [execution]);
+
+            let signal = ann().to_signal(&reply, from, NOW);
+            assert_eq!(signal.is_ok_and(|one| one.id.starts_with("welcome.")), is_reply, "{from}");
+        }
     }
 
     #[test]
