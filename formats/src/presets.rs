@@ -4,6 +4,7 @@
 
 pub mod exports;
 pub mod guide;
+pub mod screening;
 
 use crate::meanings::{self, Means};
 use serde::de::DeserializeOwned;
@@ -33,8 +34,8 @@ const BARE_PHONE_RULE: &str = r#"phone: >-
 const PROTECTION_BY_DEFAULT: &str = "- true # The default for new integrations.";
 /// The start of the line that precedes [`PROTECTION_BY_DEFAULT`].
 const PROTECTION_SETTING_COMMENT: &str = "# If protect_addresses is set:";
-/// The start of the line with a key of `profile` that 0.6.0 would refuse.
-const EARLIEST_CONSENT_KEY: &str = "  earliest_consent:";
+/// The starts of the lines with keys of `profile` that 0.6.0 would refuse.
+const LEVEL_13_PROFILE_KEYS: [&str; 2] = ["  earliest_consent:", "  phone_consent:"];
 /// The setting with which a built-in preset fills in its customers' attributes and consent.
 pub const PROFILES_SETTING: &str = "profiles";
 /// The setting with which a built-in preset treats its customers as teams rather than people. It
@@ -174,7 +175,9 @@ impl Files {
     /// without them.
     pub fn keep_level_12_behaviour(&mut self, installed: Option<&Files>) {
         let lines = self.hook.split_inclusive('\n');
-        self.hook = lines.filter(|line| !line.starts_with(EARLIEST_CONSENT_KEY)).collect();
+        self.hook = lines
+            .filter(|line| !LEVEL_13_PROFILE_KEYS.iter().any(|key| line.starts_with(key)))
+            .collect();
 
         let Some(installed) = installed else { return };
         if !installed.hook.contains(PROTECTION_BY_DEFAULT) {

@@ -287,7 +287,7 @@ stages: [{ stage: greeted, end: done }]`;
 
   await user.click(user.button("Review"));
   await user.sees("2 new, 1 changed, 0 unchanged, 1 rejected");
-  await user.sees("1 customer will be unsubscribed.");
+  await user.sees("1 customer will be marked “No consent given”");
   await user.sees(/1 customer will stay unsubscribed/);
   await user.sees(/1 date entry will be scheduled for Birthday/);
   await row(user, /5 di at example.com .*not a valid email address/).waitFor();

@@ -66,6 +66,8 @@ pub struct ApiContext {
     pub listings: crate::audit::downloads::RecentListings,
     /// The floods and refusals that public forms have recently had on this node.
     pub form_problems: crate::form_problems::RecentFormProblems,
+    /// The events that integrations have recently lost or refused on this node.
+    pub hook_problems: crate::hook_problems::RecentHookProblems,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::CatchUpState,
     /// Cancelled when the listeners close. Streams then stop reading, send their remaining

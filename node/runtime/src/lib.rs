@@ -22,6 +22,7 @@ pub mod form_problems;
 pub mod forward;
 mod grpc;
 pub mod health;
+pub mod hook_problems;
 pub mod http;
 pub mod identity;
 pub mod jobs;

@@ -19,7 +19,9 @@ use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::convert::reason::has_note;
+use sojourn_engine::convert::signal::signal_from_stored;
 use sojourn_engine::request::{ReceiptObserver, SignalWithReceipt};
+use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::data::reason::NoteCode;
 use sojourn_journey::data::signal::MEMBER_EMAIL;
 use sojourn_journey::data::time::{Span, Time};
@@ -113,6 +115,17 @@ impl SignalTypes {
             feed: Feed::new(started),
             peers: Mutex::default(),
         })
+    }
+
+    /// Notes the type and fields of an application's test notification, which reaches no customer.
+    pub fn note_sample(&self, space: &str, sent: &v1::Signal) {
+        let Ok(signal) = signal_from_stored(sent.clone()) else { return };
+        let mut seen = describe::to_seen_type(&signal, sent, clock::wall().0);
+        // An event such as a refund names only its order, whose customer has an address.
+        if let Some(seen) = seen.seen.as_mut().filter(|seen| seen.customer_key.is_empty()) {
+            EMAIL_CHANNEL.clone_into(&mut seen.customer_key);
+        }
+        self.store.lock().add(space, seen);
     }
 
     /// Entries that were last seen before this time are past the retention period.

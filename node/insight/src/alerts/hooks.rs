@@ -1,5 +1,5 @@
-//! Collects the problems of public forms, which each node observes for itself, and the full records
-//! of hooks, which are in the catalog.
+//! Collects the problems of public forms and integrations, which each node observes for itself, and
+//! the full records of hooks, which are in the catalog.
 
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
@@ -16,10 +16,20 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// An alert's subject is this word, a slash and the hook's name.
 pub(super) const HOOK_GROUP: &str = "hook";
 
-/// The counts of this node, for the forms that still exist.
+/// The counts of this node, for the forms and hooks that still exist.
 pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
     let state = api.catalog.state();
     let problems = api.form_problems.current().into_iter();
+    let of_hooks = api.hook_problems.current().into_iter();
+    let of_hooks = of_hooks
+        .filter(|(affected, _)| state.hooks.get(&affected.workspace, &affected.hook).is_some())
+        .map(|(affected, count)| AlertCount {
+            kind: AlertKind::Failures.into(),
+            subject: format!("{HOOK_GROUP}/{}/{}", affected.hook, affected.problem.code()),
+            workspace: affected.workspace,
+            count,
+            unverified: false,
+        });
     problems
         .filter(|(affected, _)| state.hooks.get(&affected.workspace, &affected.form).is_some())
         .map(|(affected, count)| AlertCount {
@@ -29,6 +39,7 @@ pub(super) fn count_problems_on_node(api: &ApiContext) -> Vec<AlertCount> {
             count,
             unverified: false,
         })
+        .chain(of_hooks)
         .collect()
 }
 

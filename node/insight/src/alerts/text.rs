@@ -11,12 +11,38 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::form_problems::FormProblem;
 use sojourn_node_runtime::health;
+use sojourn_node_runtime::hook_problems::HookProblem;
 use sojourn_proto::v1::{Alert, AlertKind, BroadcastState};
 
 /// The kind's name in commands, metrics and notifications.
 pub(crate) fn kind_name(kind: AlertKind) -> String {
     let name = kind.as_str_name().trim_start_matches("ALERT_KIND_");
     name.to_lowercase()
+}
+
+/// `subject` is a hook's name, and the code of its problem unless that is about opt-outs.
+fn describe_hook_failures(subject: &str, count: u64) -> (String, String) {
+    let (hook, code) = subject.split_once('/').unwrap_or((subject, ""));
+    let events = if count == 1 { "1 event was".to_owned() } else { format!("{count} events were") };
+    match HookProblem::from_code(code) {
+        None => describe_unmatched_opt_outs(hook, count),
+        Some(HookProblem::ErrorPayloads) => (
+            format!("{hook} sends errors instead of events"),
+            format!(
+                "{events} lost. This usually means that the user who created the webhook has been \
+                 deleted or has lost their role. Create the webhook again as an administrator, and \
+                 import an export of what was missed."
+            ),
+        ),
+        Some(HookProblem::OtherSite) => (
+            format!("{hook} refuses events from another site"),
+            format!(
+                "{events} refused. The hook's failed deliveries name the site. If it is a copy of \
+                 your shop, pause its webhooks. If your shop has moved, put its address in the \
+                 integration's setting `webhook_sites`, and replay the dropped events."
+            ),
+        ),
+    }
 }
 
 fn describe_unmatched_opt_outs(hook: &str, count: u64) -> (String, String) {
@@ -157,7 +183,7 @@ fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
                 ),
             },
         ),
-        AlertKind::Failures if group == HOOK_GROUP => describe_unmatched_opt_outs(name, count),
+        AlertKind::Failures if group == HOOK_GROUP => describe_hook_failures(name, count),
         AlertKind::Failures => (
             match (group, name) {
                 ("email", _) => "Emails are failing".to_owned(),

@@ -1,6 +1,7 @@
 //! Each hook's state on the receiving node, in memory: its parsed document, rate limit, counts and
 //! recent deliveries.
 
+use super::screening::RequestScreen;
 use crate::integrations::outdated;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::{Hooks, TextKind};
@@ -100,6 +101,8 @@ pub struct ParsedDocuments {
     /// How the hook's sender reports incoming email, if it is an email provider. Such a request
     /// belongs to another hook, and must not be kept.
     pub misdirected_email: Option<InboundFormat>,
+    /// Set if the hook belongs to a built-in preset.
+    pub(crate) screen: Option<RequestScreen>,
 }
 
 impl ParsedDocuments {
@@ -264,6 +267,7 @@ impl Deliveries {
             own: allowance::without_limits(|| Definition::parse(own))?,
             newer: newer.map(|newer| Definition::parse(&newer.text)).transpose()?,
             misdirected_email: preset.as_deref().and_then(InboundFormat::from_name),
+            screen: outdated::request_screen(api, hook),
         });
         let parsed = Some((document.to_owned(), inputs, definition.clone()));
         self.with_hook_state(hook, |state| state.parsed = parsed);

@@ -18,6 +18,7 @@ mod records;
 mod register;
 mod replies;
 mod results;
+pub(crate) mod screening;
 pub(crate) mod segment;
 mod validate;
 pub(crate) mod verify;

@@ -99,7 +99,8 @@ async fn receive(
     }
 
     let body = Bytes::from_request(incoming, &()).await;
-    let (mut items, original, answer) = match handle(&mut intake, documents, request, body).await {
+    let handled = handle(&mut intake, documents.clone(), request, body).await;
+    let (mut items, original, answer) = match handled {
         Err(refusal) => return intake.record_refusal(refusal).response(),
         Ok(RequestOutcome::Handshake(reply)) => {
             intake.record_handshake();
@@ -107,6 +108,11 @@ async fn receive(
         }
         Ok(RequestOutcome::MisdirectedEmail) => return replies::ignore_misdirected(&intake),
         Ok(RequestOutcome::Events { items, original, answer }) => (items, original, answer),
+    };
+
+    let is_replayable = match documents.as_ref().and_then(|documents| documents.screen.as_ref()) {
+        Some(screen) => screen.screen(&intake, &original.request, &mut items).await,
+        None => true,
     };
 
     // The notice of a deletion must leave no personal data behind.
@@ -117,7 +123,7 @@ async fn receive(
         Ok(delivered) => delivered,
         Err(refusal) => return intake.record_refusal(refusal).response(),
     };
-    if may_keep {
+    if may_keep && is_replayable {
         intake.store_request_if_events_dropped(*original, &mut delivered).await;
     }
 

@@ -10,6 +10,7 @@ use super::{
     run_blocking,
 };
 use crate::hooks::deliveries::{DeliveryOutcome, MAX_KEPT_DELIVERIES};
+use crate::hooks::screening;
 use sojourn_engine::secrets::stored_secret_name;
 use sojourn_formats::hook::{SOURCE_PREFIX, segment};
 use sojourn_formats::presets::guide::Guide;
@@ -177,8 +178,11 @@ fn arrival(
     Some(v1::ChecklistArrival { customer: delivery.customer.clone(), at: delivery.at, first })
 }
 
-/// Explains why the latest request failed verification, if it did.
+/// Explains why the latest request failed verification or screening, if it did.
 fn refusal(latest: &v1::Delivery, checklist: &v1::Checklist) -> Option<String> {
+    if screening::is_refusal(&latest.said) {
+        return Some(latest.said.clone());
+    }
     if !has_outcome(latest, DeliveryOutcome::Unauthorized) {
         return None;
     }
@@ -257,7 +261,7 @@ impl IntegrationsService {
     /// The URL to give to the application, and a warning unless it looks reachable. Without
     /// `listen.public_url`, the public URL of the sending settings leads to the same server.
     pub(super) fn hook_url(&self, address: &str, guide: &Guide) -> (String, String) {
-        let Some(obstacle) = Obstacle::find(address, guide.needs_https) else {
+        let Some(obstacle) = Obstacle::find(address, guide) else {
             return (address.to_owned(), String::new());
         };
 
@@ -266,7 +270,7 @@ impl IntegrationsService {
         let path = address.strip_prefix(self.api.public_url.as_str());
         if let Some((base, path)) = saved_base.zip(path)
             && !guide.signs_url
-            && Obstacle::find(base, guide.needs_https).is_none()
+            && Obstacle::find(base, guide).is_none()
         {
             return (format!("{}{path}", base.trim_end_matches('/')), String::new());
         }
@@ -276,7 +280,7 @@ impl IntegrationsService {
         } else {
             "Set a public URL in the sending settings, or in the server’s configuration."
         };
-        (address.to_owned(), format!("{} {remedy}", obstacle.describe(&guide.title)))
+        (address.to_owned(), format!("{} {remedy}", obstacle.describe(guide)))
     }
 
     /// Says where the hook's secret is, and whether it is set; `None` if the hook names none.

@@ -5,6 +5,7 @@
 //! changes of address and profiles.
 
 use super::IntegrationRecord;
+use crate::hooks::screening::RequestScreen;
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::presets::{Files, Preset, has_same_rules};
 use sojourn_journey::feature::Feature;
@@ -96,6 +97,13 @@ pub(crate) fn unedited_preset_name(
 ) -> Option<String> {
     let record = IntegrationRecord::for_hook(api, hook).filter(|record| !record.custom)?;
     (record.document(record.files.clone())? == stored).then_some(record.preset)
+}
+
+/// How to screen the requests of a built-in preset's hook. Like its guide, this comes from the
+/// running release.
+pub(crate) fn request_screen(api: &ApiContext, hook: &CatalogHook) -> Option<RequestScreen> {
+    let record = IntegrationRecord::for_hook(api, hook)?;
+    Some(RequestScreen::new(record.guide()?, &record.settings))
 }
 
 /// A warning if the hook belongs to an outdated integration.

@@ -1,6 +1,7 @@
 //! Judges whether an application on the internet can reach a URL, without making a request.
 
 use sojourn_engine::actions::outgoing::{NonPublicKind, classify_address};
+use sojourn_formats::presets::guide::Guide;
 use std::net::IpAddr;
 use url::{Host, Url};
 
@@ -15,10 +16,12 @@ pub(super) enum Obstacle {
     Loopback,
     Private,
     PlainHttp,
+    /// The application calls only certain ports.
+    Port,
 }
 
 impl Obstacle {
-    pub(super) fn find(url: &str, needs_https: bool) -> Option<Obstacle> {
+    pub(super) fn find(url: &str, guide: &Guide) -> Option<Obstacle> {
         let Ok(url) = Url::parse(url) else { return Some(Obstacle::Unset) };
         let of_host = match url.host() {
             None => Some(Obstacle::Unset),
@@ -26,8 +29,12 @@ impl Obstacle {
             Some(Host::Ipv4(address)) => Obstacle::of_address(address.into()),
             Some(Host::Ipv6(address)) => Obstacle::of_address(address.into()),
         };
-        let is_refused = needs_https && url.scheme() != "https";
-        of_host.or(is_refused.then_some(Obstacle::PlainHttp))
+        let lacks_https = guide.needs_https && url.scheme() != "https";
+        let has_other_port =
+            !guide.ports.is_empty() && url.port().is_some_and(|port| !guide.ports.contains(&port));
+        of_host
+            .or(lacks_https.then_some(Obstacle::PlainHttp))
+            .or(has_other_port.then_some(Obstacle::Port))
     }
 
     fn of_name(name: &str) -> Option<Obstacle> {
@@ -50,7 +57,8 @@ impl Obstacle {
         })
     }
 
-    pub(super) fn describe(self, application: &str) -> String {
+    pub(super) fn describe(self, guide: &Guide) -> String {
+        let application = &guide.title;
         match self {
             Obstacle::Unset => {
                 format!("{application} cannot reach this URL, because Sojourn has no public URL.")
@@ -64,6 +72,10 @@ impl Obstacle {
             ),
             Obstacle::PlainHttp => {
                 format!("{application} sends webhooks only to URLs that start with https.")
+            }
+            Obstacle::Port => {
+                let ports = Vec::from_iter(guide.ports.iter().map(u16::to_string)).join(", ");
+                format!("{application} sends webhooks only to these ports: {ports}.")
             }
         }
     }
@@ -90,7 +102,17 @@ mod tests {
             ("https://sojourn:7410", true, Some(Obstacle::Private)),
             ("https://sojourn.default.svc.cluster.local", true, Some(Obstacle::Private)),
         ] {
-            assert_eq!(Obstacle::find(url, needs_https), expected, "{url}");
+            let guide = Guide { needs_https, ..Guide::default() };
+            assert_eq!(Obstacle::find(url, &guide), expected, "{url}");
+        }
+    }
+
+    #[test]
+    fn wordpress_calls_only_its_usual_ports() {
+        let guide = Guide::built_in("woocommerce").unwrap();
+        for (port, expected) in [("", None), (":8080", None), (":7410", Some(Obstacle::Port))] {
+            let url = format!("https://journeys.example.org{port}/hooks/a");
+            assert_eq!(Obstacle::find(&url, guide), expected, "{url}");
         }
     }
 }

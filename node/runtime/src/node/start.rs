@@ -546,6 +546,7 @@ impl<'a> Startup<'a> {
             audit: Default::default(),
             listings: Default::default(),
             form_problems: Default::default(),
+            hook_problems: Default::default(),
             secrets_dir: self.config.secrets.absolute_dir(),
             arrival: Default::default(),
             closing: closing.clone(),

@@ -239,7 +239,12 @@ async fn map_request(intake: &HookIntake, kept: &KeptRequest) -> Result<Items, R
         }
         let documents =
             api.deliveries.parsed_documents(&api, &hook, document).map_err(Refusal::unavailable)?;
-        Ok(documents.map_events(&settings.name, &Scope::from_request(&request)?, &id)?)
+        let mut items =
+            documents.map_events(&settings.name, &Scope::from_request(&request)?, &id)?;
+        if let Some(screen) = &documents.screen {
+            screen.screen_replay(&api, &hook, &request, &mut items);
+        }
+        Ok(items)
     })
     .await
 }
