@@ -47,7 +47,7 @@ function CorrectionOffer({ workspace, journey, correction }: Props & { correctio
           ))}
         </ul>
         Its emails stay as they are. Customers in progress {migrates ? "move to it too" : "stay on this version"}.{" "}
-        <Button small needs="journeys.publish" busy={correct.busy} onClick={() => void correct.run()}>
+        <Button small needs="journeys.publish" disabled={correct.busy} onClick={() => void correct.run()}>
           Use the corrected version
         </Button>
       </Notice>
