@@ -24,6 +24,7 @@ mod profile;
 mod proposal_tests;
 mod propose;
 mod repeated_people;
+mod several_ids;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -363,8 +364,8 @@ impl AudienceFile {
             && self.consent.has_column_for(Channel::Phone)
         {
             notes.push(
-                "a blank or pending cell is not consent to phone messages, so it suppresses a new customer's number, and a later \
-                 \"yes\" does not lift that; if blank means yes in this file, fill in those cells first"
+                "a blank or pending cell is not consent to phone messages, so it suppresses a new customer's number until a \
+                 \"yes\" arrives; if blank means yes in this file, fill in those cells first"
                     .to_owned(),
             );
         }

@@ -356,9 +356,14 @@ impl ConsentVerdict {
         })
     }
 
-    /// The cells that forbid messages on a channel. A refusal outweighs consent in any other
-    /// column.
+    /// The [objections](Self::objections) that are worth recording. Never having been asked is not.
     pub fn refusals(&self, channel: Channel) -> impl Iterator<Item = &ConsentFinding> {
+        self.objections(channel).filter(|finding| finding.statement != ConsentStatement::NeverAsked)
+    }
+
+    /// The cells that give no permission for messages on a channel. They outweigh consent in any
+    /// other column.
+    pub fn objections(&self, channel: Channel) -> impl Iterator<Item = &ConsentFinding> {
         self.findings_for(channel).filter(move |finding| match finding.statement {
             ConsentStatement::Nothing | ConsentStatement::Consent | ConsentStatement::NoRefusal => {
                 false
@@ -367,7 +372,9 @@ impl ConsentVerdict {
                 !self.consents_to(channel) && !self.consents_to(finding.channel)
             }
             // Next to an SMS column, a column such as "Accepts Marketing" is about email.
-            ConsentStatement::NoConsent | ConsentStatement::Pending => {
+            ConsentStatement::NeverAsked
+            | ConsentStatement::NoConsent
+            | ConsentStatement::Pending => {
                 !(channel == Channel::Phone
                     && finding.channel == Channel::All
                     && self.consents_to(channel))
@@ -383,9 +390,14 @@ impl ConsentFinding {
         matches!(self.statement, ConsentStatement::Flagged(_) | ConsentStatement::Named(_))
     }
 
-    /// Whether the cell is blank or pending.
+    /// Whether the cell is a plain no, which may mean either never asked or unsubscribed.
+    pub fn is_unclear(&self) -> bool {
+        self.statement == ConsentStatement::NoConsent
+    }
+
+    /// Whether the cell is neither a refusal nor a plain no, but blank, pending or never asked.
     pub fn is_undecided(&self) -> bool {
-        matches!(self.statement, ConsentStatement::Unanswered | ConsentStatement::Pending)
+        !self.is_explicit() && !self.is_unclear()
     }
 
     /// Whether the cell says that a sign-up has not been confirmed.

@@ -7,6 +7,7 @@ use super::table::Preamble;
 use super::table::header::{Fit, SplitRow};
 use super::whole_numbers::IdColumn;
 use super::{OpenError, ReadSettings};
+use crate::problems::Problems;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use unicode_normalization::UnicodeNormalization as _;
@@ -175,44 +176,43 @@ impl ResolvedColumns {
         let id_forms = strip_id_type_suffixes(&mut mapping, &names);
         let mapping = &mapping;
 
-        let one = |key: &str, name: &Option<String>| {
-            name.as_ref().map(|n| find_column_index(&names, key, n)).transpose()
-        };
-        let id = one("id", &mapping.id)?;
-        let time = one("time", &mapping.time)?;
-        let time_of_day = one("time-of-day", &mapping.time_of_day)?;
-        let kind = one("type", &mapping.kind)?;
+        let mut problems = Problems::default();
+        let mut find = |key: &str, name: &str| problems.check(find_column_index(&names, key, name));
+        let mut one = |key: &str, name: &Option<String>| find(key, name.as_ref()?);
+        let id = one("id", &mapping.id);
+        let time = one("time", &mapping.time);
+        let time_of_day = one("time-of-day", &mapping.time_of_day);
+        let kind = one("type", &mapping.kind);
+        let customer =
+            Vec::from_iter(mapping.customer.iter().filter_map(|i| find("customer", &i.value)));
 
         let mut membership = BTreeMap::new();
         for (key, name) in mapping.membership.mapped() {
-            membership.insert(name.to_owned(), find_column_index(&names, key, name)?);
+            membership.extend(find(key, name).map(|column| (name.to_owned(), column)));
         }
 
-        let stages = stages::resolve_stage_columns(&names, &mapping.stage_columns)?;
-        if kind.is_none() && mapping.constant.is_none() && stages.is_empty() {
+        let stages = problems.check(stages::resolve_stage_columns(&names, &mapping.stage_columns));
+        let has_no_stages = stages.as_ref().is_some_and(Vec::is_empty);
+        let stages = stages.unwrap_or_default();
+        if mapping.kind.is_none() && mapping.constant.is_none() && has_no_stages {
             let has_addresses = names.iter().any(|name| address_channel(name).is_some());
             let hint = if has_addresses {
                 "; for a list of contacts, use `sojourn customer import`"
             } else {
                 ""
             };
-            return Err(format!(
+            problems.add(format!(
                 "the signal type is not mapped; add --type COLUMN, --type-const TYPE or --stage-column COLUMN (the columns are {}){hint}",
                 names.join(", ")
             ));
         }
 
         if mapping.customer.is_empty() {
-            return Err(format!(
+            problems.add(format!(
                 "the customer is not mapped; add --customer NAME=COLUMN (the columns are {})",
                 names.join(", ")
             ));
         }
-        let customer = mapping
-            .customer
-            .iter()
-            .map(|i| find_column_index(&names, "customer", &i.value))
-            .collect::<Result<Vec<_>, _>>()?;
 
         // If the file and the mapping capitalise names differently, unlisted columns follow the
         // mapping too, as journeys will expect.
@@ -220,13 +220,14 @@ impl ResolvedColumns {
             .filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));
 
-        let attributes =
-            resolve_listed_fields(&names, "attributes", &mapping.attributes, CellType::Text)?;
-        let mut data =
-            resolve_listed_fields(&names, "data-json", &mapping.data_json, CellType::Json)?;
+        let mut listed = |key: &str, list: &[String], form: CellType| {
+            problems.check(resolve_listed_fields(&names, key, list, form)).unwrap_or_default()
+        };
+        let attributes = listed("attributes", &mapping.attributes, CellType::Text);
+        let mut data = listed("data-json", &mapping.data_json, CellType::Json);
         let has = |fields: &[Field], column: usize| fields.iter().any(|f| f.column == column);
         let texts = match &mapping.data {
-            Some(list) => resolve_listed_fields(&names, "data", list, CellType::Text)?,
+            Some(list) => listed("data", list, CellType::Text),
             None => (0..names.len())
                 .filter(|c| {
                     id != Some(*c)
@@ -243,7 +244,8 @@ impl ResolvedColumns {
         let texts: Vec<Field> = texts.into_iter().filter(|f| !has(&data, f.column)).collect();
         data.extend(texts);
         data.sort_by_key(|f| f.column);
-        check_distinct_keys(&data, &names)?;
+        problems.check(check_distinct_keys(&data, &names));
+        problems.finish()?;
 
         let differs = |field: &Field| spelled(&names[field.column]) != names[field.column];
         let respelled = mapping.data.is_none() && data.iter().any(differs);

@@ -21,6 +21,7 @@ use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use sojourn_journey::customers::contact::consent::RESUBSCRIBED_AT;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::contact::unconfirmed::FORM_ONLY_ATTRIBUTE;
 use sojourn_proto::v1;
 use sojourn_sdk::{Identifier, Read};
@@ -287,6 +288,7 @@ fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
     let status = match (consent.unsubscribed_at, consent.resubscribed_at) {
         _ if state == v1::ConsentState::NoConsent => "no consent given".to_owned(),
         _ if state == v1::ConsentState::Pending => "pending confirmation".to_owned(),
+        (Some(at), _) if at == UNCLEAR_ENTRY_TIME.0 => "no consent given to texts".to_owned(),
         (at @ Some(_), _) if consent.phone_only => {
             format!("unsubscribed from texts since {}", show::time(at))
         }

@@ -7,6 +7,7 @@ use crate::mapping::ConsentArgs;
 use crate::pager::Pager;
 use serde_json::json;
 use sojourn_formats::{SuppressionFile, SuppressionOptions};
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_paths::write::text_cell;
 use sojourn_proto::v1::{DownloadList, ListSuppressionsRequest, Suppression, SuppressionReason};
 use sojourn_sdk::Client;
@@ -316,8 +317,10 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
             &["address", "reason", "since", "by", "note"].map(|name| (name, Align::Left)),
         );
         for entry in &page.suppressions {
-            let since = show::time(Some(entry.at));
+            let is_unclear = entry.at == UNCLEAR_ENTRY_TIME.0;
+            let since = show::time(Some(entry.at).filter(|_| !is_unclear));
             let reason = match entry.topic.as_str() {
+                "" if is_unclear => "no consent given".to_owned(),
                 "" => show::suppression_reason(entry).to_owned(),
                 topic => format!("unsubscribed from {topic}"),
             };

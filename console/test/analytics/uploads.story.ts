@@ -132,12 +132,12 @@ test("an import's review counts each state of consent as the customers' pages sh
   const workspace = `list-consent-${runId}`;
   const user = await User.create(browser, inject("console"));
   await user.open(`/w/${workspace}/customers/import`);
-  const answers = ["ann,yes", "bo,yes", "cy,", "di,no", "ed,pending"];
+  const answers = ["ann,yes", "bo,yes", "cy,", "di,unsubscribed", "ed,pending", "flo,no"];
   const rows = ["Email,Accepts marketing", ...answers.map((row) => row.replace(",", "@example.com,"))];
   await user.page.getByLabel("Contact list").setInputFiles(csvFile("contacts.csv", rows));
   await user.button("Review").click();
   await user.sees("2 customers will be subscribed.");
-  await user.sees("1 customer will be marked “No consent given”");
+  await user.sees("2 customers will be marked “No consent given”");
   await user.sees("1 customer will get no marketing messages until they confirm");
   await user.sees("1 customer will be unsubscribed.");
   await saveScreenshot(user, "import-review-consent");

@@ -32,7 +32,7 @@ async function importContacts(user: User, onPicture: ScreenshotCallback) {
 
   await button(page, "Review").click();
   await user.sees("5 new");
-  await user.sees("1 customer will be unsubscribed");
+  await user.sees("1 customer will be marked “No consent given”");
   await button(page, "Import").click();
   await user.sees("Import finished");
 }

@@ -19,6 +19,7 @@ use super::address::hashed_address;
 use super::address::{Recipients, normalize};
 use crate::clock;
 use sojourn_journey::customers::contact::reader::is_own_address;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::contact::{EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::phone::Phone;
@@ -28,10 +29,27 @@ use std::collections::BTreeSet;
 
 /// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed
 /// form. Explicit consent overrides an older opt-out of the address that it was given for, but
-/// never a bounce, complaint or manual entry.
+/// never a bounce, complaint or manual entry. Any yes overrides an [unclear](is_unclear) entry.
 pub fn suppression_applies(entry: &Suppression, customer: &Customer) -> bool {
+    if is_unclear(entry) && has_said_yes_at(customer, &entry.address) {
+        return false;
+    }
     entry.reason() != SuppressionReason::Unsubscribed
         || !(has_consented_since(customer, entry.at) && consent_covers(customer, &entry.address))
+}
+
+/// Whether an entry stands for a list's plain "no", which may only mean that nobody asked.
+pub fn is_unclear(entry: &Suppression) -> bool {
+    entry.reason() == SuppressionReason::Unsubscribed && entry.at == UNCLEAR_ENTRY_TIME.0
+}
+
+/// Whether the customer has agreed to messages on the channel of this address of theirs.
+pub fn has_said_yes_at(customer: &Customer, address: &str) -> bool {
+    if address.contains('@') {
+        customer.has_said_yes() && consent_covers(customer, address)
+    } else {
+        customer.has_said_yes_to_phone() && !has_other_number(customer, address)
+    }
 }
 
 /// When the customer gave explicit consent; `None` if they have opted out since, or if a later

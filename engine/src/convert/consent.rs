@@ -64,6 +64,7 @@ pub fn profile_to_proto(
     fallbacks: &BTreeMap<String, String>,
     answer: Option<ApplicationAnswer>,
     earliest_consent: Option<Time>,
+    phone_subscribed: bool,
 ) -> Kind {
     let state = match answer {
         Some(answer) if answer.is_consent() => v1::ConsentState::Subscribed,
@@ -80,6 +81,7 @@ pub fn profile_to_proto(
         at: answer.map_or(0, |answer| answer.at.0),
         single_opt_in: answer.is_some_and(|answer| answer.kind == AnswerKind::Accepted),
         earliest: earliest_consent.map(|time| time.0),
+        phone_subscribed,
     })
 }
 
@@ -92,7 +94,12 @@ fn profile_from_proto(profile: v1::consent_statement::Profile) -> Profile {
     };
     let answer = kind.map(|kind| ApplicationAnswer { kind, at: Time(profile.at) });
     let fallbacks = profile.fallbacks.into_iter().map(|one| (one.name, Value::String(one.value)));
-    Profile { fallbacks: fallbacks.collect(), answer, earliest_consent: profile.earliest.map(Time) }
+    Profile {
+        fallbacks: fallbacks.collect(),
+        answer,
+        earliest_consent: profile.earliest.map(Time),
+        is_phone_subscribed: profile.phone_subscribed,
+    }
 }
 
 fn topics_from_proto(answers: &[TopicAnswer]) -> BTreeMap<String, ConsentState> {

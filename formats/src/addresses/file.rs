@@ -11,6 +11,7 @@ use crate::table::list::{ListFile, ListRows, Row};
 use crate::values::squash;
 use bytes::Bytes;
 use sojourn_journey::customers::contact::topic::check_name;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::{ConsentColumn, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
@@ -238,7 +239,7 @@ impl SuppressionFile {
         }
         if self.subscribed > 0 {
             notes.push(format!(
-                "rows skipped because they are marked as subscribed: {}",
+                "rows skipped because they are marked as subscribed or as never subscribed: {}",
                 self.subscribed
             ));
         }
@@ -273,6 +274,8 @@ impl SuppressionFile {
 
         let mut is_listed = false;
         for (address, channel) in addresses {
+            let is_unclear = !verdict.has_no_findings()
+                && verdict.refusals(channel).all(|refusal| !refusal.is_explicit());
             for reason in self.suppression_reasons(&verdict, channel, has_email) {
                 is_listed = true;
 
@@ -286,10 +289,12 @@ impl SuppressionFile {
                     topic.clear();
                     self.widened += 1;
                 }
+                let yields_to_yes =
+                    is_unclear && reason == SuppressionReason::Unsubscribed && topic.is_empty();
                 let entry = Suppression {
                     address: address.clone(),
                     reason: reason.into(),
-                    at,
+                    at: if yields_to_yes { UNCLEAR_ENTRY_TIME.0 } else { at },
                     note: note.chars().take(MAX_NOTE_CHARS).collect(),
                     topic,
                     ..Suppression::default()

@@ -193,3 +193,30 @@ fn long_ids_that_all_end_in_zeros_have_been_through_a_spreadsheet() {
         ["zoho_crm_id=4876876000000620000", "zoho_crm_id=4876876000000624001"]
     );
 }
+
+#[test]
+fn every_stripe_customer_of_one_address_is_linked_and_later_rows_fill_gaps() {
+    let text = "id,Email,Created (UTC),Status,Total Spend\n\
+                cus_New,ann@example.org,2026-12-02 10:00,,0.00\n\
+                cus_Old,ANN@example.org,2026-11-02 10:00,active,49.00";
+    let file = open(&["stripe"], text);
+    let mut rows = Vec::new();
+    file.each_row(&file.propose(&ColumnHints::default()), "", |row| rows.push(row)).unwrap();
+
+    let [first, later] = [0, 1].map(|index| rows[index].customer.clone().unwrap());
+    let attributes = String::from_utf8_lossy(&first.attributes).into_owned();
+    assert!(attributes.contains(r#""status":"active","total_spend":0"#), "{attributes}");
+    let values = Vec::from_iter(later.identifiers.iter().map(|one| one.value.as_str()));
+    assert_eq!(values, ["ann@example.org", "cus_Old"]);
+    assert!(rows[1].combined && later.attributes.is_empty() && !later.only_opt_outs);
+}
+
+#[test]
+fn a_customer_without_an_address_is_imported_by_their_id() {
+    let text = "Customer ID,Email,Accepts Email Marketing\n\
+                7001,a@example.org,yes\n7002,,no\n,,no\n7004,a@example.org,yes";
+    assert_eq!(
+        proposed_ids(&open(&["shopify"], text)),
+        ["shopify_id=7001", "shopify_id=7002", "Email is empty", "duplicate of line 2"]
+    );
+}

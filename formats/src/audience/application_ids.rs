@@ -311,10 +311,14 @@ impl<'a> LinkedColumn<'a> {
         if is_shared { Err(UnusableId::Shared) } else { Ok(id) }
     }
 
+    /// The name of the identifier that the column supplies.
+    pub fn name(&self) -> &str {
+        &self.application.export.identifier
+    }
+
     /// The identifier in a cell, unless it could link the wrong people.
     pub fn identifier(&self, cell: &str) -> Option<v1::Identifier> {
-        let name = self.application.export.identifier.clone();
-        Some(v1::Identifier { name, value: self.read(cell).ok()? })
+        Some(v1::Identifier { name: self.name().to_owned(), value: self.read(cell).ok()? })
     }
 
     /// Warnings about the rows that are imported without their ID.

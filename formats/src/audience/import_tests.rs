@@ -5,7 +5,7 @@ use rust_xlsxwriter::Workbook;
 use std::io::{Cursor, Write as _};
 
 /// Each row as its key, attributes, opt-outs and error. An opt-out that applies only to new
-/// customers ends in `?`.
+/// customers ends in `?`, and an unclear one in `~`.
 fn read(name: &str, bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
     let options = ListOptions {
         purpose: ListPurpose::Import,
@@ -19,7 +19,12 @@ fn read(name: &str, bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
         let mut words = Vec::from_iter(customer.identifiers.into_iter().map(|i| i.value));
         words.push(String::from_utf8_lossy(&customer.attributes).into_owned());
         words.extend(customer.opt_outs.iter().map(|one| {
-            format!("{:?}({}){}", one.reason(), one.address, if one.only_if_new { "?" } else { "" })
+            let mark = match (one.unclear, one.only_if_new) {
+                (true, _) => "~",
+                (false, true) => "?",
+                (false, false) => "",
+            };
+            format!("{:?}({}){mark}", one.reason(), one.address)
         }));
         words.push(row.error);
         words.retain(|word| !word.is_empty());
@@ -92,13 +97,13 @@ fn a_mailchimp_archive_gives_everyone_the_status_of_their_file() {
         read("export.zip", archive.finish().unwrap().into_inner()).unwrap(),
         [
             r#"c@x.org {"clean_time":"2026-01-05T09:00:00Z"} HardBounce(c@x.org)"#,
-            "n@x.org Unsubscribed()",
+            "n@x.org",
             r#"s@x.org {"gmtoff":-5,"timezone":"america/new_york"}"#,
             r#"u@x.org {"gmtoff":1,"unsub_reason":"NORMAL"} Unsubscribed() Unsubscribed(u@x.org)"#,
         ]
     );
     let extracted = read("in/nonsubscribed_members_export_1a.csv", "Email Address\nn@x.org");
-    assert_eq!(extracted.unwrap(), ["n@x.org Unsubscribed()"]);
+    assert_eq!(extracted.unwrap(), ["n@x.org"]);
     assert_eq!(read("cleaned_email_list.csv", "Email\na@x.org").unwrap(), ["a@x.org"]);
 }
 
@@ -108,7 +113,7 @@ fn shopify_hubspot_and_customer_io_exports_need_no_options() {
         (
             "Customer ID,Email,Accepts Email Marketing,Zip,Phone,Accepts SMS Marketing,Total Spent\n\
              '81,a@x.org,yes,'01234,'+14155550100,no,79.80",
-            r#"a@x.org {"customer_id":"81","zip":"01234","phone":"+14155550100","accepts_sms_marketing":false,"total_spent":79.80} Unsubscribed(+14155550100)"#,
+            r#"a@x.org {"customer_id":"81","zip":"01234","phone":"+14155550100","accepts_sms_marketing":false,"total_spent":79.80} Unsubscribed(+14155550100)~"#,
         ),
         (
             "Record ID,Email,Unsubscribed from all email,Create Date\n51,a@x.org,true,2026-01-05 10:00",
@@ -130,12 +135,40 @@ fn a_rejected_row_still_opts_out_but_a_blank_consent_cell_does_not() {
         read("", file).unwrap(),
         [
             "a@x.org",
-            "a@x.org Unsubscribed() Unsubscribed(A@x.org) duplicate of line 2",
+            "a@x.org Unsubscribed()~ Unsubscribed(A@x.org)~ duplicate of line 2",
             "b@x.org Unsubscribed()?",
             "c@x.org Unsubscribed()?",
             "duplicate of line 5"
         ]
     );
+}
+
+#[test]
+fn never_subscribed_records_nothing_and_a_plain_no_is_unclear_on_every_channel() {
+    for (heading, address) in [("Email Marketing Consent", ""), ("SMS Consent", "+14155550100")] {
+        for (value, mark) in [
+            ("NEVER_SUBSCRIBED", None),
+            ("not_subscribed", None),
+            ("transactional", None),
+            ("no", Some('~')),
+            ("FALSE", Some('~')),
+            ("Non-marketing contact", Some('~')),
+        ] {
+            let file = format!("Email,Phone,{heading}\na@x.org,+14155550100,{value}");
+            let row = read("", file).unwrap().remove(0);
+            let recorded = row.split_once(" Unsubscribed").map(|(_, rest)| rest.to_owned());
+            assert_eq!(recorded, mark.map(|mark| format!("({address}){mark}")), "{row}");
+        }
+    }
+}
+
+#[test]
+fn a_files_problems_are_reported_together() {
+    let file = "Email,GDPR,Birthday,Joined\na@x.org,yes,05/06/1990,01/02/2020";
+    let error = read("", file).unwrap_err();
+    for part in ["there are 3 problems", "\"GDPR\"", "\"Birthday\"", "\"Joined\""] {
+        assert!(error.contains(part), "{error}");
+    }
 }
 
 #[test]
@@ -159,13 +192,13 @@ fn a_spreadsheet_serial_number_in_a_date_column_gets_a_note() {
 }
 
 #[test]
-fn an_import_notes_that_sms_consent_does_not_remove_suppressions() {
+fn an_import_notes_that_a_blank_sms_cell_suppresses_a_number() {
     for (channel, expected) in [("SMS", true), ("Email", false)] {
         let options = ListOptions { purpose: ListPurpose::Import, ..ListOptions::default() };
         let text = format!("Email,Phone,Accepts {channel} Marketing\na@x.org,+14155550100,yes");
         let file = AudienceFile::from_upload(text.into_bytes().into(), options).unwrap();
         let hints = ColumnHints::default();
         let notes = file.notes(&file.propose(&hints), &hints).join("\n");
-        assert_eq!(notes.contains("does not lift"), expected, "{notes}");
+        assert_eq!(notes.contains("suppresses a new customer's number"), expected, "{notes}");
     }
 }

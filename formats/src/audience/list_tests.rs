@@ -22,6 +22,7 @@ fn describe(row: AudienceRow) -> String {
     words.extend(customer.lists.iter().map(|l| format!("{}+{}", l.attribute, l.items.join("+"))));
     words.extend(customer.topics.iter().map(|t| format!("{}={:?}", t.topic, t.answer())));
     words.extend(customer.opt_outs.iter().map(|one| match (one.only_if_new, one.pending) {
+        _ if one.unclear => "Unclear".to_owned(),
         (true, true) => "Pending".to_owned(),
         (true, false) => "Blank".to_owned(),
         _ => format!("{:?}", one.reason()),
@@ -101,7 +102,7 @@ fn a_list_column_with_two_separators_uses_the_more_frequent_one_and_gets_a_note(
 #[test]
 fn a_scripted_import_keeps_its_column_types_and_gets_notes_about_lists_and_topics() {
     let (rows, notes) = read("Email,Tags,Newsletter\na@x.org,\"a, b\",no", script_options());
-    assert_eq!(rows, [r#"{"tags":"a, b","newsletter":false} Unsubscribed"#]);
+    assert_eq!(rows, [r#"{"tags":"a, b","newsletter":false} Unclear"#]);
     assert!(notes.contains("'Tags=attribute:tags:list'"), "{notes}");
     assert!(notes.contains("'Newsletter=topic:newsletter'"), "{notes}");
 }
@@ -138,11 +139,22 @@ fn a_persons_tags_from_several_rows_and_columns_are_combined_and_an_opt_out_wins
 
 #[test]
 fn consent_cells_distinguish_yes_no_blank_and_pending() {
-    let cells = ["yes", "no", "", "pending", "cleaned"];
+    let cells = ["yes", "no", "", "pending", "cleaned", "unsubscribed", "never subscribed"];
     let (general, _) = read(&csv_with_column("Consent", &cells), console_options());
-    assert_eq!(general, ["", "Unsubscribed", "Blank", "Pending", "HardBounce"]);
+    assert_eq!(general, ["", "Unclear", "Blank", "Pending", "HardBounce", "Unsubscribed", ""]);
     let (topic, _) = read(&csv_with_column("Early access", &cells), console_options());
-    assert_eq!(topic, ["beta=Yes", "beta=No", "beta=Blank", "beta=Pending", "HardBounce"]);
+    assert_eq!(
+        topic,
+        [
+            "beta=Yes",
+            "beta=No",
+            "beta=Blank",
+            "beta=Pending",
+            "HardBounce",
+            "beta=No",
+            "beta=Blank"
+        ]
+    );
 }
 
 #[test]

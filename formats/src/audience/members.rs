@@ -6,6 +6,7 @@ use super::list_cell::parse_items;
 use super::lists_and_topics::{ListColumnMode, ListsAndTopics};
 use super::profile::is_missing;
 use super::repeated_people::{FirstRowByPerson, RowPosition};
+use super::several_ids;
 use super::table::Table;
 use super::validate::validate_columns;
 use super::{AudienceFile, ListOptions, extract_email_address, opt_outs, truncate_sample};
@@ -14,6 +15,7 @@ use crate::consent::{
 };
 use crate::mapping::{DateOrder, Mapping};
 use crate::placeholders::is_placeholder;
+use crate::problems::Problems;
 use crate::table::list::Row;
 use crate::values::{excerpt_for_error, json_string};
 use crate::whole_numbers::{check_precision, float_to_integer_text};
@@ -42,6 +44,8 @@ pub(super) struct RowConverter<'a> {
     /// The columns that also supply an application's identifier.
     links: Vec<LinkedColumn<'a>>,
     accounts: Option<AccountColumns<'a>>,
+    /// The identifiers of which one person can have several.
+    repeatable_ids: Vec<&'a str>,
 }
 
 /// What the first row of a person with several rows says.
@@ -65,6 +69,8 @@ struct MappedColumn<'a> {
 struct ValuesFromOtherRows {
     /// From valid rows, by the number of the person's first row.
     repeated: HashMap<u32, ListsAndTopics>,
+    /// The later rows that have such an ID, by the same number.
+    with_repeatable_id: HashMap<u32, Vec<v1::AudienceMember>>,
     /// The topics that invalid rows refuse, by the name and value of their key.
     refused: HashMap<(String, String), ListsAndTopics>,
 }
@@ -101,23 +107,22 @@ impl<'a> RowConverter<'a> {
         columns: &'a [AudienceColumn],
         zone: &str,
     ) -> Result<RowConverter<'a>, String> {
-        file.consent.check_questions_and_answers()?;
-        validate_columns(file, columns)?;
         if columns.len() > file.profiles.len() {
             return Err(format!("the file has only {} columns", file.profiles.len()));
         }
+
+        let mut problems = Problems::default();
+        problems.check(file.consent.check_questions_and_answers());
+        validate_columns(file, columns, &mut problems);
         if file.is_import() && columns.iter().any(|column| column.role() == ColumnRole::Data) {
-            return Err(
-                "an import has no signal data; import the column as an attribute".to_owned()
-            );
+            problems.add("an import has no signal data; import the column as an attribute");
         }
 
         let table = &file.table;
         let zone = match zone {
             "" => None,
-            name => Some(
-                reading::parse_zone_name(name)
-                    .map_err(|_| format!("unknown time zone {name:?}"))?,
+            name => problems.check(
+                reading::parse_zone_name(name).map_err(|_| format!("unknown time zone {name:?}")),
             ),
         };
 
@@ -128,12 +133,14 @@ impl<'a> RowConverter<'a> {
             let date_order = match (column.format(), file.options.date_order) {
                 (ColumnFormat::TimeDayFirst, _) => Some(DateOrder::Day),
                 (ColumnFormat::TimeMonthFirst, _) => Some(DateOrder::Month),
-                (ColumnFormat::Date, None) => Some(profile.orders.order().map_err(|why| {
-                    format!(
-                        "in column {:?}, {why}; choose a day-first or month-first format",
-                        column.heading
-                    )
-                })?),
+                (ColumnFormat::Date, None) => {
+                    problems.check(profile.orders.order().map_err(|why| {
+                        format!(
+                            "in column {:?}, {why}; choose a day-first or month-first format",
+                            column.heading
+                        )
+                    }))
+                }
                 (ColumnFormat::Date, given) => given,
                 _ => None,
             };
@@ -145,6 +152,7 @@ impl<'a> RowConverter<'a> {
             };
             fields.push(MappedColumn { index, column, mapping, file });
         }
+        problems.finish()?;
         fields.sort_by_key(|field| field.column.role() != ColumnRole::Key);
 
         let addresses = columns.iter().enumerate().filter_map(|(index, column)| {
@@ -155,7 +163,9 @@ impl<'a> RowConverter<'a> {
         });
         let links = LinkedColumn::survey_all(file, columns)?;
         let accounts = AccountColumns::find(file, columns);
-        Ok(RowConverter { table, fields, file, addresses: addresses.collect(), links, accounts })
+        let addresses = addresses.collect();
+        let repeatable_ids = several_ids::repeatable_identifiers(file);
+        Ok(RowConverter { table, fields, file, addresses, links, accounts, repeatable_ids })
     }
 
     pub fn for_each_row(
@@ -172,7 +182,8 @@ impl<'a> RowConverter<'a> {
             let mut refused_topics = self.refused_topics(&row);
             let mut combined = false;
             let mut memberships = Memberships::default();
-            let member = self.parse_row(&row, &verdict).and_then(|(member, mut values)| {
+            let mut further_id = None;
+            let member = self.parse_row(&row, &verdict).and_then(|(mut member, mut values)| {
                 if !opted_out.is_empty()
                     && let Some(line) = self.person_keys(&row).find_map(|name| opted_out.get(&name))
                 {
@@ -188,6 +199,15 @@ impl<'a> RowConverter<'a> {
                     if let Some(conflict) = known.memberships.conflict_with(&values.memberships) {
                         return Err(format!("{error}: {conflict}"));
                     }
+                    if self.adds_id(&known.member, &member) {
+                        combined = true;
+                        further_id = Some(v1::AudienceMember {
+                            identifiers: member.identifiers,
+                            subscribed: member.subscribed,
+                            ..v1::AudienceMember::default()
+                        });
+                        return Err(format!("{error}, which gets this row's ID"));
+                    }
                     combined = adds_no_value(&known.member, &member)
                         && verdict.adds_nothing_to(&known.verdict);
                     let added = match self.accounts {
@@ -195,6 +215,13 @@ impl<'a> RowConverter<'a> {
                         None => "list items and topics",
                     };
                     return Err(format!("{error}, which gets this row's {added}"));
+                }
+
+                let later_rows = other_rows.with_repeatable_id.remove(&position.number);
+                for later in later_rows.iter().flatten() {
+                    if self.adds_id(&member, later) {
+                        several_ids::fill_gaps(&mut member, later);
+                    }
                 }
 
                 let repeated = other_rows.repeated.remove(&position.number);
@@ -224,7 +251,7 @@ impl<'a> RowConverter<'a> {
             }
 
             let mut member = member.ok();
-            let customer = match member.take_if(|_| self.file.is_import()) {
+            let customer = match member.take_if(|_| self.file.is_import()).or(further_id) {
                 Some(member) => {
                     Some(self.to_imported_customer(&row, &verdict, member, memberships))
                 }
@@ -234,7 +261,7 @@ impl<'a> RowConverter<'a> {
             take(v1::AudienceRow {
                 line: row.line,
                 file: self.table.part_name(position.part as usize).to_owned(),
-                key: truncate_sample(row.cell(self.key_field(&row).index)),
+                key: truncate_sample(self.key_text(&row)),
                 error,
                 member,
                 customer,
@@ -255,6 +282,20 @@ impl<'a> RowConverter<'a> {
         read.map(drop)
     }
 
+    /// Whether a column has IDs of which one person can have several.
+    fn has_repeatable_id(&self) -> bool {
+        let mapped = self.fields.iter().filter(|field| field.is_identifier());
+        let mut names = mapped
+            .map(|field| field.column.name.as_str())
+            .chain(self.links.iter().map(LinkedColumn::name));
+        names.any(|name| self.repeatable_ids.contains(&name))
+    }
+
+    fn adds_id(&self, first: &v1::AudienceMember, later: &v1::AudienceMember) -> bool {
+        self.file.is_import()
+            && several_ids::adds_id(&self.repeatable_ids, &first.identifiers, &later.identifiers)
+    }
+
     fn duplicate_error(&self, RowPosition { part, line, .. }: RowPosition) -> String {
         match self.table.part_name(part as usize) {
             "" => format!("duplicate of line {line}"),
@@ -266,7 +307,8 @@ impl<'a> RowConverter<'a> {
         let mut found = ValuesFromOtherRows::default();
         let has_lists =
             self.fields.iter().any(|field| ListColumnMode::for_column(field.column).is_some());
-        if !has_lists && self.accounts.is_none() && self.topic_fields().next().is_none() {
+        let has_topics = self.topic_fields().next().is_some();
+        if !has_lists && !has_topics && self.accounts.is_none() && !self.has_repeatable_id() {
             return Ok(found);
         }
 
@@ -275,6 +317,9 @@ impl<'a> RowConverter<'a> {
             if let Ok((member, values)) = self.parse_row(&row, &self.consent_verdict(&row)) {
                 if let Some(first) = first_rows.find_or_insert(&member.identifiers, position) {
                     found.repeated.entry(first.number).or_default().merge(values);
+                    if self.has_repeatable_id() {
+                        found.with_repeatable_id.entry(first.number).or_default().push(member);
+                    }
                 }
             } else if let Some(key) = self.valid_key(&row) {
                 for refusal in self.refused_topics(&row) {
@@ -351,6 +396,8 @@ impl<'a> RowConverter<'a> {
             attributes: member.attributes,
             opt_outs: opt_outs::from_row(row, verdict, &self.addresses, true, false),
             subscribed: member.subscribed,
+            phone_subscribed: verdict.consents_to(Channel::Phone)
+                && verdict.objections(Channel::Phone).next().is_none(),
             lists: member.lists,
             topics: member.topics,
             member_of: memberships.into_entries(),
@@ -362,7 +409,24 @@ impl<'a> RowConverter<'a> {
     fn valid_key(&self, row: &Row) -> Option<v1::Identifier> {
         let field = self.key_field(row);
         let cell = row.cell(field.index);
-        field.parse_identifier(cell).ok().filter(|_| row.error.is_none() && !field.is_empty(cell))
+        let key = if field.is_empty(cell) {
+            self.linked_ids(row).next()
+        } else {
+            field.parse_identifier(cell).ok()
+        };
+        key.filter(|_| row.error.is_none())
+    }
+
+    /// The IDs of connected applications. The first is the key of a row that has no other.
+    fn linked_ids(&self, row: &Row) -> impl Iterator<Item = v1::Identifier> {
+        self.links.iter().filter_map(|link| link.identifier(row.cell(link.index)))
+    }
+
+    /// The cell by which a user can find a row's person.
+    fn key_text<'r>(&self, row: &'r Row) -> &'r str {
+        let linked = self.links.iter().map(|link| link.index);
+        let columns = std::iter::once(self.key_field(row).index).chain(linked);
+        columns.map(|index| row.cell(index)).find(|cell| !cell.is_empty()).unwrap_or_default()
     }
 
     /// A row's email address, under which a refusal also reaches people who have another key.
@@ -390,7 +454,7 @@ impl<'a> RowConverter<'a> {
         // unsubscribe anyone.
         let is_certain =
             !row.is_shifted || verdict.refusals(Channel::Email).any(|r| r.has_reason());
-        opt_outs.retain(|opt_out| is_certain && !opt_out.only_if_new);
+        opt_outs.retain(|opt_out| is_certain && (opt_out.unclear || !opt_out.only_if_new));
 
         let unsubscribes = opt_outs.iter().any(|opt_out| opt_out.address.is_empty());
         let leaves_topics = !topics.is_empty();
@@ -425,13 +489,13 @@ impl<'a> RowConverter<'a> {
         // someone who consents to phone messages, provided that this enrolment does not record the
         // opt-out, which would block every channel.
         let by_email = channels.email || !verdict.consents_to(Channel::Phone);
-        let email = verdict.refusals(Channel::Email).find(|refusal| {
+        let email = verdict.objections(Channel::Email).find(|refusal| {
             by_email
                 || (purpose == ListPurpose::EnrolAndOptOut
                     && !refusal.is_undecided()
                     && !refusal.is_email_bounce())
         });
-        let phone = verdict.refusals(Channel::Phone).find(|_| channels.phone);
+        let phone = verdict.objections(Channel::Phone).find(|_| channels.phone);
         email.or(phone).map(|refusal| refusal.column)
     }
 
@@ -499,7 +563,9 @@ impl<'a> RowConverter<'a> {
                     }
                 }
                 ColumnRole::Key
-                    if field.is_empty(cell) && self.key_field(row).index == field.index =>
+                    if field.is_empty(cell)
+                        && self.key_field(row).index == field.index
+                        && self.linked_ids(row).next().is_none() =>
                 {
                     return Err(format!("{} is empty", field.column.heading));
                 }
@@ -533,8 +599,7 @@ impl<'a> RowConverter<'a> {
             values.memberships = accounts.read(row)?;
         }
 
-        identifiers
-            .extend(self.links.iter().filter_map(|link| link.identifier(row.cell(link.index))));
+        identifiers.extend(self.linked_ids(row));
 
         let object = |entries: Vec<String>| {
             if entries.is_empty() { String::new() } else { format!("{{{}}}", entries.join(",")) }
@@ -547,7 +612,7 @@ impl<'a> RowConverter<'a> {
 
         let consents = verdict.consents_to(Channel::Email) || verdict.consents_to(Channel::All);
         let member = v1::AudienceMember {
-            subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
+            subscribed: consents && verdict.objections(Channel::Email).next().is_none(),
             identifiers,
             attributes: attributes.into(),
             data: data.into(),

@@ -32,9 +32,10 @@ pub(super) fn from_row(
             address,
             reason: refusal.reason().into(),
             at: dates.max().map_or(0, |time| time.as_microsecond()),
-            only_if_new: refusal.is_undecided(),
+            only_if_new: !refusal.is_explicit(),
             pending: refusal.is_pending(),
             withdrawn: refusal.is_explicit(),
+            unclear: refusal.is_unclear(),
         };
         if !all.contains(&opt_out) {
             all.push(opt_out);

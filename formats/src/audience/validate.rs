@@ -2,6 +2,7 @@
 
 use super::AudienceFile;
 use super::lists_and_topics::ListColumnMode;
+use crate::problems::Problems;
 use crate::unpack::format_names;
 use sojourn_journey::data::list::{TAGS_ATTRIBUTE, check_item};
 use sojourn_journey::data::signal::Identifier;
@@ -15,39 +16,42 @@ const MAX_TAGS_ADDED_TO_ALL_ROWS: usize = 20;
 pub(super) fn validate_columns(
     file: &AudienceFile,
     columns: &[AudienceColumn],
-) -> Result<(), String> {
+    problems: &mut Problems,
+) {
     let count = |role| columns.iter().filter(|c| c.role() == role).count();
     match count(ColumnRole::Key) {
-        0 => return Err("choose the column that identifies each person".to_owned()),
+        0 => problems.add("choose the column that identifies each person"),
         1 => {}
-        _ => return Err("only one column can be the primary identifier".to_owned()),
+        _ => problems.add("only one column can be the primary identifier"),
     }
     if count(ColumnRole::Identifier) >= MAX_SIGNAL_IDENTIFIERS {
-        return Err(format!("at most {MAX_SIGNAL_IDENTIFIERS} columns can be identifiers"));
+        problems.add(format!("at most {MAX_SIGNAL_IDENTIFIERS} columns can be identifiers"));
     }
     if count(ColumnRole::Attribute) > MAX_ATTRIBUTES_PER_CUSTOMER {
-        return Err(format!("at most {MAX_ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
+        problems.add(format!("at most {MAX_ATTRIBUTES_PER_CUSTOMER} columns can be attributes"));
     }
     if !file.has_read_topics(columns) {
-        return Err("the topic columns have changed; call `read_topics` first".to_owned());
+        problems.add("the topic columns have changed; call `read_topics` first");
     }
 
-    super::application_ids::validate_links(file, columns)?;
-    super::accounts::validate_columns(file, columns)?;
+    problems.check(super::application_ids::validate_links(file, columns));
+    problems.check(super::accounts::validate_columns(file, columns));
 
     let mut uses_by_name = HashMap::new();
     for column in columns {
         let AudienceColumn { heading, name, .. } = column;
         match column.role() {
             ColumnRole::Unspecified | ColumnRole::Account | ColumnRole::AccountRole => {}
-            ColumnRole::Topic => validate_topic(file, column)?,
+            ColumnRole::Topic => {
+                problems.check(validate_topic(file, column));
+            }
             _ if name.trim() != name || name.is_empty() || name.len() > MAX_NAME_BYTES => {
-                return Err(format!(
+                problems.add(format!(
                     "column {heading:?} needs a name of 1 to {MAX_NAME_BYTES} characters, without spaces around it"
                 ));
             }
             ColumnRole::Key | ColumnRole::Identifier if Identifier::new(name, "x").is_err() => {
-                return Err(format!(
+                problems.add(format!(
                     "the identifier name {name:?} must start with a lowercase letter, followed by lowercase letters, \
                      digits or underscores"
                 ));
@@ -59,7 +63,7 @@ pub(super) fn validate_columns(
                 let usage = ListColumnMode::for_column(column);
                 let earlier = uses_by_name.insert((role == ColumnRole::Data, name.as_str()), usage);
                 if earlier.is_some_and(|earlier| earlier.is_none() || earlier != usage) {
-                    return Err(format!(
+                    problems.add(format!(
                         "two columns are both imported as {name:?}; only lists with the same format can share a name"
                     ));
                 }
@@ -69,15 +73,14 @@ pub(super) fn validate_columns(
 
     let tags = &file.options.tags;
     if tags.len() > MAX_TAGS_ADDED_TO_ALL_ROWS {
-        return Err(format!("at most {MAX_TAGS_ADDED_TO_ALL_ROWS} tags can be added to everyone"));
+        problems.add(format!("at most {MAX_TAGS_ADDED_TO_ALL_ROWS} tags can be added to everyone"));
     }
-    tags.iter().try_for_each(|tag| check_item(tag))?;
+    problems.check(tags.iter().try_for_each(|tag| check_item(tag)));
     if !tags.is_empty() && uses_by_name.get(&(false, TAGS_ATTRIBUTE)) == Some(&None) {
-        return Err(format!(
+        problems.add(format!(
             "to tag everyone, the column that is imported as {TAGS_ATTRIBUTE:?} must be a list, or get another name"
         ));
     }
-    Ok(())
 }
 
 fn validate_topic(file: &AudienceFile, column: &AudienceColumn) -> Result<(), String> {

@@ -25,6 +25,9 @@ pub(super) enum ConsentStatement {
     Unanswered,
     /// Consent has been neither given nor refused, as while a confirmation is pending.
     Pending,
+    /// The person has never subscribed, so the cell says nothing about an answer given elsewhere.
+    NeverAsked,
+    /// A plain no, which may mean either never asked or unsubscribed.
     NoConsent,
     /// A refusal whose reason comes from the heading.
     Flagged(SuppressionReason),
@@ -238,7 +241,11 @@ impl Column {
             || (self.has_any_of(&[Meaning::Mention])
                 && (is_status
                     || (self.file == FileKind::Audience && self.kind == ColumnKind::Plain)));
-        let has_subscriptions = self.has_any_of(&[Meaning::Subscribed, Meaning::NeverSubscribed]);
+        let has_subscriptions = self.has_any_of(&[
+            Meaning::Subscribed,
+            Meaning::NeverSubscribed,
+            Meaning::NotConsented,
+        ]);
         let has_failures = self.has_any_of(&[Meaning::Bounced, Meaning::Complained])
             || (self.has_any_of(&[Meaning::Manual]) && self.file == FileKind::Suppressions);
         // Only a mailing list has these combinations.
@@ -333,7 +340,8 @@ impl Column {
                 Named(Manual)
             }
             (ColumnKind::OptOutDetail(reason), _) => Flagged(reason),
-            (_, Meaning::NeverSubscribed) => NoConsent,
+            (_, Meaning::NeverSubscribed) => NeverAsked,
+            (_, Meaning::NotConsented) => NoConsent,
             (ColumnKind::Reason | ColumnKind::Status, Meaning::Manual)
                 if self.file == FileKind::Suppressions =>
             {
@@ -353,6 +361,7 @@ impl Column {
             (ColumnKind::Unclear, _) => return None,
             (ColumnKind::OptIn, Meaning::Yes | Meaning::Date) | (_, Meaning::Active) => Consent,
             (ColumnKind::OptIn, Meaning::No) => NoConsent,
+            (_, Meaning::Transactional) => NeverAsked,
             (_, Meaning::Pending) => Pending,
             (_, Meaning::Refused) => Flagged(Unsubscribed),
             _ => return None,

@@ -110,6 +110,7 @@ impl PossibleRefusalColumn {
                     (Meaning::Cancelled | Meaning::Refused, _) | (_, "removed" | "spammy") => {
                         Some(ConsentStatement::Flagged(Unsubscribed))
                     }
+                    (Meaning::Transactional, _) => Some(ConsentStatement::NeverAsked),
                     (_, status)
                         if meaning == Meaning::Pending
                             || UNCONFIRMED_STATUSES.contains(&status) =>

@@ -2,16 +2,21 @@
 //!
 //! A row that refuses messages gets the attribute `unsubscribed`. That alone is not enough: the row
 //! may be a duplicate, may fail, or may come after a row that sends a message. Each such customer
-//! therefore also gets a signal of their own.
+//! therefore also gets a signal of their own. A plain no sets the attribute to `unclear`, which leaves
+//! a known answer alone.
 
 use super::column::Column;
 use super::heading::ColumnKind;
 use super::value::parse_latest_possible_time;
-use super::{Channel, ConsentAnswers, ConsentReader, ConsentVerdict, FileKind, address_channel};
+use super::{
+    Channel, ConsentAnswers, ConsentFinding, ConsentReader, ConsentVerdict, FileKind,
+    address_channel,
+};
 use crate::{Mapping, OpenError, ReadSettings, Reader, names};
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
+use sojourn_journey::customers::contact::unclear::{UNCLEAR_ENTRY_TIME, UNCLEAR_FLAG};
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::{self, ConsentColumn, Suppression, SuppressionReason};
 use sojourn_types::Signal;
@@ -21,6 +26,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The type of the signal that records a customer's opt-out.
 const OPT_OUT_SIGNAL_TYPE: &str = "import.opted_out";
+/// The type of the signal that records a plain no.
+const NO_CONSENT_SIGNAL_TYPE: &str = "import.no_consent";
 /// Beyond this many fields, which JSON records can have, only those whose names suggest consent are
 /// read.
 const MAX_OBSERVED_FIELDS: usize = 2_000;
@@ -36,12 +43,19 @@ pub struct ImportConsentReader(Arc<Mutex<ImportState>>);
 struct ImportState {
     answers: ConsentAnswers,
     files: Vec<FileState>,
-    /// By the customer's identifiers: the time of their latest refusal, and the ID of its signal.
-    opt_outs: BTreeMap<Vec<(String, String)>, (i64, String)>,
+    /// By the customer's identifiers: their strongest and latest refusal.
+    opt_outs: BTreeMap<Vec<(String, String)>, CustomerRefusal>,
     /// By address and reason: the time of the latest refusal.
     suppressions: BTreeMap<(String, i32), i64>,
     source: String,
     is_recorded: bool,
+}
+
+#[derive(Debug)]
+struct CustomerRefusal {
+    mark: OptOutMark,
+    time: i64,
+    signal_id: String,
 }
 
 /// The time of a row that has none, which counts as now.
@@ -79,14 +93,16 @@ pub(crate) struct FileConsent {
     file: usize,
 }
 
-/// How a row's signal has to change.
-#[derive(Clone, Copy, PartialEq)]
+/// How a row's signal has to change, from the weakest change to the strongest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum OptOutMark {
     Unchanged,
-    OptedOut,
     /// The mapping sets `unsubscribed` from a cell that means no. The value is replaced with
     /// `false`, because the server may not recognise the cell's wording.
     NotOptedOut,
+    /// The row lacks consent, but records no opt-out.
+    Unclear,
+    OptedOut,
 }
 
 impl ImportConsentReader {
@@ -214,13 +230,17 @@ impl ImportConsentReader {
     pub fn take_opt_outs(&self, most: usize) -> Vec<Signal> {
         let ImportState { opt_outs, source, .. } = &mut *self.lock_state();
         let taken = std::iter::from_fn(|| opt_outs.pop_first()).take(most);
-        let signals = taken.map(|(identifiers, (time, id))| {
-            let signal = Signal::with_id(OPT_OUT_SIGNAL_TYPE, id).source(source.as_str());
+        let signals = taken.map(|(identifiers, CustomerRefusal { mark, time, signal_id })| {
+            let kind = match mark {
+                OptOutMark::OptedOut => OPT_OUT_SIGNAL_TYPE,
+                _ => NO_CONSENT_SIGNAL_TYPE,
+            };
+            let signal = Signal::with_id(kind, signal_id).source(source.as_str());
             let mut signal = identifiers
                 .into_iter()
                 .fold(signal, |signal, (name, value)| signal.customer(name, value));
             signal.wire.time = (time != UNDATED_ROW_TIME).then_some(time);
-            OptOutMark::OptedOut.apply(signal)
+            mark.apply(signal)
         });
         signals.collect()
     }
@@ -270,7 +290,9 @@ impl FileConsent {
         }
 
         let verdict = file.reader.row_verdict(cell);
-        let opts_out = verdict.refusals(Channel::Email).any(|refusal| !refusal.is_email_bounce());
+        let by_email =
+            verdict.refusals(Channel::Email).filter(|refusal| !refusal.is_email_bounce());
+        let mark = by_email.map(OptOutMark::of_refusal).max();
         let refusals = || verdict.refusals(Channel::Email).chain(verdict.refusals(Channel::Phone));
 
         if let Some(first) = refusals().next().filter(|_| file.pass != ReadPass::Mark) {
@@ -283,17 +305,23 @@ impl FileConsent {
                 .map(|date| date.as_microsecond())
                 .fold(subject.time.unwrap_or(UNDATED_ROW_TIME), i64::max);
 
-            for key in file.suppression_entries(&verdict, opts_out, line, &cell) {
+            for (key, is_explicit) in
+                file.suppression_entries(&verdict, mark.is_some(), line, &cell)
+            {
+                let time = if is_explicit { time } else { UNCLEAR_ENTRY_TIME.0 };
                 let latest = state.suppressions.entry(key).or_insert(time);
                 *latest = time.max(*latest);
             }
-            if opts_out && !subject.identifiers.is_empty() {
-                let customer = subject.identifiers.into_iter().map(|i| (i.name, i.value));
-                let id = format!("opt-out-{}", names::hash(&format!("{}\n{time}", subject.id)));
-                let latest =
-                    state.opt_outs.entry(customer.collect()).or_insert((i64::MIN, String::new()));
-                if time > latest.0 {
-                    *latest = (time, id);
+            if let Some(mark) = mark.filter(|_| !subject.identifiers.is_empty()) {
+                let customer =
+                    Vec::from_iter(subject.identifiers.into_iter().map(|i| (i.name, i.value)));
+                let prefix = if mark == OptOutMark::OptedOut { "opt-out" } else { "no-consent" };
+                let hash = names::hash(&format!("{}\n{time}", subject.id));
+                let signal_id = format!("{prefix}-{hash}");
+
+                let known = state.opt_outs.get(&customer);
+                if known.is_none_or(|known| (mark, time) > (known.mark, known.time)) {
+                    state.opt_outs.insert(customer, CustomerRefusal { mark, time, signal_id });
                 }
                 state.source = subject.source;
             }
@@ -305,11 +333,7 @@ impl FileConsent {
 
         let is_mapped =
             verdict.0.iter().any(|finding| file.reader.columns[finding.column].is_validated);
-        Ok(match (opts_out, is_mapped) {
-            (true, _) => OptOutMark::OptedOut,
-            (false, true) => OptOutMark::NotOptedOut,
-            (false, false) => OptOutMark::Unchanged,
-        })
+        Ok(mark.unwrap_or(if is_mapped { OptOutMark::NotOptedOut } else { OptOutMark::Unchanged }))
     }
 }
 
@@ -387,14 +411,15 @@ impl FileState {
         self.reader.columns.push(column);
     }
 
-    /// The addresses and reasons of the refusals that the attribute `unsubscribed` cannot express.
+    /// The addresses and reasons of the refusals that the attribute `unsubscribed` cannot express,
+    /// each with whether it is explicit.
     fn suppression_entries<'a>(
         &mut self,
         verdict: &ConsentVerdict,
         opts_out: bool,
         line: u64,
         cell: &dyn Fn(usize) -> &'a str,
-    ) -> Vec<(String, i32)> {
+    ) -> Vec<((String, i32), bool)> {
         let failures = verdict
             .refusals(Channel::Email)
             .filter(|r| r.reason() != SuppressionReason::Unsubscribed);
@@ -407,6 +432,8 @@ impl FileState {
             let columns = self.addresses.iter().filter(|(_, of)| *of == channel);
             let cells = Vec::from_iter(columns.map(|(column, _)| cell(*column)));
             let before = entries.len();
+            let reason = i32::from(refusal.reason());
+            let is_explicit = refusal.is_explicit();
             for text in &cells {
                 let addresses = match channel {
                     Channel::Phone => {
@@ -414,12 +441,10 @@ impl FileState {
                     }
                     _ => Vec::from_iter(text.contains('@').then(|| (*text).to_owned())),
                 };
-                entries.extend(
-                    addresses.into_iter().map(|address| (address, i32::from(refusal.reason()))),
-                );
+                entries
+                    .extend(addresses.into_iter().map(|address| ((address, reason), is_explicit)));
             }
 
-            let is_explicit = refusal.is_explicit();
             // Shops say "no" to SMS for everyone who has not given a number.
             let has_no_number =
                 !is_explicit && !cells.is_empty() && cells.iter().all(|text| text.is_empty());
@@ -450,6 +475,10 @@ impl FileState {
 }
 
 impl OptOutMark {
+    fn of_refusal(refusal: &ConsentFinding) -> OptOutMark {
+        if refusal.is_explicit() { OptOutMark::OptedOut } else { OptOutMark::Unclear }
+    }
+
     pub fn apply(self, mut signal: Signal) -> Signal {
         if self == OptOutMark::Unchanged {
             return signal;
@@ -457,13 +486,17 @@ impl OptOutMark {
         let mut attributes: Map<String, Value> =
             serde_json::from_slice(&signal.wire.attributes).unwrap_or_default();
         let name = attributes.keys().find(|name| name.eq_ignore_ascii_case(UNSUBSCRIBED)).cloned();
-        if name.is_some() || self == OptOutMark::OptedOut {
-            attributes.insert(
-                name.unwrap_or_else(|| UNSUBSCRIBED.to_owned()),
-                (self == OptOutMark::OptedOut).into(),
-            );
-            signal.wire.attributes = Value::Object(attributes).to_string().into();
-        }
+        let (name, value) = match (self, name) {
+            (OptOutMark::Unclear, _) => {
+                attributes.retain(|name, _| !name.eq_ignore_ascii_case(UNSUBSCRIBED));
+                (None, Value::from(UNCLEAR_FLAG))
+            }
+            (OptOutMark::OptedOut, name) => (name, Value::Bool(true)),
+            (_, None) => return signal,
+            (_, name) => (name, Value::Bool(false)),
+        };
+        attributes.insert(name.unwrap_or_else(|| UNSUBSCRIBED.to_owned()), value);
+        signal.wire.attributes = Value::Object(attributes).to_string().into();
         signal
     }
 }

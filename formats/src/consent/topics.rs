@@ -33,7 +33,7 @@ impl ConsentReader {
         let withdrawn = matches!(statement, Flagged(_) | Named(_));
         let answer = match statement {
             Nothing | NoRefusal | Named(SuppressionReason::HardBounce) => return None,
-            Unanswered => ImportedAnswer::Blank,
+            Unanswered | NeverAsked => ImportedAnswer::Blank,
             Consent => ImportedAnswer::Yes,
             Pending => ImportedAnswer::Pending,
             NoConsent | Flagged(_) | Named(_) => ImportedAnswer::No,

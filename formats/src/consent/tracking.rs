@@ -25,6 +25,7 @@ pub(crate) fn parse_tracking_answer(cell: &str) -> Result<Option<bool>, String> 
         Meaning::No
         | Meaning::Refused
         | Meaning::NeverSubscribed
+        | Meaning::NotConsented
         | Meaning::Unsubscribed
         | Meaning::Unsubscribe => Ok(Some(false)),
         Meaning::Blank | Meaning::NotAsked | Meaning::Pending => Ok(None),

@@ -25,7 +25,12 @@ pub(super) enum Meaning {
     Active,
     /// In Sojourn's own export, someone who can be contacted. Elsewhere it may mean no consent.
     NotAsked,
+    /// A vendor's word for someone who has never been asked, or has never answered.
     NeverSubscribed,
+    /// Means never subscribed in a consent column, but is common elsewhere too.
+    Transactional,
+    /// Either never subscribed or unsubscribed.
+    NotConsented,
     /// Means no consent in a consent column, but is common elsewhere too.
     Pending,
     Unsubscribed,
@@ -60,9 +65,11 @@ const VOCABULARY: &[(Meaning, &str)] = &[
     (Meaning::Active, "active subscribe subscriber optin singleoptin doubleoptin confirmedoptin confirmed granted given accepted \
         agreed allowed enabled explicit express implied valid verified ok aktiv angemeldet bestatigt erteilt actif inscrit inscrite activo \
         alta ativo inscrito attivo iscritto actief aangemeld ingeschreven"),
-    (Meaning::NeverSubscribed, "neversubscribed notsubscribed nonsubscribed notoptedin neveroptedin noconsent notconsented \
+    (Meaning::NeverSubscribed, "neversubscribed notsubscribed nonsubscribed neveroptedin"),
+    (Meaning::Transactional, "transactional"),
+    (Meaning::NotConsented, "notoptedin noconsent notconsented \
         nonmarketingcontact nichtabonniert keineeinwilligung nonabonne nosuscrito nietgeabonneerd"),
-    (Meaning::Pending, "pending unconfirmed notconfirmed pendingconfirmation awaitingconfirmation transactional archived inactive \
+    (Meaning::Pending, "pending unconfirmed notconfirmed pendingconfirmation awaitingconfirmation archived inactive \
         redacted deleted never notgiven ausstehend unbestatigt inaktiv enattente noninscrit pendiente pendente inattesa"),
     (Meaning::Unsubscribed, "unsubscribed unsubbed optedout donotemail donotcontact donotmail usersuppressed consentwithdrawn \
         consentrevoked abgemeldet abbestellt ausgetragen desabonne desabonnee desinscrit desinscrite desuscrito desuscrita \

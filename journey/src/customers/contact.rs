@@ -25,6 +25,7 @@ pub mod state;
 pub mod statement;
 pub mod topic;
 pub mod tracking;
+pub mod unclear;
 pub mod unconfirmed;
 pub mod unmatched;
 

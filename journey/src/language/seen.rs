@@ -14,7 +14,7 @@ pub const MAX_ITEM_FIELD_DEPTH: usize = 6;
 pub const ANY_ITEM: &str = "[]";
 
 /// The signal types that Sojourn sends itself.
-const BUILT_IN_TYPES: [&str; 17] = [
+const BUILT_IN_TYPES: [&str; 18] = [
     "action.failed",
     "console.attribute.edited",
     "email.bounced",
@@ -30,6 +30,7 @@ const BUILT_IN_TYPES: [&str; 17] = [
     "email.tracking.agreed",
     "email.tracking.declined",
     "email.unsubscribed",
+    "import.no_consent",
     "import.opted_out",
     NUDGE_CLAIMED,
 ];

@@ -8,7 +8,8 @@ use crate::suppressions::listing;
 use crate::suppressions::topics::{self, resolve_customer, topic_answers};
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::consent::{
-    ConsentObjection, explicit_topic_choices, refused_all_messages_at, suppression_applies,
+    ConsentObjection, explicit_topic_choices, is_unclear, refused_all_messages_at,
+    suppression_applies,
 };
 use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::convert::consent::consent_statement_for_signal;
@@ -141,8 +142,9 @@ impl SingleOptIn<'_> {
         let call = CallContext::internal();
         let listing = listing::fetch(self.api, &call, self.workspace, &who, true).await?;
         let mut entries = listing.entries.iter();
-        let is_listed =
-            entries.any(|entry| entry.address == address && suppression_applies(entry, customer));
+        let is_listed = entries.any(|entry| {
+            entry.address == address && !is_unclear(entry) && suppression_applies(entry, customer)
+        });
         let mut left = listing.topics.iter().filter(|choice| choice.unsubscribed_at.is_some());
         let has_left_topic = left.any(|choice| self.topics.contains(&choice.topic));
         Ok(is_listed || has_left_topic || refused_all_messages_at(customer, &listing).is_some())

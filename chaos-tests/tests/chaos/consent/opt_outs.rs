@@ -133,8 +133,10 @@ impl OptOutMethod {
                 format!("signal import {file} {import} --time at --history")
             }
             OptOutMethod::EmailFile => {
-                let file =
-                    file(format!("Email,Accepts Email Marketing\n{},no\n", email.to_uppercase()))?;
+                let file = file(format!(
+                    "Email,Accepts Email Marketing\n{},unsubscribed\n",
+                    email.to_uppercase()
+                ))?;
                 format!("suppression import {file}")
             }
             OptOutMethod::PhoneFile => {

@@ -39,22 +39,23 @@ fn readers(publisher: &Publisher, names: &[&str], subject: &str) -> String {
 async fn only_a_changed_refusal_undoes_a_later_confirmation() -> Result<()> {
     let publisher = Publisher::start().await?;
     let names = ["same", "left", "turned", "harder", "wavered", "first"];
-    let earlier = "same,no left,unsubscribed turned,yes harder,no wavered,no";
+    let earlier = "same,no left,unsubscribed turned,yes harder,no wavered,unsubscribed";
     import(&publisher, "Consent", earlier, &[]).await?;
     sign_up_and_confirm(&publisher, &names).await?;
     import(&publisher, "Consent", "wavered,yes", &[]).await?;
 
-    let later = "same,no left,unsubscribed turned,no harder,unsubscribed wavered,no first,no";
-    for overridden in [4, 0] {
+    let later = "same,no left,unsubscribed turned,unsubscribed harder,unsubscribed \
+                 wavered,unsubscribed first,no";
+    for overridden in [3, 0] {
         let summary = import(&publisher, "Consent", later, &[]).await?;
         ensure!(
-            summary["stay_subscribed"] == 2 && summary["overridden"] == overridden,
+            summary["stay_subscribed"] == 3 && summary["overridden"] == overridden,
             "{summary}"
         );
         ensure!(summary["without_consent_column"].is_null(), "{summary}");
     }
     publisher.broadcast(0).await?;
-    ensure!(readers(&publisher, &names, TOPIC_SUBJECT) == "same left");
+    ensure!(readers(&publisher, &names, TOPIC_SUBJECT) == "same left first");
 
     // Of these people, one has opted out, and one was never asked.
     let summary = import(&publisher, "Gazette", "same,0 turned,1 new,0", &["--dry-run"]).await?;

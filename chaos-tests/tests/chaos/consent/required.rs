@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::Setup;
 
-const ANSWERS: &str = "email,Consent\nann@example.org,yes\ndee@example.org,no\n";
+const ANSWERS: &str = "email,Consent\nann@example.org,yes\ndee@example.org,unsubscribed\n";
 const FAIR_VISITORS: &str = "email\nbob@example.org\ndee@example.org\n";
 const INVITEES: &str = "email\nann@example.org\ncy@example.org\neve@example.org\n";
 const INVITATION: &str = r#"

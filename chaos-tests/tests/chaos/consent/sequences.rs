@@ -13,11 +13,12 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{SeedableRng, rngs::StdRng};
 
 /// Each step, and its relative frequency.
-const STEP_WEIGHTS: [(Step, u32); 16] = [
+const STEP_WEIGHTS: [(Step, u32); 17] = [
     (Step::Submit, 16),
     (Step::Confirm, 20),
     (Step::Import(ConsentCell::Yes), 4),
     (Step::Import(ConsentCell::No), 3),
+    (Step::Import(ConsentCell::Unsubscribed), 3),
     (Step::Import(ConsentCell::Pending), 3),
     (Step::Import(ConsentCell::Blank), 4),
     (Step::ImportTopic, 4),

@@ -149,7 +149,7 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
     send(&space.client, signal_for("email.unsubscribed", "left")).await?;
     send(&space.client, signal_for("email.subscribed", "back")).await?;
     let text = format!(
-        "Email,Consent,Unsubscribed at,Note\nleaves@x.org,no\nblank@x.org,\npending@x.org,pending\nnew@x.org,pending\n\
+        "Email,Consent,Unsubscribed at,Note\nleaves@x.org,unsubscribed\nblank@x.org,\npending@x.org,pending\nnew@x.org,pending\n\
          left@x.org,yes\nback@x.org,unsubscribed,2020-01-05\ngone@x.org,bounced\nlong@x.org,no,,{}",
         "x".repeat(9_000)
     );

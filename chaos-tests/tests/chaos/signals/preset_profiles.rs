@@ -1,6 +1,9 @@
 //! A connected shop fills in its customers' names and consent, and an opt-out without an address
 //! raises an alert.
 
+mod screening;
+mod unclear_consent;
+
 use crate::compatibility::recordings;
 use crate::compatibility::upgrade::finish_upgrade;
 use crate::support::mailing::{Shop, eventually};

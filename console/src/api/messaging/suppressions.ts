@@ -22,8 +22,13 @@ export const suppressionReasons = [
 export const describeReason = (reason: SuppressionReason) =>
   suppressionReasons.find((one) => one.reason === reason) ?? suppressionReasons[3];
 
-export const describeEntry = ({ reason, topic }: { reason: SuppressionReason; topic: string }) =>
-  topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;
+/** The time of an entry that stands for a list's plain “no”, which any yes overrides. */
+export const UNCLEAR_ENTRY_TIME = 2n;
+
+export function describeEntry({ reason, topic, at }: { reason: SuppressionReason; topic: string; at?: bigint }) {
+  if (at === UNCLEAR_ENTRY_TIME) return "No consent given";
+  return topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;
+}
 
 /** Labels the states of someone who gets no messages although they have not said no. */
 export function describeMissingConsent(state: ConsentState | undefined) {
@@ -37,6 +42,8 @@ export function describeConsent(consent: CustomerConsent | undefined) {
   if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
   const missing = describeMissingConsent(consent.state);
   if (missing) return missing;
+  if (consent.unsubscribedAt === UNCLEAR_ENTRY_TIME)
+    return { label: "No consent to texts", tone: "warn", icon: "stop" } as const;
   if (consent.phoneOnly) return { label: "Unsubscribed from texts", tone: "warn", icon: "stop" } as const;
   if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;
   if (consent.state === ConsentState.SUBSCRIBED) return { label: "Subscribed", tone: "good", icon: "check" } as const;

@@ -40,7 +40,7 @@ export const customerKey = ({ identifiers: [key] }: AudienceCustomer) => `${key?
 
 function consentLabel({ consent }: AudienceCustomer, otherwise: string = describeConsent(consent).label): string {
   if (!consent) return "Unknown";
-  if (consent.unsubscribedAt !== undefined && !consent.phoneOnly) return "Unsubscribed";
+  if (consent.unsubscribedAt !== undefined && !consent.phoneOnly) return describeConsent(consent).label;
   if (consent.blocks.length > 0) return "Suppressed";
   return consent.phoneOnly ? "No texts" : otherwise;
 }

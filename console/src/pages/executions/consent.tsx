@@ -8,6 +8,7 @@ import {
   describeConsent,
   describeReason,
   Suppressions,
+  UNCLEAR_ENTRY_TIME,
 } from "../../api/messaging/suppressions";
 import { EvidenceList, FoldedEvidence } from "./consent-evidence";
 import style from "./executions.module.css";
@@ -102,7 +103,7 @@ export function CustomerConsent({ record, ...owner }: CustomerRef & { record: Ge
             {label}
           </Tag>{" "}
           {!consent && <MutedText>The server cannot confirm this right now. Opt-outs still apply.</MutedText>}
-          {since !== undefined && (!evidence || consent?.phoneOnly) && (
+          {since !== undefined && since !== UNCLEAR_ENTRY_TIME && (!evidence || consent?.phoneOnly) && (
             <MutedText>
               <Time at={since} />
             </MutedText>

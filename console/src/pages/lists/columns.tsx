@@ -188,11 +188,13 @@ export function ColumnMapping({ columns, set, hasData, consent, topics }: Column
 const parseJsonEntries = (json?: Uint8Array) => (json ? Object.entries(readJson(json) as Record<string, unknown>) : []);
 const rowLocation = ({ file, line }: AudienceRow) => (file === "" ? String(line) : `${file}:${line}`);
 
-function optOutLabel({ address, reason, onlyIfNew, pending }: ImportedOptOut) {
+function optOutLabel({ address, reason, onlyIfNew, pending, unclear }: ImportedOptOut) {
   if (reason === SuppressionReason.HARD_BOUNCE) return "Bounced";
   if (reason === SuppressionReason.COMPLAINT) return "Reported spam";
   if (reason === SuppressionReason.MANUAL) return "Blocked";
-  if (address !== "" && !address.includes("@")) return onlyIfNew ? "No SMS if new" : "No SMS";
+  const isPhone = address !== "" && !address.includes("@");
+  if (unclear) return isPhone ? "No SMS unless subscribed" : "No consent unless subscribed";
+  if (isPhone) return onlyIfNew ? "No SMS if new" : "No SMS";
   if (!onlyIfNew) return "Unsubscribed";
   return pending ? "Pending if new" : "No consent if new";
 }

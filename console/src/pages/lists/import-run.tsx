@@ -163,8 +163,8 @@ function ImportEffects({
         )}
         {keepingConsent > 0 && (
           <li>
-            {formatCustomerCount(keepingConsent)} will stay subscribed, because their consent is newer than the file’s
-            refusal.
+            {formatCustomerCount(keepingConsent)} will stay subscribed, because the file’s “no” is unclear or older than
+            their consent.
           </li>
         )}
         {suppressed > 0 && (

@@ -29,6 +29,7 @@ import {
   type Suppression,
   type SuppressionReason,
   Suppressions,
+  UNCLEAR_ENTRY_TIME,
 } from "../../api/messaging/suppressions";
 import { AddAddressesDialog, RemoveEntryDialog } from "./edit";
 import { ImportFileDialog } from "./import";
@@ -97,7 +98,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
   const columns: Column<Suppression>[] = [
     { key: "address", title: "Address", main: true, render: ({ address }) => address },
     { key: "reason", title: "Reason", render: describeEntry },
-    { key: "at", title: "Since", render: ({ at }) => <Time at={at} /> },
+    { key: "at", title: "Since", render: ({ at }) => at !== UNCLEAR_ENTRY_TIME && <Time at={at} /> },
     { key: "actor", title: "Added by", render: ({ actor }) => actor },
     { key: "note", title: "Note", render: ({ note }) => note && <span className={style.wrap}>{note}</span> },
     {

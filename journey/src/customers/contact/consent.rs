@@ -4,6 +4,7 @@
 //! the opt-out, so only a signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's
 //! explicit consent, or a confirmed [sign-up](super::sign_up) lifts it.
 
+use super::unclear::is_unclear_flag;
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -85,7 +86,8 @@ fn parse_opt_out(value: &Value) -> Result<Option<bool>, String> {
 }
 
 fn opt_out_values(signal: &Signal) -> impl Iterator<Item = &Value> {
-    signal.attributes.iter().filter(|(name, _)| is_opt_out_attribute(name)).map(|(_, value)| value)
+    let flags = signal.attributes.iter().filter(|(name, _)| is_opt_out_attribute(name));
+    flags.filter(|(name, value)| !is_unclear_flag(name, value)).map(|(_, value)| value)
 }
 
 /// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.
@@ -189,7 +191,8 @@ pub(crate) fn apply_consent_signal(
             set(UNSUBSCRIBED, Value::Bool(true), latest);
         }
     } else if signal.kind == SUBSCRIBED_SIGNAL {
-        if unsubscribed_at(customer).is_some_and(|opt_out| opt_out > occurred) {
+        let is_outdated = unsubscribed_at(customer).is_some_and(|opt_out| opt_out > occurred);
+        if is_outdated && !customer.awaits_any_yes() {
             notes.push("the consent was ignored: the customer has opted out since".to_owned());
         } else {
             let latest = resubscribed_at(customer).map_or(occurred, |at| at.max(occurred));

@@ -12,12 +12,14 @@ use std::sync::Arc;
 
 /// The topic under which the answer about all messages is kept.
 pub const OVERALL: &str = "";
+/// The topic under which a yes to text messages is kept. No real topic can have this name.
+pub const PHONE: &str = "(phone)";
 
 /// A list's answer, from consent to the strongest refusal. A blank or pending cell is no answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ListAnswer {
     Yes,
-    /// No, or never subscribed.
+    /// A refusal that the list does not record as an opt-out.
     No,
     /// The list records an opt-out.
     Withdrawn,
@@ -97,8 +99,11 @@ pub(crate) fn remember_list_answers(
     occurred: Time,
     change: &mut CustomerChange,
 ) {
-    let listed = match statement {
-        Some(ConsentStatement::Answers(answers)) => answers.listed.as_slice(),
+    let listed: &[(String, ListAnswer)] = match statement {
+        Some(ConsentStatement::Answers(answers)) => &answers.listed,
+        Some(ConsentStatement::Profile(profile)) if profile.is_phone_subscribed => {
+            &[(PHONE.to_owned(), ListAnswer::Yes)]
+        }
         _ => &[],
     };
     if listed.is_empty() && change.consent.is_none() {

@@ -29,6 +29,8 @@ pub struct Profile {
     pub answer: Option<ApplicationAnswer>,
     /// Set if the answer may only repeat consent that the customer gave at any time since then.
     pub earliest_consent: Option<Time>,
+    /// Whether the customer has agreed to text messages.
+    pub is_phone_subscribed: bool,
 }
 
 /// The consent that an application has on record.
@@ -55,6 +57,9 @@ impl ApplicationAnswer {
     /// Whether this answer from the signal source `source` changes the customer's record.
     fn applies_to(self, customer: &Customer, source: &str) -> bool {
         let evidence = customer.consent_record().overall.as_ref();
+        if self.is_consent() && customer.awaits_any_yes() {
+            return true;
+        }
         if let Some(since) = unsubscribed_at(customer) {
             let awaits_confirmation = evidence.is_some_and(|e| e.state == ConsentState::Pending);
             return customer.opted_out_at().is_none()
@@ -104,6 +109,8 @@ impl ApplicationAnswer {
         let may_be_old = self.is_consent() && unsubscribed_at(customer).is_none();
         let given_at = earliest.filter(|_| may_be_old).map_or(self.at, |time| time.min(self.at));
         // A restore keeps the newest evidence, so this must follow the evidence that it replaces.
+        // A list's missing answer is the exception, because old consent would then look new.
+        let earlier = earlier.filter(|_| !customer.awaits_any_yes());
         let at = earlier.map_or(given_at, |e| given_at.max(Time(e.at.0.saturating_add(1))));
         let record =
             change.consent.get_or_insert_with(|| customer.consent.clone().unwrap_or_default());

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 pub enum ConsentState {
     #[default]
     NotAsked,
-    /// A list left their consent blank.
+    /// A list left their consent blank, or gave an [unclear](super::unclear) no.
     NoConsent,
     Pending,
     Subscribed,

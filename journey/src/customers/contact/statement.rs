@@ -10,10 +10,12 @@ use super::request::ConfirmationRequest;
 use super::sign_up::{SignUp, explicit_consent_change};
 use super::single_opt_in;
 use super::state::{ConsentEvidence, ConsentRecord, ConsentSource, ConsentState};
+use super::unclear::has_unclear_flag;
 use super::unconfirmed;
-use crate::customers::customer::{Customer, CustomerChange};
+use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::signal::Signal;
 use crate::data::time::Time;
+use crate::data::value::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -97,8 +99,9 @@ pub(crate) fn record_consent(
     occurred: Time,
     change: &mut CustomerChange,
 ) {
-    if statement.is_none() && !change.attributes.contains_key(RESUBSCRIBED_AT) && !opts_out(signal)
-    {
+    let is_explicit = change.attributes.contains_key(RESUBSCRIBED_AT) || opts_out(signal);
+    let is_unclear = !is_explicit && has_unclear_flag(signal);
+    if statement.is_none() && !is_explicit && !is_unclear {
         return;
     }
 
@@ -122,6 +125,9 @@ pub(crate) fn record_consent(
             actor: signal.source.clone(),
             ..ConsentAnswers::default()
         }),
+    }
+    if is_unclear && customer.has_no_answer() {
+        update.withhold_consent();
     }
 
     if update.record != *customer.consent_record() {
@@ -190,6 +196,38 @@ impl ConsentUpdate<'_> {
         self.record.close_sign_ups(&confirmation.form);
     }
 
+    /// Records an [unclear](super::unclear) answer in the signal's own attributes.
+    fn withhold_consent(&mut self) {
+        let flag = Attribute { value: Value::Bool(true), occurred: self.occurred };
+        self.change.attributes.insert(UNSUBSCRIBED.to_owned(), flag);
+        self.record.set_overall_evidence(ConsentEvidence {
+            state: ConsentState::NoConsent,
+            source: ConsentSource::Signal,
+            at: self.occurred,
+            actor: self.signal.source.clone(),
+            ..ConsentEvidence::default()
+        });
+    }
+
+    /// Lets a yes win over a list's missing answer, whichever of them arrives first. Returns the
+    /// answer unless it is void.
+    fn prefer_yes(&mut self, answer: ConsentState) -> Option<ConsentState> {
+        let customer = self.customer;
+        match answer {
+            // The yes arrived after the row was compared with the record.
+            ConsentState::NoConsent if customer.has_said_yes() => {
+                self.change.attributes.remove(UNSUBSCRIBED);
+                return None;
+            }
+            ConsentState::Subscribed if customer.awaits_any_yes() && !opts_out(self.signal) => {
+                let flag = single_opt_in::answered_flag(customer, self.occurred);
+                self.change.attributes.extend(flag);
+            }
+            _ => {}
+        }
+        Some(answer)
+    }
+
     fn add_answers(&mut self, answers: &ConsentAnswers) {
         let evidence = |state, at| ConsentEvidence {
             state,
@@ -199,7 +237,8 @@ impl ConsentUpdate<'_> {
             ..ConsentEvidence::default()
         };
 
-        if let Some(state) = self.new_overall_state(answers.overall) {
+        let overall = self.prefer_yes(answers.overall);
+        if let Some(state) = overall.and_then(|answer| self.new_overall_state(answer)) {
             let flag = self.change.attributes.get(UNSUBSCRIBED);
             let at = flag.map_or(self.occurred, |flag| flag.occurred);
             self.record.set_overall_evidence(evidence(state, at));
@@ -222,6 +261,7 @@ impl ConsentUpdate<'_> {
         let before = self.customer.consent_state();
         let was_stopped = unsubscribed_at(self.customer).is_some();
         let stops = opts_out(self.signal) && resubscribed_at(self.customer) <= Some(self.occurred);
+        let accepts_yes = !was_stopped || self.customer.awaits_any_yes();
 
         if answer.is_blank_or_pending() {
             (stops && before != ConsentState::OptedOut).then_some(answer)
@@ -229,7 +269,7 @@ impl ConsentUpdate<'_> {
             (before != ConsentState::OptedOut).then_some(ConsentState::OptedOut)
         } else {
             let consents = self.change.attributes.contains_key(RESUBSCRIBED_AT)
-                || (!was_stopped && answer == ConsentState::Subscribed);
+                || (accepts_yes && answer == ConsentState::Subscribed);
             (consents && before != ConsentState::Subscribed).then_some(ConsentState::Subscribed)
         }
     }

@@ -83,9 +83,29 @@ fn an_applications_answers_give_the_same_consent_in_any_order_and_lift_no_opt_ou
 }
 
 #[test]
-fn only_a_newer_answer_replaces_an_imported_blank_one() {
-    assert_eq!(customer_after(&["blank", "tick"], &[0, 1]).consent_state(), Subscribed);
-    assert_eq!(customer_after(&["yes", "blank"], &[1, 0]).consent_state(), NoConsent);
+fn any_yes_outweighs_a_blank_or_unclear_answer_and_a_refusal_outweighs_both_in_any_order() {
+    for answer in ["blank", r#"account={"unsubscribed":"unclear"}"#] {
+        for (steps, state) in [
+            ("?", NoConsent),
+            ("shop.ordered ?", NoConsent),
+            ("? tick", Subscribed),
+            ("yes ?", Subscribed),
+            ("email.subscribed ?", Subscribed),
+            ("? yes email.unsubscribed", OptedOut),
+            ("email.unsubscribed ? yes", OptedOut),
+        ] {
+            let steps = steps.replace('?', answer);
+            for (order, customer) in in_every_order(&steps).iter().enumerate() {
+                assert_eq!(customer.consent_state(), state, "{steps}, in order {order}");
+            }
+        }
+    }
+}
+
+#[test]
+fn old_consent_that_follows_a_blank_answer_keeps_its_own_time() {
+    let evidence = customer_after(&["yes", "blank"], &[1, 0]).consent_evidence().expect("evidence");
+    assert_eq!((evidence.state, evidence.at), (Subscribed, at("1h")));
 }
 
 #[test]

@@ -160,7 +160,8 @@ fn each_sign_up_scenario_gives_the_documented_consent_state_and_emails() {
         ("shop.ordered blank pending", NotAsked, "Thanks"),
         ("submit pending shop.ordered", Pending, "Confirm"),
         ("submit blank confirm", Subscribed, "Confirm Welcome"),
-        ("blank yes shop.ordered", NoConsent, ""),
+        ("blank shop.ordered", NoConsent, ""),
+        ("blank yes shop.ordered", Subscribed, "Thanks"),
         ("submit pending_topic", Pending, "Confirm"),
         ("blank no", OptedOut, ""),
         ("blank submit", Pending, "Confirm"),
@@ -216,14 +217,16 @@ fn a_strangers_single_opt_in_changes_nothing_that_the_customer_has_stated() {
 }
 
 #[test]
-fn a_restore_keeps_a_single_opt_in_that_followed_a_blank_answer() {
-    let joined = History::from_steps(&[THANK_YOU_JOURNEY], "blank join").customer();
-    let logged = joined.consent_record().without_personal_data();
+fn a_restore_keeps_a_single_opt_in_or_a_lists_yes_that_followed_a_blank_answer() {
+    for steps in ["blank join", "blank yes"] {
+        let joined = History::from_steps(&[THANK_YOU_JOURNEY], steps).customer();
+        let logged = joined.consent_record().without_personal_data();
 
-    for (backup, expected) in [("blank", Subscribed), ("blank no", OptedOut)] {
-        let mut restored = History::from_steps(&[THANK_YOU_JOURNEY], backup).customer();
-        restored.apply(&restored.change_to_restore_logged_evidence(&logged, false));
-        assert_eq!(restored.consent_state(), expected, "{backup}");
+        for (backup, expected) in [("blank", Subscribed), ("blank no", OptedOut)] {
+            let mut restored = History::from_steps(&[THANK_YOU_JOURNEY], backup).customer();
+            restored.apply(&restored.change_to_restore_logged_evidence(&logged, false));
+            assert_eq!(restored.consent_state(), expected, "{backup}, then {steps}");
+        }
     }
 }
 
@@ -266,7 +269,9 @@ fn a_merge_keeps_the_stricter_consent_state_unless_the_address_was_confirmed() {
     for (one, other, expected) in [
         ("no", "submit confirm", OptedOut),
         ("no", "wait blank", OptedOut),
-        ("blank", "wait yes", NoConsent),
+        ("blank", "wait yes", Subscribed),
+        ("blank", "shop.ordered", NoConsent),
+        ("pending", "wait yes", Pending),
         ("wait blank", "submit confirm", Subscribed),
         ("no", "wait join", OptedOut),
     ] {

@@ -2,7 +2,7 @@
 //! import both use it.
 
 use sojourn_engine::actions::gate::{Forecast, Refusal};
-use sojourn_engine::catalog::consent::consented_at;
+use sojourn_engine::catalog::consent::{consented_at, has_said_yes_at, is_unclear};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::{ValidatedSignal, signal_from_stored, validate_signal};
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -11,14 +11,15 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::consent::{self, UNSUBSCRIBED};
-use sojourn_journey::customers::contact::list_answers::{ListAnswer, OVERALL};
+use sojourn_journey::customers::contact::list_answers::{ListAnswer, OVERALL, PHONE};
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::import::predict_effect;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::{IMPORT_SOURCE, IMPORTED, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;
-use sojourn_node_journeys::lists::evidence::attach_consent_answers;
+use sojourn_node_journeys::lists::evidence::{self, attach_consent_answers};
 use sojourn_node_journeys::lists::keys::normalise_identifiers;
 use sojourn_node_journeys::lists::record::RowTargetRecord;
 use sojourn_node_journeys::lists::topics;
@@ -73,8 +74,17 @@ fn overall_consent(row: &v1::ImportedCustomer) -> ConsentState {
     }
 }
 
-/// A row's answer about all messages, unless it is blank or pending.
-pub(super) fn overall_answer(row: &v1::ImportedCustomer) -> Option<ListAnswer> {
+/// What a row says about all messages, its topics and text messages, for the record to remember.
+pub(super) fn listed_answers(row: &v1::ImportedCustomer) -> Vec<ListedAnswer> {
+    let mut listed = evidence::listed_answers(overall_answer(row), &row.topics);
+    if row.phone_subscribed {
+        listed.push(ListedAnswer { topic: PHONE.to_owned(), answer: v1::ListAnswer::Yes.into() });
+    }
+    listed
+}
+
+/// A row's answer about all messages, unless it is blank, pending or unclear.
+fn overall_answer(row: &v1::ImportedCustomer) -> Option<ListAnswer> {
     let refusals = row.opt_outs.iter().filter(|one| one.address.is_empty() && !one.only_if_new);
     let strongest = refusals.map(|refusal| refusal.withdrawn).max();
     match strongest {
@@ -149,7 +159,8 @@ pub(super) fn assess_opt_outs(
     let mut result = v1::ImportResult::default();
     let consent = known.and_then(consent::resubscribed_at);
     let standing = known.and_then(|customer| standing_consent(api, space, customer));
-    for opt_out in row.opt_outs.iter().filter(|opt_out| is_new || !opt_out.only_if_new) {
+    let applies = |one: &&v1::ImportedOptOut| is_new || one.unclear || !one.only_if_new;
+    for opt_out in row.opt_outs.iter().filter(applies) {
         let reason = match opt_out.reason() {
             SuppressionReason::Unspecified => SuppressionReason::Unsubscribed,
             reason => reason,
@@ -164,14 +175,15 @@ pub(super) fn assess_opt_outs(
             continue;
         }
 
+        if opt_out.address.is_empty() && opt_out.only_if_new {
+            result.unsubscribed |= known.is_none_or(Customer::has_no_answer);
+            result.keeps_consent |= opt_out.unclear && known.is_some_and(Customer::has_said_yes);
+            continue;
+        }
         if opt_out.address.is_empty() {
             let is_outdated =
                 opt_out.at > 0 && consent > Some(Time(opt_out.at).plus(OPT_OUT_DATE_MARGIN));
-            let recorded_at = if opt_out.only_if_new {
-                known.and_then(consent::unsubscribed_at)
-            } else {
-                known.and_then(Customer::opted_out_at)
-            };
+            let recorded_at = known.and_then(Customer::opted_out_at);
             result.unsubscribed |= !is_outdated && recorded_at.is_none();
             result.keeps_consent |= is_outdated && standing.is_some();
             continue;
@@ -186,9 +198,22 @@ pub(super) fn assess_opt_outs(
             }
         };
 
+        let yields_to_yes = opt_out.only_if_new && can_be_lifted;
+        if yields_to_yes && known.is_some_and(|customer| has_said_yes_at(customer, &address)) {
+            continue;
+        }
+
         // The date also protects later consent that is on a record with another key.
-        let at = first_imported.map_or(opt_out.at, |at| at.0);
-        let is_same = |entry: &v1::Suppression| entry.reason() == reason && entry.topic.is_empty();
+        let at = match first_imported {
+            _ if yields_to_yes => UNCLEAR_ENTRY_TIME.0,
+            Some(first) => first.0,
+            None => opt_out.at,
+        };
+        let is_same = |entry: &v1::Suppression| {
+            entry.reason() == reason
+                && entry.topic.is_empty()
+                && (yields_to_yes || !is_unclear(entry))
+        };
         let covers = |entry: &v1::Suppression| {
             is_same(entry) && (consent <= Some(Time(entry.at)) || (1..=entry.at).contains(&at))
         };
@@ -216,7 +241,8 @@ pub(super) fn add_email_opt_out(row: &mut v1::ImportedCustomer) {
     let own = row
         .opt_outs
         .iter()
-        .find(|opt_out| opt_out.address.is_empty() && !opt_out.only_if_new)
+        .filter(|opt_out| opt_out.address.is_empty() && (opt_out.unclear || !opt_out.only_if_new))
+        .min_by_key(|opt_out| opt_out.unclear)
         .cloned();
     if let Some(email) = email
         && let Some(mut opt_out) = own

@@ -263,8 +263,7 @@ impl ImportService {
         for (row, result) in rows.iter().zip(results) {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
                 let id = format!("{request_id:x}-{}", sent.len());
-                let overall = assess::overall_answer(row);
-                let listed = evidence::listed_answers(overall, &row.topics);
+                let listed = assess::listed_answers(row);
                 let mut signal = assess::import_signal(&id, uploader, row, result, listed)
                     .map_err(Status::internal)?;
                 signal.unless_erased_since = Some(started);

@@ -87,10 +87,12 @@ impl HookIntake {
         });
 
         profile.add_attributes_to(&mut event.signal);
-        if answer.is_some() || !profile.set.is_empty() || !profile.fill.is_empty() {
+        let has_consent = answer.is_some() || profile.is_phone_subscribed;
+        if has_consent || !profile.set.is_empty() || !profile.fill.is_empty() {
             let earliest = profile.earliest_consent.map(|time| Time(time.max(1)));
-            event.signal.consent =
-                consent_statement_for_signal(profile_to_proto(&profile.fill, answer, earliest));
+            let statement =
+                profile_to_proto(&profile.fill, answer, earliest, profile.is_phone_subscribed);
+            event.signal.consent = consent_statement_for_signal(statement);
         }
 
         let source = event.signal.source.clone();

@@ -79,10 +79,10 @@ fn excluded_by_each_import(file: &str, answers: &[String]) -> [ExcludedNames; 3]
 #[rustfmt::skip]
 const RECOGNISED_COLUMNS: &[(&str, &str, &str)] = &[
     // Klaviyo, Shopify, HubSpot, Salesforce, Zoho, Mailchimp, Brevo and Customer.io
-    ("Email Marketing Consent,Email Marketing Consent Timestamp", "SUBSCRIBED,|UNSUBSCRIBED,2026-01-05|NEVER_SUBSCRIBED,", "bc"),
+    ("Email Marketing Consent,Email Marketing Consent Timestamp", "SUBSCRIBED,|UNSUBSCRIBED,2026-01-05", "b"),
     ("Email Marketing Consent,Email Suppressions", r#"SUBSCRIBED,[]|SUBSCRIBED,"[{""reason"": ""HARD_BOUNCE""}]""#, "b"),
     ("Accepts Email Marketing,Accepts SMS Marketing,Tax Exempt", "yes,no,no|no,yes,no", "b"),
-    ("Email Marketing: Status,Email Marketing: Level", "subscribed,unknown|not_subscribed,|pending,confirmed_opt_in", "bc"),
+    ("Email Marketing: Status,Email Marketing: Level", "subscribed,unknown|pending,confirmed_opt_in", "b"),
     ("Unsubscribed from all email,Lead Status,Marketing emails bounced", ",New,2|true,Open,|false,Open,1", "b"),
     ("Opted out of email: Order updates by post,Email hard bounce reason", ",|true,|,UNKNOWN_USER", "bc"),
     ("Marketing contact status", "Marketing contact|Non-marketing contact", "b"),
@@ -90,7 +90,7 @@ const RECOGNISED_COLUMNS: &[(&str, &str, &str)] = &[
     ("HASOPTEDOUTOFEMAIL", "false|true", "b"),
     ("Email Opt Out,Unsubscribed Mode,Unsubscribed Time", "false,,|true,Manual,2026-01-05 10:00", "b"),
     ("OPTIN_TIME,OPTIN_IP,UNSUB_TIME,UNSUB_REASON", ",,,|2025-01-05 10:00:00,192.0.2.1,2026-01-05 10:00:00,NORMAL", "b"),
-    ("Status", "pending|cleaned|subscribed|unsubscribed|transactional", "abde"),
+    ("Status", "pending|cleaned|subscribed|unsubscribed", "abd"),
     ("emailBlacklisted,DOUBLE_OPT-IN", "false,No|true,Yes", "b"),
     ("unsubscribed", "|true|NULL", "b"),
     // Negation, dates and several columns
@@ -142,6 +142,18 @@ fn all_three_imports_leave_out_the_same_people() {
         wrong.filter(|(_, refused, found)| found.iter().any(|one| one.as_deref() != Ok(**refused))),
     );
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn someone_who_never_subscribed_is_not_enrolled_and_no_import_records_a_refusal() {
+    for (heading, values) in [
+        ("Email Marketing Consent", "SUBSCRIBED|NEVER_SUBSCRIBED|UNSUBSCRIBED"),
+        ("Email Marketing: Status", "subscribed|not_subscribed|unsubscribed"),
+        ("Status", "subscribed|transactional|unsubscribed"),
+    ] {
+        let found = excluded_by_each_import(&people_csv(heading, values), &[]);
+        assert_eq!(found, ["bc", "c", "c"].map(|names| Ok(names.to_owned())), "{values}");
+    }
 }
 
 #[test]

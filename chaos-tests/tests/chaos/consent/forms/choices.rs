@@ -140,7 +140,7 @@ async fn single_opt_in_lifts_no_kind_of_opt_out() -> Result<()> {
     let list = site.shop.server.scratch().join("list.csv");
     std::fs::write(
         &list,
-        "email,first_name,accepts_marketing\nblank@example.org,Bea,\nno@example.org,Noa,no\n",
+        "email,first_name,accepts_marketing\nblank@example.org,Bea,\nno@example.org,Noa,unsubscribed\n",
     )?;
     for command in [
         format!("customer import {} --yes", list.display()).as_str(),

@@ -6,7 +6,9 @@
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ConsentCell {
     Yes,
+    /// Either never asked or unsubscribed.
     No,
+    Unsubscribed,
     Pending,
     Blank,
 }
@@ -55,6 +57,7 @@ enum State {
     #[default]
     Unknown,
     NotAsked,
+    /// Any yes ends this state, whether or not they have signed up since.
     NoConsent,
     PendingFromForm,
     PendingFromList,
@@ -101,7 +104,7 @@ pub struct Consent {
     link: Option<Link>,
     was_asked_today: bool,
     is_blocked: bool,
-    /// The latest yes or no that a list gave for them was a no.
+    /// The latest yes or refusal that a list gave for them was a refusal.
     is_refused_by_list: bool,
     /// They were erased and have not come back, so no list may restore them.
     is_erased: bool,
@@ -186,7 +189,6 @@ impl Consent {
         self.create_record();
         self.state = match self.state {
             State::Unknown => State::PendingFromForm,
-            State::NoConsent => State::PendingFromList,
             unchanged => unchanged,
         };
 
@@ -214,18 +216,22 @@ impl Consent {
     }
 
     fn import(&mut self, cell: ConsentCell) {
-        use ConsentCell::{Blank, No, Pending, Yes};
-        use State::{NotAsked, PendingFromForm, Unknown};
+        use ConsentCell::{Blank, No, Pending, Unsubscribed, Yes};
+        use State::{NoConsent, NotAsked, PendingFromForm, Unknown};
 
         // An opt-out counts even if its row is rejected.
-        if cell == No && !self.is_refused_by_list && self.state != State::OptedOut {
+        if cell == Unsubscribed && !self.is_refused_by_list && self.state != State::OptedOut {
             self.opt_out();
+        }
+        let has_no_answer = matches!(self.state, Unknown | NotAsked | PendingFromForm);
+        if cell == No && has_no_answer && self.wants_topic != Some(true) {
+            self.state = NoConsent;
         }
         if self.is_erased {
             return;
         }
-        if matches!(cell, Yes | No) {
-            self.is_refused_by_list = cell == No;
+        if matches!(cell, Yes | Unsubscribed) {
+            self.is_refused_by_list = cell == Unsubscribed;
         }
 
         let has_left = self.origin == Origin::Confirmation && self.wants_topic == Some(false);
@@ -235,9 +241,9 @@ impl Consent {
 
         self.create_record();
         self.state = match (cell, self.state) {
-            (Yes, Unknown | NotAsked | PendingFromForm) => State::Subscribed,
-            (Blank, Unknown) => State::NoConsent,
-            (Blank | Pending, Unknown | PendingFromForm) => State::PendingFromList,
+            (Yes, Unknown | NotAsked | NoConsent | PendingFromForm) => State::Subscribed,
+            (Blank, Unknown | PendingFromForm) => NoConsent,
+            (Pending, Unknown | PendingFromForm) => State::PendingFromList,
             (_, unchanged) => unchanged,
         };
     }

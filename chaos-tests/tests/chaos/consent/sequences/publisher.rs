@@ -268,6 +268,7 @@ fn cell_text(cell: ConsentCell) -> &'static str {
     match cell {
         ConsentCell::Yes => "yes",
         ConsentCell::No => "no",
+        ConsentCell::Unsubscribed => "unsubscribed",
         ConsentCell::Pending => "pending",
         ConsentCell::Blank => "",
     }

@@ -38,7 +38,7 @@ pub(super) struct CustomerImportSummary {
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
-    /// Customers whose explicit consent is newer than their row's refusal.
+    /// Customers whose consent outweighs their row's no.
     stay_subscribed: u64,
     /// Those of `unsubscribed` who had given explicit consent.
     overridden: u64,
@@ -251,10 +251,13 @@ impl CustomerImportSummary {
         for (label, number) in [
             ("rows combined with the same person's first row", self.combined),
             ("customers with consent", self.subscribed),
-            ("customers without consent, because it is blank or pending", self.without_consent),
+            ("customers without consent, because it is no, blank or pending", self.without_consent),
             (unsubscribed, self.unsubscribed),
             ("of those, had confirmed or subscribed before the file said no", self.overridden),
-            (STAY_SUBSCRIBED_LABEL, self.stay_subscribed),
+            (
+                "still subscribed, because the file's no is unclear or older than their consent",
+                self.stay_subscribed,
+            ),
             (suppressed, self.suppressed),
             (
                 "still unsubscribed, because an import never lifts an opt-out",

@@ -16,13 +16,15 @@ fn supersedes_evidence(theirs: &ConsentEvidence, ours: Option<&ConsentEvidence>)
     ours.is_none_or(|ours| (theirs.at, theirs.state) > (ours.at, ours.state))
 }
 
-/// Whether `subscriber` has explicitly consented at the address for which `undecided` only lacks an
-/// answer.
+/// Whether `subscriber` has consented at the address for which `undecided` only lacks an answer.
+/// Only explicit consent settles a pending sign-up.
 fn has_consented_at_same_address(subscriber: &Customer, undecided: &Customer) -> bool {
     let address = |customer: &Customer| Some(customer.address(EMAIL_CHANNEL)?.to_lowercase());
+    let is_enough = resubscribed_at(subscriber).is_some()
+        || (undecided.awaits_any_yes() && subscriber.consent_state() == ConsentState::Subscribed);
     undecided.opted_out_at().is_none()
         && unsubscribed_at(subscriber).is_none()
-        && resubscribed_at(subscriber).is_some()
+        && is_enough
         && address(subscriber).is_some_and(|own| Some(own) == address(undecided))
 }
 
@@ -137,8 +139,8 @@ impl Customer {
         }
         record.add_newer_evidence(&logged);
         let ends_wait = |e: &&ConsentEvidence| {
-            e.single_opt_in
-                || (e.source == ConsentSource::Signal && e.state == ConsentState::Subscribed)
+            let is_reported = matches!(e.source, ConsentSource::Signal | ConsentSource::Import);
+            e.single_opt_in || (is_reported && e.state == ConsentState::Subscribed)
         };
         if let Some(evidence) = record.overall.as_ref().filter(ends_wait) {
             change.attributes.extend(single_opt_in::answered_flag(self, evidence.at));

@@ -11,6 +11,7 @@ use sojourn_journey::customers::contact::consent::{
     RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL,
 };
 use sojourn_journey::customers::contact::state::{ConsentEvidence, ConsentSource};
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::contact::unmatched::{
     HOOK_SOURCE_PREFIX, MATCHED_ATTRIBUTE, MATCHED_SIGNAL, PHONE_CONSENT_SIGNAL,
     PHONE_OPT_OUT_ATTRIBUTE,
@@ -414,8 +415,11 @@ impl OptOutRecorder<'_> {
         };
 
         let missing_answer = self.missing_answer(&arrival.owner, &record).await?;
-        let is_open = missing_answer.is_some_and(|one| self.awaits_consent(&arrival.owner, &one));
-        let opted_out = attribute_true_since(&record, UNSUBSCRIBED).filter(|_| !is_open);
+        let opted_out = match missing_answer {
+            Some(answer) if self.awaits_consent(&arrival.owner, &answer) => None,
+            Some(_) => Some(UNCLEAR_ENTRY_TIME.0),
+            None => attribute_true_since(&record, UNSUBSCRIBED),
+        };
         // Otherwise the event itself gives this record the address.
         if opted_out.is_some() && !arrival.is_key && !self.is_linked(&arrival.owner) {
             self.mark_as_matched(&arrival.owner, &record).await?;

@@ -1,7 +1,7 @@
 //! The headings and words with which a customer is written to a contact list.
 
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::consent::suppression_applies;
+use sojourn_engine::catalog::consent::{is_unclear, suppression_applies};
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::basis::ConsentBasis;
 use sojourn_journey::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
@@ -121,8 +121,10 @@ fn suppression_cells(catalog: &CatalogState, workspace: &str, customer: &Custome
 
     let mut cells =
         Vec::from_iter(block.map(|reason| cell(ColumnGroup::Consent, "Email suppression", reason)));
-    if entries_for("phone").any(|entry| suppression_applies(&entry, customer)) {
-        cells.push(cell(ColumnGroup::Consent, "SMS suppression", "unsubscribed"));
+    let of_phone = entries_for("phone").filter(|entry| suppression_applies(entry, customer));
+    if let Some(strongest) = of_phone.min_by_key(is_unclear) {
+        let label = if is_unclear(&strongest) { "no consent" } else { "unsubscribed" };
+        cells.push(cell(ColumnGroup::Consent, "SMS suppression", label));
     }
     cells
 }
