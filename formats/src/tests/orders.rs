@@ -246,9 +246,11 @@ fn shopifys_export_becomes_the_orders_that_its_webhooks_would_have_sent() {
     assert_eq!(preview.mapping.unwrap().orders_of, "shop");
     let mut reader = reader.unwrap();
     let rows = read_rows(&mut reader);
-    assert_eq!(rows.len(), 2);
+    assert_eq!(rows.len(), 3);
+    let guest = &rows[1].as_ref().unwrap().wire.identifiers[0];
+    assert_eq!([&guest.name, &guest.value], ["guest_order", "shop-7410991464712"]);
     assert!(
-        rows[1]
+        rows[2]
             .as_ref()
             .unwrap_err()
             .contains("line 7, column Id: \"7.41099E+12\" is an ID that a spreadsheet")
@@ -266,7 +268,21 @@ fn shopifys_export_becomes_the_orders_that_its_webhooks_would_have_sent() {
     assert_eq!(data["line_items"][1]["price"], "9.50");
 
     let left_out = Vec::from_iter(reader.order_summary().unwrap().left_out.keys().cloned());
-    assert_eq!(left_out, ["cancelled", "paid with the test gateway", "without an email address"]);
+    assert_eq!(left_out, ["cancelled", "paid with the test gateway"]);
+}
+
+#[test]
+fn an_export_needs_only_the_customers_id_and_lists_everything_that_it_lacks() {
+    let by_id = "Order Number,Order Status,Order Date,Customer User ID,Order Total Amount\n\
+                 727,Completed,2026-03-01 10:00,12,29.35";
+    let rows = read_rows(&mut upload(&["woocommerce"], by_id, "eur").1.unwrap());
+    assert_eq!(rows[0].as_ref().unwrap().wire.identifiers[0].name, "woocommerce_id");
+
+    let incomplete = "Order Number,Order Date,Email (Billing)\n727,2026-03-01 10:00,a@example.org";
+    let error = upload(&["woocommerce"], incomplete, "").1.err().unwrap();
+    for part in ["Order Total Amount", "Order Status", "--currency"] {
+        assert!(error.contains(part), "{error}");
+    }
 }
 
 #[test]
