@@ -12,5 +12,6 @@ mod passivation;
 mod replay;
 mod restarts;
 mod restores;
+mod results;
 mod shipping;
 mod survivors;

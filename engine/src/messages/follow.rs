@@ -50,6 +50,8 @@ const PART_EVENTS_FIELD: u32 = 5;
 pub(crate) struct MessageTracker<'a> {
     shard: Option<&'a ShardContext>,
     versions: HashMap<ExecutionId, u32>,
+    /// The executions whose entry in `versions` comes from the record, and not from an event.
+    assumed_versions: HashSet<ExecutionId>,
     /// Pending and failed messages, by execution and action number.
     unsent: HashMap<(ExecutionId, u64), (Action, MessageEvent)>,
     sent: HashMap<u64, MessageEvent>,
@@ -72,6 +74,17 @@ pub(crate) struct MessageTracker<'a> {
 impl<'a> MessageTracker<'a> {
     pub fn new(shard: &'a ShardContext) -> MessageTracker<'a> {
         MessageTracker { shard: Some(shard), ..MessageTracker::default() }
+    }
+
+    /// Takes the versions of a customer's runs from their record, for a replay that starts midway.
+    /// If one of those runs migrates during the replay, that counts as a
+    /// [missed action](Self::has_missed_action).
+    pub fn assume_current_versions(&mut self, workspace: &str, customer: &Customer) {
+        for run in &customer.runs {
+            let id = run.id(workspace, &customer.key);
+            self.versions.insert(id, run.version);
+            self.assumed_versions.insert(id);
+        }
     }
 
     /// Describes one of an execution's pending emails.
@@ -262,9 +275,11 @@ impl<'a> MessageTracker<'a> {
         match &event.what {
             EventKind::Started { version, .. } => {
                 self.versions.insert(id, *version);
+                self.assumed_versions.remove(&id);
             }
             EventKind::Migrated(migrated) => {
                 self.versions.insert(id, migrated.version);
+                self.has_missed_action |= self.assumed_versions.remove(&id);
             }
             EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
                 let lacks_address = matches!(&event.what, EventKind::Unrendered { context, .. } if context.lacks_address);

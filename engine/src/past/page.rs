@@ -216,9 +216,10 @@ fn first_needed_index(
     Ok(entry.or(Some(0)))
 }
 
-/// Whether a sent message's class depends on a journey version that the replay has not seen.
-fn has_unknown_class(event: &MessageEvent) -> bool {
-    event.kind() == Kind::Sent && event.version == 0 && event.class.is_empty()
+/// Whether the replay has not seen the journey version of a sent message, although the request or
+/// the message's class depends on it.
+fn lacks_version(event: &MessageEvent, request: &PastRequest) -> bool {
+    event.kind() == Kind::Sent && event.version == 0 && (request.messages || event.class.is_empty())
 }
 
 /// Reads a page from the decisions at and after the log index `start`. The flag is true if a
@@ -237,6 +238,10 @@ fn replay_page(
     let mut lacks_context = false;
 
     let mut follower = needs_messages(request).then(|| MessageTracker::new(context));
+    let starts_midway = request.since.is_some() && start > record.first_index;
+    if let Some(follower) = follower.as_mut().filter(|_| request.messages && starts_midway) {
+        follower.assume_current_versions(&record.workspace, &record.customer);
+    }
     let from = request.from.max(record.history_complete_from()).max(start);
     // To collect messages, replay the earlier pages too: an action that completes on this page may
     // have been created on one of them.
@@ -293,7 +298,7 @@ fn replay_page(
         };
 
         for event in events.into_iter().flatten() {
-            lacks_context |= has_unknown_class(&event);
+            lacks_context |= lacks_version(&event, request);
             if request.messages {
                 bytes += event.encoded_len();
                 page.messages.push(event);

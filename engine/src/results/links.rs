@@ -2,24 +2,15 @@
 
 use crate::catalog::WorkspaceView;
 use crate::messages::OWN_SIGNAL_SOURCE;
-use serde::Deserialize;
-use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::broadcast::broadcast_of_journey;
-use sojourn_journey::customers::turn::Changes;
-use sojourn_proto::stored::{CatalogBroadcast, LinkClick, cause::Cause};
-use sojourn_proto::v1;
-use xxhash_rust::xxh3::xxh3_64;
+use sojourn_journey::customers::results::ResultFact;
+use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::value::Value;
+use sojourn_proto::stored::{CatalogBroadcast, LinkClick};
 
 const CLICKED_SIGNAL: &str = "email.clicked";
 /// The characters after which a customer's value can begin in a URL.
 const URL_SEPARATORS: [char; 5] = ['/', '?', '&', '=', '#'];
-
-/// The fields of a click's data that name its link.
-#[derive(Deserialize)]
-struct Click {
-    journey: String,
-    url: String,
-}
 
 /// Whether the clicks on a broadcast's links are counted. That began at the same feature level as
 /// `strict_consent`, and an earlier broadcast's counts would lack its first clicks.
@@ -27,33 +18,45 @@ pub fn counts_links(broadcast: &CatalogBroadcast) -> bool {
     broadcast.strict_consent
 }
 
-/// If a decision records the first click on a link in a broadcast's email, returns that link and
-/// notes in `changes` that it has been counted.
-pub(crate) fn count_first_click(
-    workspace: &WorkspaceView,
-    cause: &Cause,
-    changes: &mut Changes,
-) -> Option<LinkClick> {
-    let Cause::Signal(sent) = cause else { return None };
-    let is_own_click = sent.r#type == CLICKED_SIGNAL
-        && sent.source == OWN_SIGNAL_SOURCE
-        && sent.history() == v1::History::Unspecified;
-    if !is_own_click {
-        return None;
+/// A click in the email of a broadcast that [counts them](counts_links).
+pub(crate) struct BroadcastClick<'a> {
+    pub broadcast: &'a CatalogBroadcast,
+    /// The email's ID.
+    email: &'a str,
+    link: &'a str,
+}
+
+impl<'a> BroadcastClick<'a> {
+    pub fn from_signal(workspace: &'a WorkspaceView, signal: &'a Signal) -> Option<Self> {
+        if signal.kind != CLICKED_SIGNAL || signal.source != OWN_SIGNAL_SOURCE || signal.history {
+            return None;
+        }
+
+        let text = |name: &str| match signal.data.get(name) {
+            Some(Value::String(text)) => Some(text.as_str()),
+            _ => None,
+        };
+        let name = broadcast_of_journey(text("journey")?)?;
+        let broadcast = workspace.broadcasts.get(name).filter(|found| counts_links(found))?;
+        let (email, _) = signal.id.split_once(".email.")?;
+        let link = written_part(text("url")?, &impersonal_texts(broadcast));
+        Some(BroadcastClick { broadcast, email, link })
     }
 
-    let (email, _) = sent.id.split_once(".email.")?;
-    let click: Click = serde_json::from_slice(&sent.data).ok()?;
-    let name = broadcast_of_journey(&click.journey)?;
-    let broadcast = workspace.broadcasts.get(name).filter(|found| counts_links(found))?;
-    let link = written_part(&click.url, &impersonal_texts(broadcast));
-
-    let hash = xxh3_64(format!("{email} clicked {link}").as_bytes());
-    if changes.customer.activity.engagements.contains(&hash) {
-        return None;
+    /// Whether one of the facts is a click on the same link in the same email.
+    pub fn is_among(&self, workspace: &WorkspaceView, facts: &[ResultFact]) -> bool {
+        facts.iter().any(|fact| match fact {
+            ResultFact::Signal { signal, .. } if signal.id.starts_with(self.email) => {
+                let earlier = BroadcastClick::from_signal(workspace, signal);
+                earlier.is_some_and(|one| one.email == self.email && one.link == self.link)
+            }
+            _ => false,
+        })
     }
-    changes.add_activity(&Activity { engagements: vec![hash], ..Activity::default() });
-    Some(LinkClick { broadcast: name.to_owned(), link: link.to_owned() })
+
+    pub fn to_stored(&self) -> LinkClick {
+        LinkClick { broadcast: self.broadcast.name.clone(), link: self.link.to_owned() }
+    }
 }
 
 /// The texts of a broadcast's email that contain no customer's values.

@@ -20,6 +20,7 @@ use sojourn_engine::messages::read_customer_history;
 use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::linking::Records;
 use sojourn_engine::request::{CustomerInput, CustomerKey, ExecutionKey, Reply};
+use sojourn_engine::results;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::queries::read;
@@ -230,8 +231,8 @@ impl Engine {
         self.clock.fetch_max(to.0, Relaxed);
     }
 
-    /// Advances the catalog's position, applies `edit`, and waits until audiences have been
-    /// recomputed.
+    /// Advances the catalog's position, applies `edit`, and waits until audiences and results have
+    /// been recomputed.
     pub fn change_catalog(&mut self, edit: impl FnOnce(&mut CatalogState)) {
         self.catalog.position += 1;
         edit(&mut self.catalog);
@@ -350,7 +351,13 @@ impl Engine {
 
     fn is_swept(&self) -> bool {
         let view = self.shard.view();
-        let audiences = &view.workspace_or_empty(WORKSPACE).audiences;
+        let space = view.workspace_or_empty(WORKSPACE);
+        let counted = results::progress(&self.shard.context, WORKSPACE, &space.results);
+        if !counted.is_revenue_counted || !counted.uncounted_goals.is_empty() {
+            return false;
+        }
+
+        let audiences = &space.audiences;
         let sweeps = &self.shard.context.state.lock().audiences;
         audiences.is_empty() || sweeps.is_swept(WORKSPACE, audiences.fingerprint())
     }

@@ -10,6 +10,7 @@ mod order;
 mod partial;
 mod past;
 mod periods;
+mod results;
 mod script;
 mod simulator;
 mod surroundings;

@@ -7,7 +7,6 @@ use crate::messages::{SENT_SIGNAL, is_about_broadcast};
 use crate::record_id::RecordId;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply, Request, Responder};
-use crate::results::links;
 use crate::shard::decision::delivery::is_untracked_email;
 use crate::shard::decision::{CounterInputs, DecidedState, Decision};
 use crate::shard::leader::proposer::Proposal;
@@ -54,6 +53,8 @@ pub(super) struct DecisionDraft {
     pub catalog: u64,
     /// The record after a merge step, before the decision's events are applied.
     pub record: Option<Box<CustomerState>>,
+    /// Set if the input is the first click on a link in a broadcast's email.
+    pub link_click: Option<Box<stored::LinkClick>>,
 }
 
 /// The cause of a housekeeping decision, which the owner makes without any input. A `passive`
@@ -180,7 +181,6 @@ impl AwakeCustomer {
 
         let view = self.state.context.view();
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
-        let link_click = links::count_first_click(workspace, &draft.cause, &mut changes);
         let subscribed = if workspace.streams_consent {
             event_stream::consent_change(
                 &draft.cause,
@@ -241,7 +241,7 @@ impl AwakeCustomer {
                 manual_skips,
                 subscribed,
                 hourly_untracked,
-                link_click: link_click.map(Box::new),
+                link_click: draft.link_click,
             }),
             outcome: Some(outcome),
         };

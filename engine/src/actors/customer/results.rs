@@ -8,13 +8,34 @@ use crate::catalog::WorkspaceView;
 use crate::past::run_events::DecidedInput;
 use crate::request::Reply;
 use crate::results::facts::DraftedDecision;
+use crate::results::links::BroadcastClick;
 use crate::results::scan::FactScan;
 use crate::results::staleness::{self, Staleness};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::results::{self, CustomerResults, HistoryNeed, ResultFact};
 use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{LinkStep, Offer, cause::Cause, link_step::Step};
 use std::sync::Arc;
+
+/// The results with which a turn begins.
+pub(super) enum StartingResults {
+    /// Those of the pending record, which follow the definitions.
+    Stored,
+    /// The record was behind, and this customer replaces it.
+    CaughtUp(Arc<Customer>),
+    /// The record is behind, but its history is out of reach. The sweep has yet to come to it.
+    Uncounted,
+}
+
+impl StartingResults {
+    pub(super) fn customer(&self) -> Option<&Arc<Customer>> {
+        match self {
+            StartingResults::CaughtUp(customer) => Some(customer),
+            StartingResults::Stored | StartingResults::Uncounted => None,
+        }
+    }
+}
 
 /// Computes the results of the pending record.
 pub(super) struct ResultCounter<'a> {
@@ -39,35 +60,90 @@ impl<'a> ResultCounter<'a> {
         })
     }
 
-    /// The customer with results that follow the definitions, if those differ from the record's.
-    pub(super) async fn catch_up(&self) -> Result<Option<Arc<Customer>>, Reply> {
-        let Some(record) = self.state.unerased_record() else { return Ok(None) };
+    /// Makes the results follow the definitions. An input that cannot wait for another shard goes
+    /// ahead without them.
+    pub(super) async fn catch_up(&self, can_wait: bool) -> Result<StartingResults, Reply> {
+        let Some(record) = self.state.unerased_record() else { return Ok(StartingResults::Stored) };
         let mut customer = record.customer.clone();
         match self.staleness() {
             Staleness::Current => {}
             Staleness::OldFingerprint => staleness::restamp(&self.workspace.results, &mut customer),
-            Staleness::Uncounted => self.recount(&mut customer, Vec::new()).await?,
+            Staleness::Uncounted => match self.recount(&mut customer, Vec::new()).await {
+                Err(Reply::Overloaded { .. }) if !can_wait => {
+                    return Ok(StartingResults::Uncounted);
+                }
+                result => result?,
+            },
         }
-        Ok((customer.results != record.customer.results).then_some(customer))
+
+        Ok(if customer.results == record.customer.results {
+            StartingResults::Stored
+        } else {
+            StartingResults::CaughtUp(customer)
+        })
     }
 
-    /// Updates the credit and the goal runs after a turn, as far as that needs no history. Returns
-    /// the work that remains for [`Self::complete`]. `before` is the results that the turn began with.
-    pub(super) fn advance(
+    /// Adds credit, goal runs and a click on a broadcast's link to the decision of a turn.
+    pub(super) async fn finish_turn(
         &self,
-        before: Option<&CustomerResults>,
+        start: &StartingResults,
         draft: &mut DecisionDraft,
         signal: Option<&Signal>,
-    ) -> Option<(HistoryNeed, Vec<ResultFact>)> {
-        if let Some(record) = &self.state.record {
+        can_wait: bool,
+    ) -> Result<(), Reply> {
+        if let Some(click) = signal.and_then(|one| BroadcastClick::from_signal(self.workspace, one))
+            && Box::pin(self.is_first_on_link(&click, draft)).await?
+        {
+            draft.link_click = Some(Box::new(click.to_stored()));
+        }
+        if self.workspace.results.is_empty() || matches!(start, StartingResults::Uncounted) {
+            return Ok(());
+        }
+
+        let stored = self.state.record.as_ref();
+        if let Some(record) = stored {
             add_origins(record, &mut draft.changes);
         }
+        let before = start.customer().or(stored.map(|record| &record.customer));
+        let before = before.and_then(|customer| customer.results.as_deref());
         let facts = self.facts_of(draft, signal);
-        let need = results::advance(self.workspace, before, &mut draft.changes.customer, &facts);
-        if facts.iter().any(|fact| self.is_entry_before_goal(fact)) {
-            return Some((HistoryNeed::All, facts));
+        let customer = &mut draft.changes.customer;
+
+        let need = results::advance(self.workspace, before, customer, &facts);
+        let has_early_entry = facts.iter().any(|fact| self.is_entry_before_goal(fact));
+        let Some(need) = has_early_entry.then_some(HistoryNeed::All).or(need) else {
+            return Ok(());
+        };
+        match Box::pin(self.complete(before, customer, need, facts)).await {
+            // The customer's next input recounts them.
+            Err(Reply::Overloaded { .. }) if !can_wait => {
+                if let Some(results) = &mut Arc::make_mut(customer).results {
+                    Arc::make_mut(results).needs_recount = true;
+                }
+                Ok(())
+            }
+            result => result,
         }
-        Some((need?, facts))
+    }
+
+    /// Whether nobody has clicked this link in this email before. The record only knows whether any
+    /// of its links has been clicked.
+    async fn is_first_on_link(
+        &self,
+        click: &BroadcastClick<'_>,
+        draft: &DecisionDraft,
+    ) -> Result<bool, Reply> {
+        if draft.changes.engagement.as_ref().is_some_and(|first| first.clicked) {
+            return Ok(true);
+        }
+
+        let since = Time(click.broadcast.created_at);
+        match self.read(FactScan::for_emails(since, &draft.changes.customer)).await {
+            Ok(scan) => Ok(!click.is_among(self.workspace, &scan.facts)),
+            // Record the click itself, even if a merged record's shard is unavailable.
+            Err(Reply::Overloaded { .. }) => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// Whether a late signal has dated an entry before its goal was counted, and before another of
@@ -81,12 +157,14 @@ impl<'a> ResultCounter<'a> {
         self.state.may_have_signal_after(at.time) && Some(at.time.0) < counted_since()
     }
 
-    /// Reads the history that [`Self::advance`] lacked, and finishes its work.
-    pub(super) async fn complete(
+    /// Reads the history that [`results::advance`] lacked, and finishes its work. `before` is the
+    /// results that the turn began with.
+    async fn complete(
         &self,
         before: Option<&CustomerResults>,
         customer: &mut Arc<Customer>,
-        (need, new_facts): (HistoryNeed, Vec<ResultFact>),
+        need: HistoryNeed,
+        new_facts: Vec<ResultFact>,
     ) -> Result<(), Reply> {
         let HistoryNeed::Emails { since } = need else {
             return self.recount(customer, new_facts).await;

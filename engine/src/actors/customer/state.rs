@@ -387,6 +387,7 @@ impl PendingState {
             content: 0,
             catalog: self.context.view().position,
             record: None,
+            link_click: None,
         }
     }
 

@@ -6,7 +6,7 @@ use super::corrected_time::{CorrectedTime, corrected_time};
 use super::draft::{DecisionDraft, Response, housekeeping_cause, routine_cause};
 use super::fetch::fetch_needed_data;
 use super::part::PartContext;
-use super::results::ResultCounter;
+use super::results::{ResultCounter, StartingResults};
 use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::author_to_proto;
 use crate::convert::reason::add_notes;
@@ -74,46 +74,29 @@ impl AwakeCustomer {
         let workspace = view.workspace_or_empty(&self.state.customer_key.workspace);
         reject_if_message_journey_unknown(workspace, sent)?;
 
+        let can_wait = !input.accepts_partial_history();
         let counter = ResultCounter::new(&self.state, workspace);
-        let mut is_counted = true;
-        let mut caught_up = None;
-        if counter.is_behind() {
-            match Box::pin(counter.catch_up()).await {
-                Ok(customer) => caught_up = customer,
-                // The sweep has yet to reach this record, and recounts it when it does.
-                Err(Reply::Overloaded { .. }) if input.accepts_partial_history() => {
-                    is_counted = false
-                }
-                Err(error) => return Err(error),
-            }
-        }
-
-        let mut draft = match self
-            .decide_turn(sent, input, moment, &view, caught_up.as_ref())
-            .await?
-        {
-            Response::Decision(draft) => draft,
-            reply @ Response::Reply(_) => {
-                let is_refresh =
-                    matches!(input, turn::TurnInput::Audiences | turn::TurnInput::CatchUp { .. });
-                return Ok(match caught_up.filter(|_| is_refresh) {
-                    Some(customer) => Response::Decision(
-                        self.state.empty_draft(routine_cause("results"), customer),
-                    ),
-                    None => reply,
-                });
-            }
+        let start = if counter.is_behind() {
+            Box::pin(counter.catch_up(can_wait)).await?
+        } else {
+            StartingResults::Stored
         };
 
-        if is_counted && !workspace.results.is_empty() {
-            let stored = self.state.record.as_ref().map(|known| &known.customer);
-            let before = caught_up.as_ref().or(stored).and_then(|known| known.results.as_deref());
-            let counter = ResultCounter::new(&self.state, workspace);
-            if let Some(rest) = counter.advance(before, &mut draft, recorded_signal(sent)) {
-                Box::pin(counter.complete(before, &mut draft.changes.customer, rest)).await?;
+        let mut response = self.decide_turn(sent, input, moment, &view, start.customer()).await?;
+        let is_refresh =
+            matches!(input, turn::TurnInput::Audiences | turn::TurnInput::CatchUp { .. });
+        match (&mut response, start.customer()) {
+            (Response::Decision(draft), _) => {
+                let counter = ResultCounter::new(&self.state, workspace);
+                counter.finish_turn(&start, draft, recorded_signal(sent), can_wait).await?;
             }
+            (Response::Reply(_), Some(customer)) if is_refresh => {
+                let draft = self.state.empty_draft(routine_cause("results"), customer.clone());
+                response = Response::Decision(draft);
+            }
+            (Response::Reply(_), _) => {}
         }
-        Ok(Response::Decision(draft))
+        Ok(response)
     }
 
     /// Runs the journey rules. `caught_up` replaces the pending record's customer.
@@ -199,6 +182,7 @@ impl AwakeCustomer {
             content: sent.content_hash(),
             catalog: view.position,
             record: None,
+            link_click: None,
         }))
     }
 
