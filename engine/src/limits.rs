@@ -43,9 +43,6 @@ pub const MAX_CONCURRENT_EVICTIONS: usize = 64;
 pub const MAX_EVENTS_PER_TRACE: usize = 4_096;
 /// The maximum number of distinct signal types in a shard's traces.
 pub const MAX_TRACED_SIGNAL_TYPES: usize = 4_096;
-/// The longest time after an email in which a goal signal can count for it. Goal tables leave out
-/// the emails that only a longer window would need.
-pub const MAX_GOAL_EMAIL_WINDOW: Span = Span::from_seconds(7 * 86_400);
 /// A trace shorter than this is known to be complete, because a full trace drops only an eighth of
 /// its signals.
 pub const MIN_TRUNCATED_TRACE_EVENTS: usize = MAX_EVENTS_PER_TRACE - MAX_EVENTS_PER_TRACE / 8;

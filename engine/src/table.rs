@@ -7,7 +7,7 @@ mod earlier;
 mod executions;
 mod goal;
 mod messages;
-mod rivals;
+mod orders;
 pub mod rows;
 mod signals;
 mod state;
@@ -107,6 +107,7 @@ impl<'a> TableReader<'a> {
             states: HeaderWriter {
                 workspace: &request.workspace,
                 with_links: request.paging.as_ref().is_some_and(|paging| paging.links),
+                with_orders: wanted.orders,
                 goal: goal_journey.map(|journey| GoalScope { journey, since: wanted.since }),
                 values: Vec::new(),
             },
@@ -157,7 +158,7 @@ impl<'a> TableReader<'a> {
     }
 
     /// Appends a customer's event rows after their header rows, which begin at `start`. Removes the
-    /// header rows again if the customer has neither events nor links.
+    /// header rows again if the customer has no events, links or orders.
     fn write_events(
         &mut self,
         record: Option<Record<'_>>,
@@ -208,8 +209,13 @@ impl<'a> TableReader<'a> {
             }
         }
 
-        if self.rows.len() == before && !record.is_needed {
+        let results = record.results.as_deref();
+        let has_recent_order = self.wanted.goal.is_none()
+            && results.is_some_and(|results| orders::has_order_since(results, self.wanted.since));
+        if self.rows.len() == before && !record.is_needed && !has_recent_order {
             self.rows.truncate(start);
+        } else if let Some(results) = results {
+            orders::write_orders(results, &mut self.names, &mut self.rows);
         }
         Ok(())
     }
@@ -259,7 +265,7 @@ impl<'a> TableReader<'a> {
         if let Some(since) = since {
             let earlier = EarlierHistory { workspace, record, taken, since };
             if messages.needs_earlier_history() {
-                messages = earlier.replay_emails(pass, EmailEventCollector::default)?;
+                messages = earlier.replay_emails(pass)?;
             }
             self.add_earlier_signals(&earlier, pass)?;
         }

@@ -41,7 +41,8 @@ pub use query::{
     After, Attribution, Cohorts, CohortsOf, Columns, Compare, Counts, Credit, DEFAULT_ITEM_LIST,
     Drift, EventFilter, Funnel, FunnelMode, GroupBy, Histogram, Model, PURCHASE_ACTIVITY,
     PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD, PathEnds, Pivot, PurchaseRule, Query, Rank,
-    SplitAt, Unit, Volume, Where, is_revenue, is_unknown_name_warning,
+    SplitAt, Unit, Volume, Where, is_currency_property, is_money_property, is_revenue,
+    is_unknown_name_warning,
 };
 pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, decode_steps, encode_steps, insert_in_time_order, steps};

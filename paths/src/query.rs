@@ -1,6 +1,7 @@
 //! The report configuration that users write.
 
 mod conditions;
+mod currency;
 mod funnel;
 mod items;
 mod lower_bound;
@@ -10,6 +11,7 @@ mod purchase;
 
 pub use conditions::{EventFilter, Where};
 pub(crate) use conditions::{ValueMatcher, is_event_property};
+pub use currency::{is_currency_property, is_money_property};
 pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
 pub use items::DEFAULT_ITEM_LIST;
 pub use lower_bound::is_unknown_name_warning;
@@ -98,7 +100,7 @@ pub struct Query {
     pub as_of: Option<Moment>,
     /// The property to sum and average, or the name of a variable.
     pub measure: Option<String>,
-    /// The currency that the amounts should be in. The report warns about events with another.
+    /// The currency of the sums. Amounts of events that state another are left out.
     pub currency: Option<String>,
     /// When paths end. Without it, they stay open.
     pub ends: Option<PathEnds>,

@@ -16,6 +16,7 @@ mod compare;
 mod conformance;
 pub(crate) mod counter;
 mod counts;
+mod currencies;
 mod drift;
 pub(crate) mod durations;
 mod edges;

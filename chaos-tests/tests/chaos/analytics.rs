@@ -14,6 +14,7 @@ mod neutral_ends;
 mod path_cache;
 mod path_reports;
 mod paths;
+mod revenue;
 mod separate_logs;
 mod shop;
 mod signal_goals;

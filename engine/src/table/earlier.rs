@@ -42,25 +42,23 @@ impl EarlierHistory<'_> {
     pub fn replay_emails(
         &self,
         pass: &mut BatchReader<'_>,
-        new_collector: fn() -> EmailEventCollector,
     ) -> Result<EmailEventCollector, ReadError> {
         for days in EMAIL_LOOKBACK_DAYS {
             let start = Time(self.since.0.saturating_sub(days * DAY_MICROS));
-            let emails = self.replay_emails_from(Some(start), pass, new_collector)?;
+            let emails = self.replay_emails_from(Some(start), pass)?;
             if !emails.needs_earlier_history() {
                 return Ok(emails);
             }
         }
-        self.replay_emails_from(None, pass, new_collector)
+        self.replay_emails_from(None, pass)
     }
 
     fn replay_emails_from(
         &self,
         start: Option<Time>,
         pass: &mut BatchReader<'_>,
-        new_collector: fn() -> EmailEventCollector,
     ) -> Result<EmailEventCollector, ReadError> {
-        let mut emails = new_collector();
+        let mut emails = EmailEventCollector::default();
         let mut has_reached_start = false;
         let mut has_reached_period = false;
         pass.visit_decisions(self.taken, start, |decision| {
@@ -76,7 +74,7 @@ impl EarlierHistory<'_> {
 
             let outline = DecisionOutline::read(decision)?;
             if outline.is_expiry {
-                emails = new_collector();
+                emails = EmailEventCollector::default();
             }
             if self.record.owns(self.workspace, &outline) {
                 emails.add(decision, outline.signal)?;

@@ -13,7 +13,7 @@ use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 use std::collections::HashSet;
 
 // Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.
-pub(super) const SETTLED_FIELD: u32 = 21;
+const SETTLED_FIELD: u32 = 21;
 const RETRIED_FIELD: u32 = 34;
 const UNRENDERED_FIELD: u32 = 42;
 const SKIPPED_FIELD: u32 = 3;
@@ -28,15 +28,9 @@ pub(super) struct EmailEventCollector {
     events: Vec<MessageEvent>,
     /// How many of `events` came before the period.
     earlier_event_count: usize,
-    keeps_ids: bool,
 }
 
 impl EmailEventCollector {
-    /// A collector whose events have their `id`, which names their execution.
-    pub fn keeping_ids() -> EmailEventCollector {
-        EmailEventCollector { keeps_ids: true, ..EmailEventCollector::default() }
-    }
-
     /// Adds the customer's next decision. `signal` is its cause, if that is a signal.
     pub fn add(&mut self, decision: &[u8], signal: Option<&[u8]>) -> Result<(), Unreadable> {
         if self.deferred.len() < DEFERRED_DECISION_BYTES && !may_have_outcome(decision, signal)? {
@@ -87,7 +81,6 @@ impl EmailEventCollector {
                     class: event.class,
                     untracked: event.untracked,
                     url: event.url,
-                    id: if self.keeps_ids { event.id } else { String::new() },
                     ..MessageEvent::default()
                 });
             }

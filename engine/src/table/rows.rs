@@ -36,7 +36,7 @@ pub const ENDINGS: [(&str, Ending); 5] = [
 ];
 
 /// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come
-/// last. The rows of a goal have an order of their own, which `goal.rs` describes.
+/// after all others except the orders. The rows of a goal have an order of their own, which `goal.rs` describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Row<'a> {
     /// The key of a record.
@@ -80,6 +80,29 @@ pub enum Row<'a> {
     Arrival(i64),
     /// Only for a goal: this execution ended, perhaps because of a merge.
     Ended { id: ExecutionId, is_merged: bool },
+    /// An entry of the customer's ledger, if the request asks for orders.
+    Order(OrderRow<'a>),
+}
+
+/// An order, with the email that earned it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OrderRow<'a> {
+    pub id: &'a str,
+    pub placed_at: i64,
+    /// Whether it is paid, and not a test.
+    pub counts: bool,
+    pub is_recurring: bool,
+    /// Its revenue in millionths, unless its total is unknown.
+    pub net: Option<i64>,
+    /// Empty for the workspace's main currency.
+    pub currency: &'a str,
+    /// The name of the email's journey, or 0 if no email earned it.
+    pub journey: u32,
+    pub version: u32,
+    /// The name of the email's place.
+    pub place: u32,
+    /// Whether the email earned it only by having been sent.
+    pub is_sent_only: bool,
 }
 
 /// Encoded pairs of a column index and its value, as written by [`put_value`].
@@ -191,6 +214,19 @@ impl Row<'_> {
             Row::Ended { id, is_merged } => {
                 put(19, &[is_merged.into(), id.run], &[id.customer, id.slot], &[]);
             }
+            Row::Order(order) => {
+                let numbers = [
+                    order.counts.into(),
+                    order.is_recurring.into(),
+                    order.journey,
+                    order.version,
+                    order.place,
+                    order.is_sent_only.into(),
+                ];
+                // Revenue is never negative.
+                let wide_numbers = [wide(order.placed_at), wide(order.net.unwrap_or(-1))];
+                put(20, &numbers, &wide_numbers, &[order.id.as_bytes(), order.currency.as_bytes()]);
+            }
         }
     }
 }
@@ -276,6 +312,18 @@ impl<'a> Iterator for Rows<'a> {
                     slot: take_fixed(&mut self.0)?,
                 },
             },
+            20 => Row::Order(OrderRow {
+                counts: self.read_number()? != 0,
+                is_recurring: self.read_number()? != 0,
+                journey: self.read_number()?,
+                version: self.read_number()?,
+                place: self.read_number()?,
+                is_sent_only: self.read_number()? != 0,
+                placed_at: self.read_time()?,
+                net: Some(take_fixed(&mut self.0)?.cast_signed()).filter(|net| *net >= 0),
+                id: take_text(&mut self.0)?,
+                currency: take_text(&mut self.0)?,
+            }),
             _ => return None,
         })
     }

@@ -13,9 +13,14 @@ use crate::shard::replica::link_record::RecordState;
 use crate::wire::{Field, field, fields};
 use prost::Message;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::results::CustomerResults;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::value::Value;
 use sojourn_proto::v1;
+use std::sync::Arc;
+
+/// The protobuf field number of `results` in `stored::CustomerState`.
+const RESULTS_FIELD: u32 = 280;
 
 /// A customer of the requested workspace.
 pub(super) struct Record<'a> {
@@ -32,6 +37,8 @@ pub(super) struct Record<'a> {
     pub is_merged: bool,
     /// When another record was last merged into it, if the table has links.
     pub last_merge_at: Option<i64>,
+    /// The customer's ledger, if the table has orders.
+    pub results: Option<Arc<CustomerResults>>,
 }
 
 impl Record<'_> {
@@ -79,6 +86,7 @@ impl GoalScope<'_> {
 pub(super) struct HeaderWriter<'a> {
     pub workspace: &'a str,
     pub with_links: bool,
+    pub with_orders: bool,
     /// Set if the table is for a goal.
     pub goal: Option<GoalScope<'a>>,
     /// A buffer for the values of one customer.
@@ -127,6 +135,7 @@ impl HeaderWriter<'_> {
             identifier,
             name,
             trace: state.trace.bytes(),
+            results: customer.results.clone().filter(|_| self.with_orders),
             is_needed: self.finish(start, to),
         })
     }
@@ -154,6 +163,7 @@ impl HeaderWriter<'_> {
         let mut may_have_entered = false;
         let mut is_merged = false;
         let mut last_merge_at = None;
+        let mut results = None;
         for part in fields(state) {
             let part = part?;
             match part.number {
@@ -183,6 +193,9 @@ impl HeaderWriter<'_> {
                     }
                 }
                 130 if !columns.splits.is_empty() => self.add_assignment(part.bytes, columns)?,
+                RESULTS_FIELD if self.with_orders => {
+                    results = customer_from_proto(&mut decode(state)?)?.results;
+                }
                 _ => {}
             }
         }
@@ -201,6 +214,7 @@ impl HeaderWriter<'_> {
             may_have_entered,
             is_merged,
             last_merge_at,
+            results,
             is_needed: self.finish(start, to),
         }))
     }

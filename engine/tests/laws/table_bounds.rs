@@ -3,13 +3,11 @@
 
 mod forgotten_runs;
 mod long_histories;
-mod rivals;
 
 use crate::engine::Engine;
 use crate::generators::audiences::oracle::{DAY, HOUR};
-use crate::past::{customer, perform};
+use crate::past::perform;
 use crate::periods::{deliver_pending_emails, engine_after, events_with_commands};
-use crate::random::Random;
 use crate::script::{self, Step, WORKSPACE, object};
 use prost::Message;
 use serde_json::json;
@@ -17,7 +15,7 @@ use sojourn_engine::table::read_table_page;
 use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
-use sojourn_journey::data::time::{Span, Time};
+use sojourn_journey::data::time::Span;
 use sojourn_proto::v1::{self, message_event, table_column};
 use std::collections::BTreeMap;
 
@@ -314,110 +312,6 @@ fn publish_email_journey(name: &'static str) -> Step {
     Step::Publish(name, text)
 }
 
-/// Months of offers, newsletters and orders, some of them late, with merges and unlinks.
-fn offers_among_newsletters(random: &mut Random) -> Vec<Step> {
-    let mut steps = Vec::new();
-    let mut now = script::start();
-    for number in 0..60 {
-        let index = random.below(3);
-        let who = customer(index);
-        let send = |kind: &str, time: Option<Time>| {
-            let attributes = object(json!({ "email": "shopper@example.org" }));
-            let id = format!("signal-{number}");
-            Step::Send(Signal { time, attributes, ..script::signal(&id, kind, &who) })
-        };
-        steps.push(match random.below(20) {
-            0..4 => send("shop.offer", None),
-            4..8 => send("shop.news", None),
-            8..12 => send("shop.tips", None),
-            12..16 => send(ORDER_TYPE, None),
-            16 | 17 => send(ORDER_TYPE, Some(now.plus(Span::from_seconds(-3 * DAY)))),
-            18 => Step::Merge { from: customer((index + 1) % 3), into: who.clone() },
-            _ => Step::Unlink(who.clone()),
-        });
-        now = now.plus(Span::from_seconds([2 * HOUR, 2 * HOUR, DAY, 3 * DAY][random.below(4)]));
-        steps.push(Step::Advance(now));
-    }
-    steps
-}
-
-/// The emails that some records sent, oldest first.
-fn sent_emails(page: &v1::ShardTraces, hashes: &[u64]) -> Vec<v1::MessageEvent> {
-    let table = page.table.as_ref().expect("rows");
-    let records = table.hashes.iter().zip(&table.rows).filter(|(hash, _)| hashes.contains(hash));
-    let mut emails = Vec::new();
-    for row in records.flat_map(|(_, rows)| Rows(rows)) {
-        if let Row::Message(bytes) = row {
-            emails.push(v1::MessageEvent::decode(bytes).expect("an event"));
-        }
-    }
-    emails.retain(|email| email.kind() == message_event::Kind::Sent);
-    emails.sort_by_key(|email| (email.time, email.email));
-    emails
-}
-
-/// The offer that was the last email in the week before an order, if any.
-fn credited_offer(emails: &[v1::MessageEvent], ordered_at: i64) -> Option<u64> {
-    let last = emails.iter().rfind(|email| email.time < ordered_at)?;
-    let is_recent = ordered_at - last.time <= Span::from_seconds(7 * DAY).0;
-    (is_recent && last.journey == "offer").then_some(last.email)
-}
-
 fn offer_goal() -> v1::TableGoal {
     v1::TableGoal { journey: "offer".to_owned(), types: vec![ORDER_TYPE.to_owned()] }
-}
-
-fn only_offers(emails: &[v1::MessageEvent]) -> Vec<v1::MessageEvent> {
-    emails.iter().filter(|email| email.journey == "offer").cloned().collect()
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_goal_table_credits_the_same_emails_as_a_table_of_all_emails() {
-    let mut left_out = 0;
-    let mut credited = 0;
-    let mut lost_to_rivals = 0;
-    crate::check(offers_among_newsletters, |steps| {
-        let mut engine = Engine::start();
-        for name in ["offer", "news", "tips"] {
-            perform(&mut engine, &publish_email_journey(name));
-        }
-        for (number, step) in steps.iter().enumerate() {
-            perform(&mut engine, step);
-            // Some emails stay pending across a merge.
-            if matches!(step, Step::Advance(_)) && number % 3 != 0 {
-                engine.records().iter().for_each(|record| deliver_pending_emails(&engine, record));
-            }
-        }
-
-        let goal_page = read_page(&engine, None, Some(offer_goal()));
-        let whole = read_page(&engine, None, None);
-        for record in engine.records().iter().filter(|record| record.pointer().is_none()) {
-            let keys = record.customer.owned_identifiers();
-            let hashes = Vec::from_iter(keys.map(|key| customer_hash(WORKSPACE, key)));
-            let kept = sent_emails(&goal_page, &hashes);
-            let all = sent_emails(&whole, &hashes);
-            let offers = only_offers(&all);
-            if only_offers(&kept).len() != offers.len() {
-                return Err(format!("{kept:#?}\nlacks some of\n{offers:#?}"));
-            }
-            if !offers.is_empty() {
-                left_out += all.len() - kept.len();
-            }
-
-            for (time, _) in orders_in(&whole, &hashes) {
-                let expected = credited_offer(&all, time);
-                if credited_offer(&kept, time) != expected {
-                    return Err(format!("at {time}: {kept:#?}\ndiffers from\n{all:#?}"));
-                }
-                credited += usize::from(expected.is_some());
-                lost_to_rivals += usize::from(expected != credited_offer(&offers, time));
-            }
-        }
-        Ok(())
-    });
-    assert!(
-        left_out > 0 && credited > 0 && lost_to_rivals > 0,
-        "{left_out} left out, {credited} credited, {lost_to_rivals} lost to rivals"
-    );
 }

@@ -1,4 +1,4 @@
-//! The Sojourn server's paths, dashboards, goals, experiments, exports and alerts.
+//! The Sojourn server's paths, dashboards, revenue, goals, experiments, exports and alerts.
 //!
 //! Each feature is one folder, whose `register.rs` lists what it adds to a node.
 
@@ -14,6 +14,7 @@ pub mod limits;
 pub mod notify;
 pub mod paths;
 mod purchase_rules;
+mod results;
 mod views;
 
 use sojourn_node_runtime::registry::Registry;
@@ -29,6 +30,7 @@ pub fn register(registry: &mut Registry<'_>) {
     experiments::register(registry, paths.clone());
     goals::register(registry, paths.clone());
     purchase_rules::register(registry);
+    results::register(registry, paths.clone());
     views::register(registry);
     dashboards::register(registry, paths);
 }

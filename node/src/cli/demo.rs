@@ -15,6 +15,7 @@ mod workspace;
 use super::run::{LocalCluster, client, print_line, program_name, use_temporary_dir};
 use super::stop_signal::StopSignal;
 use super::{DemoArgs, ServerExit, load_config_with};
+use readers::{Browser, Response};
 use seed::WorkspaceContents;
 use sojourn_node_runtime::config::Config;
 use sojourn_sdk::{Client, Error};
@@ -56,7 +57,8 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     let has_relay = config.email.relay.is_some();
     let loading = async {
         let client = client(&server).await?.with_deadline(CALL_DEADLINE);
-        Box::pin(load_sample_data(client, args.customers as usize, has_relay))
+        let browser = Browser::new(local.http_address()).map_err(|error| error.to_string())?;
+        Box::pin(load_sample_data(client, browser, args.customers as usize, has_relay))
             .await
             .map_err(|error| error.to_string())
     };
@@ -83,11 +85,14 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     }
 
     print_next_steps(&local, company.as_ref().map(|_| has_relay));
-    let http = local.http_address();
     let live = async {
         if let Some(company) = company.filter(|_| !has_relay) {
-            let traffic = traffic::run(&company.client, company.stories, company.next_number);
-            tokio::join!(traffic, readers::run(&company.client, &http));
+            let SampleCompany { client, browser, stories, responses, next_number } = company;
+            tokio::join!(
+                traffic::run(&client, stories, next_number),
+                readers::run(&client, &browser),
+                readers::respond_to_newsletter(&client, &browser, responses),
+            );
         }
         std::future::pending().await
     };
@@ -103,7 +108,10 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
 /// The sample company, ready for live traffic.
 struct SampleCompany {
     client: Client,
+    browser: Browser,
     stories: Vec<CustomerScript>,
+    /// The orders that have yet to follow the newsletter.
+    responses: Vec<Response>,
     /// No existing sample customer has this number or a higher one.
     next_number: usize,
 }
@@ -112,12 +120,14 @@ struct SampleCompany {
 /// user's own journeys.
 async fn load_sample_data(
     client: Client,
+    browser: Browser,
     customers: usize,
     has_relay: bool,
 ) -> Result<Option<SampleCompany>, Error> {
     let journeys = client.journeys().await?;
     let contents = seed::classify_workspace(&journeys);
     let mut stories = Vec::new();
+    let mut responses = Vec::new();
 
     if journeys.iter().all(|journey| journey.name != "welcome") {
         seed::install_welcome_journey(&client).await?;
@@ -132,7 +142,8 @@ async fn load_sample_data(
             if has_relay {
                 seed::suppress_sample_addresses(&client, customers).await?;
             }
-            stories = seed::install_sample_company(&client, customers).await?;
+            (stories, responses) = seed::install_sample_company(&client, customers).await?;
+            responses = readers::respond_to_journeys(&client, &browser, responses).await?;
         }
         WorkspaceContents::Sample => {
             eprintln!("Continuing with the sample data of Acme Homes, a fictional company.")
@@ -151,7 +162,9 @@ async fn load_sample_data(
 
     Ok((contents != WorkspaceContents::Other).then_some(SampleCompany {
         client,
+        browser,
         stories,
+        responses,
         next_number,
     }))
 }

@@ -1,7 +1,6 @@
 //! Works out what a query needs from its data source: which properties, and which view of a path
 //! definition.
 
-use super::purchase::{PURCHASE_CURRENCY_FIELD, is_revenue};
 use super::{After, CohortsOf, Counts, EventFilter, GroupBy, Query, Where, is_event_property};
 use crate::filter::{Cell, Filter};
 use crate::property::Property;
@@ -45,36 +44,6 @@ impl Query {
     /// customer's whole history, whatever the period.
     pub fn uses_first_times(&self) -> bool {
         self.properties().iter().any(Property::is_derived_from_history)
-    }
-
-    /// Whether the query adds up the amounts of purchases, or of their items.
-    fn sums_purchases(&self) -> bool {
-        self.purchase.is_some() && self.measured_property().is_some_and(|one| is_revenue(&one))
-    }
-
-    /// Whether the query adds up purchases without expecting a currency or grouping by it.
-    pub(crate) fn may_mix_currencies(&self) -> bool {
-        let currency = Property::Event(PURCHASE_CURRENCY_FIELD.to_owned());
-        self.sums_purchases()
-            && self.currency.is_none()
-            && !self.pivot_axes().any(|axis| axis.property() == Some(&currency))
-    }
-
-    /// The fields in which an event may state the currency of its amount, if the query expects one
-    /// or may mix several.
-    pub(crate) fn currency_fields(&self) -> Vec<Property> {
-        if self.may_mix_currencies() {
-            return vec![Property::Event(PURCHASE_CURRENCY_FIELD.to_owned())];
-        }
-        let Some(measure) = self.measure.as_ref().filter(|_| self.currency.is_some()) else {
-            return Vec::new();
-        };
-        let parent = measure.strip_prefix("event.").and_then(|field| field.rsplit_once('.'));
-        let beside = parent
-            .map(|(parent, _)| format!("{parent}.currency"))
-            .or_else(|| self.sums_purchases().then(|| PURCHASE_CURRENCY_FIELD.to_owned()));
-        let usual = sojourn_journey::reports::marks::USUAL_CURRENCY_FIELDS.map(str::to_owned);
-        beside.into_iter().chain(usual).map(Property::Event).collect()
     }
 
     /// The properties whose values become the names of rows, columns, channels or steps.

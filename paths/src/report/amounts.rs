@@ -2,6 +2,7 @@
 //! order of the cases.
 
 use super::counter::EventCounter;
+use super::currencies::CurrencyFilter;
 use super::items::ItemReader;
 use super::merge::merge_fields;
 use super::parts::with_summed_cases;
@@ -30,6 +31,8 @@ fn parse_amount(text: &str) -> Option<f64> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Amount {
     Number(i128),
+    /// A number in another currency than the query's.
+    Foreign(i128),
     /// The value is not a number.
     Text,
     Missing,
@@ -77,6 +80,7 @@ pub(crate) struct Measure {
     /// start of that range.
     already_counted_paths: HashSet<u64>,
     since: i64,
+    currency: Option<CurrencyFilter>,
 }
 
 /// Whether a path's latest value is still available to be added to a sum.
@@ -157,6 +161,7 @@ impl Measure {
             adds_own_unfiltered: carries,
             already_counted_paths: HashSet::new(),
             since: scope.query.during.to_micros_range(&scope.query.zone()).start,
+            currency: CurrencyFilter::new(scope),
         }))
     }
 
@@ -197,8 +202,15 @@ impl Measure {
         });
     }
 
-    fn amount(&self, value: u32) -> Amount {
-        Amount::look_up(&self.millionths, value)
+    fn amount(&self, case: &Case<'_>, event: usize, value: u32) -> Amount {
+        self.in_currency(case, event, Amount::look_up(&self.millionths, value))
+    }
+
+    fn in_currency(&self, case: &Case<'_>, event: usize, amount: Amount) -> Amount {
+        match &self.currency {
+            Some(currency) if event < case.times.len() => currency.apply(case, event, amount),
+            _ => amount,
+        }
     }
 
     /// Whether each item adds an amount, rather than each event.
@@ -209,14 +221,16 @@ impl Measure {
     /// The amount of one of an event's items.
     pub fn item_amount(&self, case: &Case<'_>, event: usize, item: usize) -> Amount {
         self.of_items.as_ref().map_or(Amount::Missing, |(reader, millionths)| {
-            Amount::look_up(millionths, reader.read(case, event, item))
+            let amount = Amount::look_up(millionths, reader.read(case, event, item));
+            self.in_currency(case, event, amount)
         })
     }
 
     /// A path's newest value.
     pub fn path_amount(&self, case: &Case<'_>) -> Amount {
         let value = self.column.and_then(|column| case.id.values.get(column));
-        self.amount(value.copied().unwrap_or_default())
+        let last_event = case.times.len().saturating_sub(1);
+        self.amount(case, last_event, value.copied().unwrap_or_default())
     }
 
     /// The amount of each event of the `counted` activities, with its position. No amount is given
@@ -270,7 +284,7 @@ impl Measure {
                 (true, LatestValueState::Counted) => Amount::Repeated,
                 (true, _) | (false, LatestValueState::Uncounted) => {
                     latest = LatestValueState::Counted;
-                    self.amount(value.latest())
+                    self.amount(case, event, value.latest())
                 }
                 (false, _) => Amount::Missing,
             };

@@ -2,6 +2,7 @@
 //! an unfinished period.
 
 mod amounts;
+mod currencies;
 mod item_rows;
 mod properties;
 

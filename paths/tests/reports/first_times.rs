@@ -132,6 +132,7 @@ fn lifetime_value_warns_about_other_currencies_until_one_is_selected() {
     config["currency"] = json!("EUR");
     let mixed = compute_reports("cohorts,warnings", &log(ORDERS), config.clone());
     assert_eq!(warning_summaries(&mixed), ["other_currencies: amounts in"]);
+    assert_eq!(mixed["cohorts"][1]["value"]["sum"], 1300.0, "only euros are added");
 
     config["where"] = json!({ "event.currency": "EUR", "first_time": true });
     let euros = compute_reports("cohorts,warnings", &log(ORDERS), config);

@@ -122,7 +122,9 @@ fn every_purchase_is_attributed_and_case_rows_show_their_contribution() {
     let found = compute_reports("attribution,pivot,warnings", &log, config.clone());
     let value = &found["attribution"]["value"];
     assert_eq!(value["models"]["linear"], json!({ "ads": 25.0, "mail": 15.0 }));
-    assert_eq!(value["unattributed"], 700.0);
+    assert_eq!(value["unattributed"], 0.0, "yen are not added to euros");
+    let message = found["warnings"][0]["message"].as_str().unwrap();
+    assert!(message.ends_with("they add up to 700 JPY"), "{message}");
     assert_eq!(warning_summaries(&found), ["other_currencies: amounts in"]);
 
     let euros = json!({ "cell": { "at": [["event.currency", "EUR"]], "activities": "paid", "metric": "value" } });

@@ -62,7 +62,7 @@ async fn an_order_after_the_last_email_counts_and_one_before_it_is_shown_separat
     let text = shop.run(&["journey", "report", "cart"]).await?;
     ensure_contains(&text, "1 of 3 converted (33.3%), 1 still open")?;
     ensure_contains(&text, "1 reached the goal before the first message")?;
-    ensure_contains(&text, "revenue before refunds: 40.50 EUR, 7.00 USD")?;
+    ensure_contains(&text, "revenue: 40.50 EUR, 7.00 USD")?;
     let report = shop.server.commands().json(&["journey", "report", "cart"]).await?;
     let email = &report["goal"]["emails"][0];
     ensure!(email["place"] == report["messages"][0]["place"], "{report}");
@@ -141,8 +141,12 @@ stages: [{ stage: sent, end: neutral }]
 
     let found = shop.client.goal("invoice", None).await?;
     ensure!((found.executions, found.reached, found.pending) == (3, 1, 1), "{found:?}");
-    let revenue = Vec::from_iter(found.revenue.iter().map(|r| (r.currency.as_str(), r.amount)));
-    ensure!(revenue == [("GBP", 20.0)], "{found:?}");
+    ensure!(found.revenue.is_empty(), "no email has earned anything: {found:?}");
+
+    let request = ListConversionsRequest { journey: "invoice".to_owned(), ..Default::default() };
+    let listed = shop.client.conversions(request).await?.conversions;
+    let payments = Vec::from_iter(listed.iter().map(|one| (one.currency.as_str(), one.amount)));
+    ensure!(payments == [("GBP", Some(20.0))], "{listed:?}");
     Ok(())
 }
 

@@ -95,6 +95,23 @@ async fn an_email_is_opened(client: &Client) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: clicks in a newsletter's first minute earn nothing"]
+async fn the_shops_newsletter_earns_revenue_after_its_first_minute() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (_demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
+    let request = sojourn_client::wire::GetResultsRequest {
+        broadcast: "shop_news".to_owned(),
+        ..Default::default()
+    };
+    until("a reader has clicked and ordered", std::time::Duration::from_secs(120), async || {
+        let all_time = client.results(request.clone()).await?.current.unwrap_or_default();
+        Ok(all_time.revenue.iter().filter_map(|one| one.engaged).find(|sum| sum.amount > 0.0))
+    })
+    .await
+    .map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;

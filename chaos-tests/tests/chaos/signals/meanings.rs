@@ -62,8 +62,13 @@ fn purchase_rule(event: &BusinessEvent) -> Value {
     })
 }
 
-fn in_cents(revenue: &[wire::Revenue]) -> Vec<String> {
-    revenue.iter().map(|one| format!("{:.2} {}", one.amount, one.currency)).collect()
+/// The workspace's revenue in each currency, whether or not an email has earned it.
+async fn total_revenue(client: &Client) -> Result<Vec<String>> {
+    let all_time = client.results(Default::default()).await?.current.context("no figures")?;
+    let in_cents = |one: &wire::CurrencyResults| {
+        format!("{:.2} {}", one.total.unwrap_or_default().amount, one.currency)
+    };
+    Ok(all_time.revenue.iter().map(in_cents).collect())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -100,7 +105,9 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
     ensure!(Vec::from_iter(offered) == ["EUR", "USD"], "{:?}", computed.filters);
 
     let mut cards = computed.cards;
-    ensure_contains(&cards[1].warnings.join("; "), "amounts in EUR, USD are added up")?;
+    let by_month = cards[1].rows.last().and_then(|total| total.cells.first());
+    ensure!(by_month.is_some_and(|cell| cell.text == "€49.99"), "{:?}", cards[1]);
+    ensure_contains(&cards[1].warnings.join("; "), "are left out; they add up to 8 USD")?;
     let card = cards.remove(0);
     ensure!(card.warnings.is_empty(), "{card:?}");
     let rows = card.rows.iter().take(2).filter_map(|row| {
@@ -108,17 +115,16 @@ async fn an_order_counts_once_in_cards_and_across_journeys() -> Result<()> {
     });
     ensure!(Vec::from_iter(rows) == ["49.99 EUR", "8.00 USD"], "{card:?}");
     ensure!(card.rows[2].cells[0].value.is_none(), "euros and dollars have no total: {card:?}");
-    ensure_contains(&card.notes.join("; "), "revenue is before refunds")?;
+    ensure_contains(&card.notes.join("; "), "revenue is after refunds")?;
 
     let today = GoalSpan { from: now() - DAY_MICROS, to: now() + DAY_MICROS };
     let earlier = GoalSpan { from: 0, to: today.from };
     let results = client.goal_results(vec![today, earlier]).await?;
-    let today = &results.periods[0];
-    ensure!(in_cents(&today.revenue) == ["49.99 EUR", "8.00 USD"], "{results:?}");
     for name in ["welcome", "tips"] {
-        let figures = &today.journeys[name];
-        ensure!(figures.reached == 2 && figures.revenue == today.revenue, "{results:?}");
+        let figures = &results.periods[0].journeys[name];
+        ensure!(figures.reached == 2 && figures.revenue.is_empty(), "no email: {results:?}");
     }
+    ensure!(total_revenue(client).await? == ["49.99 EUR", "8.00 USD"]);
     ensure!(results.periods[1] == wire::GoalPeriod::default(), "{results:?}");
     Ok(())
 }
@@ -143,6 +149,7 @@ async fn an_edited_order_counts_once_across_journeys_that_end_as_they_start() ->
         });
         publish(client, &journey.to_string()).await?;
     }
+    client.choose_purchases("@goal:first", ACTOR).await?;
     report(client, "ann", "web.signup", json!({})).await?;
     report(client, "ann", "web.placed", json!({ "id": 1, "sum": 50 })).await?;
     report(client, "ann", "web.paid", json!({ "id": 1, "sum": 45 })).await?;
@@ -150,7 +157,7 @@ async fn an_edited_order_counts_once_across_journeys_that_end_as_they_start() ->
     let today = GoalSpan { from: now() - DAY_MICROS, to: now() + DAY_MICROS };
     let results = client.goal_results(vec![today]).await?;
     ensure!(results.periods[0].journeys.len() == 2, "{results:?}");
-    ensure!(in_cents(&results.periods[0].revenue) == ["50.00 EUR"], "{results:?}");
+    ensure!(total_revenue(client).await? == ["50.00 EUR"]);
     Ok(())
 }
 

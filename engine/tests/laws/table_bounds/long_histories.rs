@@ -2,9 +2,8 @@
 //! filters them. These histories are long enough for the search.
 
 use super::{
-    ORDER_TYPE, REMINDER_JOURNEY, SHOPPER_COUNT, checkpoint, credited_offer, items_in, offer_goal,
-    only_offers, orders_in, publish_email_journey, read_page, read_requested_page, sent_emails,
-    shopper, table_request, trade,
+    ORDER_TYPE, REMINDER_JOURNEY, SHOPPER_COUNT, checkpoint, items_in, offer_goal, orders_in,
+    publish_email_journey, read_page, read_requested_page, shopper, table_request, trade,
 };
 use crate::engine::Engine;
 use crate::generators::audiences::oracle::{DAY, HOUR};
@@ -32,7 +31,6 @@ struct GoalCoverage {
     whole_records: u64,
     skipped_orders: usize,
     entries_before_bound: usize,
-    credited_orders: usize,
 }
 
 /// The rows of one execution in a goal table.
@@ -189,7 +187,6 @@ impl Shop {
 
     fn compare_goal_tables(&self, since: i64, coverage: &mut GoalCoverage) {
         let context = format!("seed {}, at {}", self.seed, self.engine.now());
-        let everything = read_page(&self.engine, None, None);
         let (whole, whole_records) = self.read(&table_request(None, Some(offer_goal())));
         let request = table_request(Some(since), Some(offer_goal()));
         let (with_repeats, _) = self.read(&request);
@@ -200,17 +197,8 @@ impl Shop {
 
         for hashes in self.customer_hashes() {
             let executions = executions_in(&whole, &hashes);
-            let emails = sent_emails(&everything, &hashes);
-            let offers = only_offers(&sent_emails(&whole, &hashes));
             for page in [&bounded, &with_repeats] {
                 assert_eq!(executions_in(page, &hashes), executions, "{context}");
-                let kept = sent_emails(page, &hashes);
-                assert_eq!(only_offers(&kept), offers, "{context}");
-                for (time, _) in orders_in(&everything, &hashes) {
-                    let expected = credited_offer(&emails, time);
-                    assert_eq!(credited_offer(&kept, time), expected, "{context}: order at {time}");
-                    coverage.credited_orders += usize::from(expected.is_some());
-                }
             }
 
             // With `once_per`, any earlier order may show that a later one is a repeat.
@@ -296,5 +284,5 @@ fn tables_that_search_long_histories_equal_a_full_scan_after_merges_imports_and_
 
     assert!(coverage.bounded_records < coverage.whole_records, "{coverage:?}");
     assert!(coverage.skipped_orders > 0, "{coverage:?}");
-    assert!(coverage.entries_before_bound > 0 && coverage.credited_orders > 0, "{coverage:?}");
+    assert!(coverage.entries_before_bound > 0, "{coverage:?}");
 }

@@ -2,6 +2,7 @@
 
 use super::cards::{self, Table};
 use super::comparison::{Compare, Comparison};
+use super::currencies::choose_currency;
 use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::formula::Term;
@@ -10,7 +11,7 @@ use super::reading::PlannedReport;
 use super::unit::Unit;
 use sojourn_journey::language::expr::Formula;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_proto::v1::{CardComparison, CardResult};
+use sojourn_proto::v1::{CardComparison, CardResult, PathReportResult};
 use std::collections::BTreeSet;
 
 /// Everything that one card needs.
@@ -106,6 +107,31 @@ impl CardCalculation {
     /// A card with the same data source and variables.
     pub fn source_card(&self) -> Option<&Card> {
         self.current.first().map(|plan| &plan.card)
+    }
+
+    pub fn reads_ledger(&self) -> bool {
+        self.current.iter().any(|plan| plan.reads_ledger)
+    }
+
+    /// If the `results` of the card's requests add up several currencies, limits its sums to one,
+    /// and returns true. Its new requests then report the totals of the others.
+    pub fn keep_to_one_currency(
+        &mut self,
+        results: &[PathReportResult],
+        main_currency: &str,
+    ) -> bool {
+        let chosen = choose_currency(results, [self.unit.suffix.as_str(), main_currency]);
+        let Some(currency) = chosen.filter(|_| self.unit.may_be_money()) else {
+            return false;
+        };
+        for plan in self.current.iter_mut().chain(&mut self.earlier) {
+            plan.unit.currency.clone_from(&currency);
+        }
+        // A formula's result may be a ratio.
+        if self.formula.is_none() {
+            self.unit.default_to_currency(&currency);
+        }
+        true
     }
 
     /// The number of requests.

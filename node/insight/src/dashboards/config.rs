@@ -58,7 +58,12 @@ impl CardPlan {
             }
         }
         set_unless_empty(&mut config, "filter", json!(filter));
-        set_unless_empty(&mut config, "where", self.conditions(false));
+        let mut conditions = self.conditions(false);
+        if !self.credit_kinds.is_empty() {
+            conditions.extend(self.conditions(true));
+            conditions.push(json!({ emails::credited_property(): self.credit_kinds }));
+        }
+        set_unless_empty(&mut config, "where", json!(conditions));
 
         let mut exclude = Vec::from_iter(setting.exclude.iter().map(|one| json!(one)));
         // A receipt or a password reset earns no credit for a purchase.
@@ -119,7 +124,7 @@ impl CardPlan {
 
     /// The card's `where`, that of its term and the dashboard's filters, which must all hold. An
     /// emails card applies those that are not about emails or customers to its purchases.
-    fn conditions(&self, of_purchases: bool) -> Value {
+    fn conditions(&self, of_purchases: bool) -> Vec<Value> {
         let own = [&self.card.conditions, &self.card.term_conditions]
             .into_iter()
             .filter(|one| !one.is_empty());

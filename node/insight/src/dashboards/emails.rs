@@ -1,10 +1,10 @@
 //! The parts of an emails card. Each is a pivot table of the `messages` source, which
 //! docs/reference/sending-rules.md describes.
 
-use super::definition::{Card, Kind, Metric};
+use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::plan::CardPlan;
+use crate::paths::{CREDITED_FIELD, CREDITED_FOR_RESPONSE, CREDITED_FOR_SENDING};
 use sojourn_engine::clock;
-use sojourn_journey::data::time::Span;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_paths::report::types::WarningRow;
 
@@ -26,9 +26,8 @@ pub(super) const IDENTIFYING_PROPERTIES: [&str; 6] = [
     "event.full_name",
     "event.template",
 ];
-/// The default time after an email in which a purchase counts.
-pub(crate) const DEFAULT_PURCHASE_WINDOW: &str = "7d";
-pub(crate) const DEFAULT_PURCHASE_WINDOW_SPAN: Span = Span::from_seconds(7 * 86_400);
+/// The time after an email in which a purchase counts, if the ledger does not know the purchase.
+const DEFAULT_PURCHASE_WINDOW: &str = "7d";
 
 /// Each rate's heading, the property that is 1 for the emails that it counts, and the activities
 /// that it is a share of. An email can bounce when it is offered to the relay, or after it has been
@@ -44,7 +43,7 @@ pub(super) const RATE_COLUMNS: [(&str, &str, &[&str]); 4] = [
 pub(super) const REVENUE_COLUMN: usize = RATE_COLUMNS.len() + 2;
 
 /// A plan for each of [`RATE_COLUMNS`] and, if the card has a `variable`, for the number and the
-/// sum of the purchases.
+/// sum of the purchases. With the stored credit, the last is for the revenue after sending only.
 pub(super) fn column_plans(plan: &CardPlan) -> Vec<CardPlan> {
     let card = &plan.card;
     let by = match card.by.as_deref() {
@@ -77,14 +76,24 @@ pub(super) fn column_plans(plan: &CardPlan) -> Vec<CardPlan> {
                 variable: card.variable.clone(),
                 ..events.clone()
             });
-            part.credits_last_email = true;
+            if plan.uses_stored_credit {
+                part.credit_kinds = &[CREDITED_FOR_RESPONSE, CREDITED_FOR_SENDING];
+                part.card.period_of = Some(PeriodOf::Counted);
+            } else {
+                part.credits_last_email = true;
+            }
             parts.push(part);
         }
+    }
+    if let Some(revenue) = parts.last().filter(|_| plan.uses_stored_credit) {
+        let mut sent_only = revenue.clone();
+        sent_only.credit_kinds = &[CREDITED_FOR_SENDING];
+        parts.push(sent_only);
     }
     parts
 }
 
-/// The number of [`column_plans`].
+/// The number of [`column_plans`], without the one that only the stored credit adds.
 pub(super) fn report_count(card: &Card) -> usize {
     RATE_COLUMNS.len() + 2 * usize::from(card.variable.is_some())
 }
@@ -95,9 +104,17 @@ pub(super) fn purchase_window(card: &Card) -> &str {
 
 /// Whether a property describes an email rather than a purchase.
 pub(super) fn is_email_property(name: &str) -> bool {
-    IDENTIFYING_PROPERTIES.contains(&name)
-        || RATE_COLUMNS.iter().any(|(_, outcome, _)| *outcome == name)
-        || ["event.class", "event.complained"].contains(&name)
+    IDENTIFYING_PROPERTIES.contains(&name) || name == "event.class" || is_outcome_property(name)
+}
+
+/// Whether a property says what became of an email.
+pub(super) fn is_outcome_property(name: &str) -> bool {
+    RATE_COLUMNS.iter().any(|(_, outcome, _)| *outcome == name) || name == "event.complained"
+}
+
+/// The property that marks the orders that an email has earned.
+pub(super) fn credited_property() -> String {
+    format!("event.{CREDITED_FIELD}")
 }
 
 /// The property that marks required emails, which earn no credit for a purchase.

@@ -10,6 +10,7 @@ mod cards;
 mod comparison;
 mod conditions;
 mod config;
+mod currencies;
 pub(crate) mod definition;
 pub(crate) mod delivery;
 mod email;
@@ -17,6 +18,7 @@ mod emails;
 mod filters;
 mod formula;
 mod last_results;
+mod ledger;
 mod orders;
 mod plan;
 mod reading;
@@ -30,10 +32,9 @@ mod unit;
 mod validation;
 mod warming;
 
-pub(crate) use emails::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
 pub(crate) use register::register;
 
-use crate::limits;
+use crate::{limits, results};
 use calculation::CardCalculation;
 use calendar::Period;
 use definition::Dashboard;
@@ -177,10 +178,15 @@ pub(crate) async fn run(
             .collect();
         Ok((planned, menus))
     });
-    let (planned, menus) = planned.await?;
+    let (mut planned, menus) = planned.await?;
+    withhold_uncounted_orders(api, workspace, &mut planned).await?;
 
     let reader = DashboardReportRunner { api, call, workspace, audience: overrides.audience };
-    let results = reader.compute(report_groups(&planned, &menus)).await?;
+    let mut results = reader.compute(report_groups(&planned, &menus)).await?;
+    let of_menus: usize = menus.iter().map(|menu| menu.requests.len()).sum();
+    if separate_currencies(api, workspace, &mut planned, &results[of_menus..]) {
+        results = reader.compute(report_groups(&planned, &menus)).await?;
+    }
     run_blocking_read(move || Ok(assemble_response(response, planned, menus, results))).await
 }
 
@@ -189,6 +195,43 @@ type PlannedCard = (v1::CardResult, Result<CardCalculation, String>);
 
 fn calculations(planned: &[PlannedCard]) -> impl Iterator<Item = &CardCalculation> {
     planned.iter().filter_map(|(_, one)| one.as_ref().ok())
+}
+
+/// While the ledgers are being counted, replaces the cards that read them with the progress.
+async fn withhold_uncounted_orders(
+    api: &ApiContext,
+    workspace: &str,
+    planned: &mut [PlannedCard],
+) -> Result<(), Status> {
+    if !calculations(planned).any(CardCalculation::reads_ledger) {
+        return Ok(());
+    }
+    if let Some(progress) = results::counting_progress(api, workspace, "").await? {
+        for (_, card) in planned {
+            if card.as_ref().is_ok_and(CardCalculation::reads_ledger) {
+                *card = Err(results::counting_error(api, progress).message().to_owned());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Limits each card that has added up several currencies to one, and returns whether any has.
+/// `results` has an entry for each of the cards' requests.
+fn separate_currencies(
+    api: &ApiContext,
+    workspace: &str,
+    planned: &mut [PlannedCard],
+    mut results: &[v1::PathReportResult],
+) -> bool {
+    let view = api.catalog.newest_view();
+    let main_currency = view.workspace_or_empty(workspace).purchase_rules.main_currency();
+    let mut has_changed = false;
+    for card in planned.iter_mut().filter_map(|(_, card)| card.as_mut().ok()) {
+        let own = results.split_off(..card.report_count()).unwrap_or_default();
+        has_changed |= card.keep_to_one_currency(own, main_currency.unwrap_or_default());
+    }
+    has_changed
 }
 
 /// The reports of each menu, and then those of each card.

@@ -6,6 +6,7 @@ use super::conditions::{Conditions, Step};
 use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::filters::FilterSelection;
+use super::ledger;
 use super::unit::Unit;
 use crate::paths;
 use jiff::Timestamp;
@@ -54,6 +55,13 @@ pub(super) struct CardPlan {
     /// Whether the card's `activities` are purchases, each of which counts in the row of the last
     /// email before it.
     pub credits_last_email: bool,
+    /// If they are orders, each of which counts in the row of the email that earned it, the kinds
+    /// of credit that count.
+    pub credit_kinds: &'static [&'static str],
+    /// Whether it is an emails card, or a part of one, whose revenue is the stored credit.
+    pub uses_stored_credit: bool,
+    /// Whether the card's purchases are the orders in the customers' ledgers.
+    pub reads_ledger: bool,
     /// Whether it is a part of an emails card that shows revenue.
     pub has_purchases: bool,
     /// Whether it is a term of a formula in which some term counts events. All terms then read
@@ -114,7 +122,15 @@ impl CardPlan {
     pub fn new(api: &ApiContext, card: Card, setting: &RunContext) -> Result<CardPlan, String> {
         card.validate()?;
         check_source(api, &setting.workspace, &card)?;
+        let view = api.catalog.newest_view();
+        let rules = &view.workspace_or_empty(&setting.workspace).purchase_rules;
+        let credited = ledger::with_stored_credit(&card, &setting.filters, rules);
+        let uses_stored_credit = credited.is_some();
+        let card = credited.unwrap_or(card);
+
         let mut plan = CardPlan {
+            uses_stored_credit,
+            reads_ledger: ledger::reads_ledger(&card, rules),
             unit: Unit::parse(card.unit.as_ref())?,
             rank: (card.metric(), card.variable.clone()),
             has_purchases: card.kind == Kind::Emails && card.variable.is_some(),
@@ -124,6 +140,7 @@ impl CardPlan {
             journey: None,
             titles: BTreeMap::from([(PURCHASE_ACTIVITY.to_owned(), "Purchase".to_owned())]),
             credits_last_email: false,
+            credit_kinds: &[],
             formula_counts_events: false,
         };
         let filtered = setting.filters.iter().map(|one| one.property.clone());
@@ -156,11 +173,16 @@ impl CardPlan {
         plan
     }
 
+    /// Whether it gives the conversions or the revenue of an emails card.
+    pub fn is_email_revenue(&self) -> bool {
+        self.credits_last_email || !self.credit_kinds.is_empty()
+    }
+
     /// Whether the report must read variables at each event. For sums and means, it decides that
     /// itself.
     pub fn counts_events(&self) -> bool {
         matches!(self.card.metric(), Metric::Events | Metric::Distinct)
-            || self.credits_last_email
+            || self.is_email_revenue()
             || (self.formula_counts_events && self.card.variable.is_none())
     }
 

@@ -51,6 +51,7 @@ impl PlannedReport {
         if plan.card.kind == Kind::Emails {
             optional_names.extend(plan.card.axes().map(str::to_owned));
             optional_names.push(emails::FAILED_ACTIVITY.to_owned());
+            optional_names.push(emails::credited_property());
             // It takes a sent email to tell whether emails have the property in a condition.
             if query.where_ == Default::default() {
                 optional_names.push(emails::SENT_ACTIVITY.to_owned());

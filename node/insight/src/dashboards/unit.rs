@@ -69,6 +69,22 @@ impl Unit {
         Ok(())
     }
 
+    /// Whether the numbers may be money. A suffix such as `kg` says that they are not.
+    pub fn may_be_money(&self) -> bool {
+        let is_code = self.suffix.len() == 3 && self.suffix.bytes().all(|b| b.is_ascii_uppercase());
+        let is_symbol = self.suffix.contains(['$', '€', '£', '¥']);
+        self.kind != Some(CardUnit::Seconds) && (self.suffix.is_empty() || is_code || is_symbol)
+    }
+
+    /// Writes the numbers in a currency, unless the unit says otherwise.
+    pub fn default_to_currency(&mut self, code: &str) {
+        let is_open = self.kind.is_none() && self.suffix.is_empty();
+        if let Some(code) = language::parse_currency_code(code).ok().filter(|_| is_open) {
+            self.decimals = self.decimals.or(Some(amount::minor_digits(&code)));
+            self.currency = code;
+        }
+    }
+
     /// Whether the unit would misstate a metric's numbers, such as a count written as money.
     pub fn contradicts(&self, metric: CardUnit) -> bool {
         match metric {

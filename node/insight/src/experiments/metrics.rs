@@ -1,7 +1,6 @@
 //! Computes the metrics of a split from its customers' signals.
 
 use super::signal_goal;
-use crate::goals::HISTORY_MARGIN_MICROS;
 use crate::paths::{
     AssignmentSource, PathsService, load_assignments, missing_shards_error, run_resumable,
 };
@@ -21,6 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
+/// How long before a version's publication history is read, since the nodes' clocks differ.
+pub(super) const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
 /// The longest that a report waits for its metrics. The history goes on loading afterwards.
 const METRICS_TIMEOUT: Duration = Duration::from_secs(20);
 const STILL_READING_ERROR: &str = "the history is still being read; try again shortly";

@@ -1,9 +1,12 @@
 //! Computes the results of a period whose goal is a signal. Like metrics, they come from history
-//! and count per customer. The goal's revenue becomes a metric for each currency.
+//! and count per customer. The goal's revenue becomes a metric for each currency. It is that of
+//! the customers' orders after refunds, whatever email earned them, because a holdout gets none.
 
-use super::metrics::{self, GroupTotals};
-use crate::goals;
-use crate::paths::{GoalSubject, PathsService, Purchase, for_each_goal_case};
+use super::metrics::{self, GroupTotals, HISTORY_MARGIN_MICROS};
+use crate::paths::{
+    GoalSource, PathsService, Purchase, expiry_warning, fold_goal_log, for_each_goal_case,
+};
+use crate::{goals, results};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::group_to_proto;
 use sojourn_journey::executions::split::Split;
@@ -19,6 +22,9 @@ use tonic::Status;
 
 /// The most currencies whose revenue a period compares.
 const MAX_REVENUE_METRICS: usize = 8;
+
+const UNCOUNTED_ORDERS_WARNING: &str =
+    "orders are still being counted, so cancellations and refunds may be missing";
 
 /// The goal of a period, if that is a signal: that of its last version.
 pub(super) fn period_goal<'a>(
@@ -49,11 +55,20 @@ pub(super) async fn add_results(
         counts: SplitTally::default(),
         revenue: BTreeMap::new(),
     };
+    let rules = paths.catalog.newest_view().workspace_or_empty(space).purchase_rules.clone();
+    let source = GoalSource::new(&journey.name, goal, &rules);
+    let lacks_orders =
+        source.reads_orders() && results::counting_progress(paths, space, "").await?.is_some();
+
+    let published_at = goals::first_publication(journey);
+    let since = published_at.saturating_sub(HISTORY_MARGIN_MICROS);
     let add = PeriodGoals::add_slice;
-    let totals = goals::fold(paths, call, space, journey, goal, totals, add).await?;
+    let totals = fold_goal_log(paths, call, space, (source, since), totals, add).await?;
 
     let mut warnings = totals.write_to(period, goal, split);
-    warnings.extend(goals::history_warnings(paths, space, journey, goal));
+    warnings.extend(goals::discard_warning(paths, space, journey, goal));
+    warnings.extend(expiry_warning(paths, space, published_at, false));
+    warnings.extend(lacks_orders.then(|| UNCOUNTED_ORDERS_WARNING.to_owned()));
     metrics::assess_winner(period, warnings);
     Ok(())
 }
@@ -69,12 +84,9 @@ struct PeriodGoals {
 
 impl PeriodGoals {
     fn add_slice(&mut self, log: &Log) {
-        for_each_goal_case(log, |version, subject, purchases| {
-            if let GoalSubject::Assignment { split, group } = subject
-                && split == self.split
-                && self.versions.contains(&version)
-            {
-                self.add_customer(group, purchases);
+        for_each_goal_case(log, |assigned, purchases| {
+            if assigned.split == self.split && self.versions.contains(&assigned.version) {
+                self.add_customer(assigned.group, purchases);
             }
         });
     }

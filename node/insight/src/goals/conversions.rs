@@ -1,180 +1,215 @@
-//! Lists the purchases behind a goal's figures, from the same log that they are added up from.
+//! Lists the executions that reached a journey's goal, and the orders that are credited to it.
 
-use crate::paths::{GoalSubject, Purchase, for_each_goal_case};
-use sojourn_engine::catalog::JourneyView;
-use sojourn_journey::reports::goal::GoalResult;
-use sojourn_node_journeys::journeys::messages::reported_message;
+use super::{GoalsService, signal_goal};
+use crate::paths::missing_shards_error;
+use crate::results::{
+    NewestFirst, RowCollector, Scope, counting_error, counting_progress, currency_of, is_in_period,
+    row_key, run_scan, scan_shard,
+};
+use prost::Message as _;
+use sojourn_engine::catalog::View;
+use sojourn_engine::convert::value::{identifier_from_proto, identifier_to_proto};
+use sojourn_engine::owner::Shard;
+use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::results::{
+    CustomerResults, Order, RunOutcome, RunRecord, from_millionths,
+};
+use sojourn_journey::data::time::Time;
+use sojourn_node_journeys::journeys::find_published;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
-use sojourn_node_runtime::page_token::{self, PageToken as _};
-use sojourn_paths::Log;
-use sojourn_proto::v1;
-use std::collections::BTreeMap;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::fields::validate_workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
 use tonic::Status;
 
-const DEFAULT_PAGE_SIZE: usize = 100;
-const MAX_PAGE_SIZE: usize = 1_000;
-
-sojourn_node_runtime::page_token! {
-    /// The position of the next conversion.
-    struct ConversionsPageToken {
-        time: u64,
-        customer: u64,
-        tie: u32,
-    } joined by "."
-}
-
-/// A conversion's time, its customer's hash, and its number among those that share both.
-type Position = (u64, u64, u32);
-
-/// Collects one page of conversions, newest first.
-pub(super) struct ConversionPage {
-    request: v1::ListConversionsRequest,
-    /// The report's row for each email, by the version that sent it and its place there.
-    emails: BTreeMap<(u32, String), Option<v1::GoalEmail>>,
-    journey: Arc<JourneyView>,
-    start: Position,
-    size: usize,
-    /// The newest conversions from `start` on, including the first of the next page.
-    found: BTreeMap<Position, v1::Conversion>,
-    total: u64,
-}
-
-fn position_time(purchase: &Purchase<'_>) -> u64 {
-    u64::try_from(purchase.time).unwrap_or_default()
-}
-
-impl ConversionPage {
-    pub fn new(
+impl GoalsService {
+    pub(super) async fn list_conversions(
+        &self,
+        call: CallContext,
         request: v1::ListConversionsRequest,
-        journey: Arc<JourneyView>,
-    ) -> Result<ConversionPage, Status> {
+    ) -> Result<v1::ListConversionsResponse, Status> {
+        let api = &*self.api;
+        let space = validate_workspace(&request.workspace)?.to_owned();
+        let journey = find_published(api, &space, &request.journey)?;
+        let Some(goal) = signal_goal(&journey, journey.live) else {
+            return Ok(v1::ListConversionsResponse::default());
+        };
         if request.first_only && request.email.is_some() {
             return Err(invalid_field("first_only", "cannot be combined with `email`"));
         }
-        let token = page_token::read::<ConversionsPageToken>(&request.page_token)?;
-        let newest = (u64::MAX, u64::MAX, u32::MAX);
-        let start = token.map_or(newest, |token| (token.time, token.customer, token.tie));
-        let size = match request.page_size {
-            0 => DEFAULT_PAGE_SIZE,
-            size => (size as usize).min(MAX_PAGE_SIZE),
-        };
-        Ok(ConversionPage {
+
+        let view = api.catalog.newest_view();
+        let rules = &view.workspace_or_empty(&space).purchase_rules;
+        let key = request.encode_to_vec();
+        let list = ConversionList {
+            is_goal_purchase: goal.on.iter().any(|kind| rules.is_purchase_type(kind)),
+            scope: Scope::new(api, &space, &request.journey, "", request.version)?,
+            page: NewestFirst::new(request.page_size, &request.page_token)?,
+            space: space.clone(),
+            view: view.clone(),
             request,
-            emails: BTreeMap::new(),
-            journey,
-            start,
-            size,
-            found: BTreeMap::new(),
             total: 0,
-        })
-    }
-
-    pub fn add_slice(&mut self, log: &Log) {
-        // A customer's cases are adjacent, so ties need to be counted for only one at a time.
-        let mut customer = None;
-        let mut ties: BTreeMap<u64, u32> = BTreeMap::new();
-        for_each_goal_case(log, |version, subject, purchases| {
-            for purchase in self.select(version, subject, purchases) {
-                if customer.replace(purchase.customer) != Some(purchase.customer) {
-                    ties.clear();
-                }
-                let time = position_time(purchase);
-                let tie = ties.entry(time).or_default();
-                self.add((time, purchase.customer, *tie), purchase);
-                *tie += 1;
-            }
-        });
-
-        for_each_goal_case(log, |version, subject, purchases| {
-            if let GoalSubject::Email(place) = subject {
-                for purchase in purchases {
-                    self.credit_email(version, place, purchase);
-                }
-            }
-        });
-    }
-
-    /// The purchases of a case that count in the requested figure.
-    fn select<'p, 'a>(
-        &mut self,
-        version: u32,
-        subject: GoalSubject<'_>,
-        purchases: &'p [Purchase<'a>],
-    ) -> &'p [Purchase<'a>] {
-        if ![0, version].contains(&self.request.version) {
-            return &[];
-        }
-        match (subject, self.request.email.is_some()) {
-            (GoalSubject::Execution(..), false) if !self.request.first_only => purchases,
-            (GoalSubject::Execution(GoalResult::InTime, _), false) => {
-                purchases.get(..1).unwrap_or_default()
-            }
-            (GoalSubject::Email(place), true) => {
-                let email = self.reported_email(version, place);
-                if email == self.request.email { purchases } else { &[] }
-            }
-            _ => &[],
-        }
-    }
-
-    fn reported_email(&mut self, version: u32, place: &str) -> Option<v1::GoalEmail> {
-        let find = || {
-            let message = reported_message(&self.journey, self.request.version, version, place)?;
-            Some(v1::GoalEmail { place: message.place, stage: message.stage, label: message.label })
         };
-        self.emails.entry((version, place.to_owned())).or_insert_with(find).clone()
-    }
-
-    fn add(&mut self, position: Position, purchase: &Purchase<'_>) {
-        if let Some(currency) = &self.request.currency
-            && (purchase.amount.is_none() || purchase.currency != currency.as_str())
+        if call.shard.is_none()
+            && let Some(progress) = counting_progress(api, &space, &journey.name).await?
         {
-            return;
+            return Err(counting_error(api, progress));
         }
 
-        self.total += 1;
-        if position > self.start {
-            return;
+        run_scan(&self.paths, call, &space, key, |paths, call| {
+            Box::pin(async move { list_from_shards(&paths.api, &call, list).await })
+        })
+        .await
+    }
+}
+
+async fn list_from_shards(
+    api: &ApiContext,
+    call: &CallContext,
+    empty: ConversionList,
+) -> Result<v1::ListConversionsResponse, Status> {
+    let space = empty.space.as_str();
+    let here = |shard: Arc<Shard>, _| {
+        let list = empty.clone();
+        async move { Ok(scan_shard(shard, space, list).await?.into_part()) }
+    };
+    let method = rpc::goals::ListConversions;
+    let (parts, missing_shards) = every_shard(api, call, &empty.request, here, method).await?;
+    if !missing_shards.is_empty() {
+        return Err(missing_shards_error());
+    }
+
+    let mut all = empty.clone();
+    for part in parts {
+        all.total += part.total;
+        part.conversions.into_iter().for_each(|conversion| all.offer(conversion));
+    }
+    if call.shard.is_some() {
+        return Ok(all.into_part());
+    }
+    let (conversions, next_page_token) = all.page.into_page();
+    Ok(v1::ListConversionsResponse { conversions, next_page_token, total: all.total })
+}
+
+/// The order with which a run most likely reached its goal at this time. The record does not say,
+/// but a signal about an order is never older than the order.
+fn reaching_order<'r>(
+    results: &'r CustomerResults,
+    run: &RunRecord,
+    at: Time,
+) -> Option<&'r Order> {
+    let earlier = results.orders.iter().filter(|order| order.counts() && order.placed_at <= at);
+    earlier.max_by_key(|order| {
+        let sender = order.credit.as_ref().and_then(|credit| credit.execution);
+        (order.placed_at == at, sender == Some(run.execution), order.placed_at)
+    })
+}
+
+/// Collects one page of conversions, newest first.
+#[derive(Clone)]
+struct ConversionList {
+    space: String,
+    view: Arc<View>,
+    request: v1::ListConversionsRequest,
+    scope: Scope,
+    /// Whether the goal's signals are about orders.
+    is_goal_purchase: bool,
+    page: NewestFirst<v1::Conversion>,
+    total: u64,
+}
+
+impl ConversionList {
+    fn is_credited(&self, order: &Order) -> bool {
+        let email = order.credit.as_ref().map(|credit| &credit.email);
+        order.counts() && self.scope.includes_credit(email)
+    }
+
+    /// The conversion that an order is, as far as the order knows.
+    fn describe_order(&self, order: &Order) -> v1::Conversion {
+        let workspace = self.view.workspace_or_empty(&self.space);
+        let journey = workspace.journeys.get(&self.request.journey);
+        let credit = order.credit.as_ref().filter(|_| self.is_credited(order));
+        let sender = credit.and_then(|credit| credit.execution);
+        v1::Conversion {
+            customer: None,
+            execution: sender.map(|id| id.to_string()).unwrap_or_default(),
+            time: order.placed_at.0,
+            amount: order.total().map(|_| from_millionths(order.net().into())),
+            currency: currency_of(order, workspace).to_owned(),
+            record: order.id.clone(),
+            email: credit.map(|credit| self.scope.reported_email(journey, &credit.email)),
         }
-        let (name, value) = purchase.customer_key;
-        let conversion = v1::Conversion {
-            customer: Some(v1::Identifier { name: name.to_owned(), value: value.to_owned() }),
-            execution: purchase.execution.to_owned(),
-            time: purchase.time,
-            amount: purchase.amount,
-            currency: purchase.currency.to_owned(),
-            record: purchase.record.to_owned(),
-            email: None,
+    }
+
+    /// Adds the executions that reached the goal, and returns the IDs of the orders that they did
+    /// so with.
+    fn add_runs<'r>(&mut self, customer: &Customer, results: &'r CustomerResults) -> Vec<&'r str> {
+        let mut listed = Vec::new();
+        for record in &results.runs {
+            let RunOutcome::Reached { at } = record.outcome else { continue };
+            if !self.scope.includes(&record.journey, record.version)
+                || !is_in_period(record.run.entry.time, self.request.period)
+            {
+                continue;
+            }
+
+            let order = reaching_order(results, record, at).filter(|_| self.is_goal_purchase);
+            listed.extend(order.map(|order| order.id.as_str()));
+            let conversion = v1::Conversion {
+                execution: record.execution.to_string(),
+                time: at.0,
+                ..order.map(|order| self.describe_order(order)).unwrap_or_default()
+            };
+            self.add(customer, conversion);
+        }
+        listed
+    }
+
+    fn add(&mut self, customer: &Customer, conversion: v1::Conversion) {
+        let is_in_currency = |code: &String| {
+            conversion.amount.is_some() && code.eq_ignore_ascii_case(&conversion.currency)
         };
-        self.found.insert(position, conversion);
-        if self.found.len() > self.size + 1 {
-            self.found.pop_first();
+        if self.request.currency.as_ref().is_none_or(is_in_currency)
+            && (self.request.email.is_none() || self.request.email == conversion.email)
+        {
+            self.total += 1;
+            let customer = Some(identifier_to_proto(&customer.key));
+            self.offer(v1::Conversion { customer, ..conversion });
         }
     }
 
-    /// Names the email in the purchase's conversion, if that is on the page. A customer's purchases
-    /// at one time all count for the same email.
-    fn credit_email(&mut self, version: u32, place: &str, purchase: &Purchase<'_>) {
-        let time = position_time(purchase);
-        let tied = (time, purchase.customer, 0)..=(time, purchase.customer, u32::MAX);
-        if self.found.range(tied.clone()).next().is_none() {
+    fn offer(&mut self, conversion: v1::Conversion) {
+        let customer = identifier_from_proto(conversion.customer.clone().unwrap_or_default());
+        let key = row_key(&self.space, &customer, &[&conversion.execution, &conversion.record]);
+        self.page.offer(conversion.time, key, || conversion);
+    }
+
+    /// One shard's contribution to a page.
+    fn into_part(self) -> v1::ListConversionsResponse {
+        let conversions = self.page.into_rows();
+        v1::ListConversionsResponse { conversions, total: self.total, ..Default::default() }
+    }
+}
+
+impl RowCollector for ConversionList {
+    fn add_customer(&mut self, customer: &Customer, results: &CustomerResults) {
+        let is_about_revenue = self.request.email.is_some() || self.request.currency.is_some();
+        let lists_runs = self.request.first_only || !is_about_revenue;
+        let listed = if lists_runs { self.add_runs(customer, results) } else { Vec::new() };
+        if self.request.first_only {
             return;
         }
-        let email = self.reported_email(version, place);
-        for (_, conversion) in self.found.range_mut(tied) {
-            conversion.email.clone_from(&email);
-        }
-    }
 
-    pub fn into_response(mut self) -> v1::ListConversionsResponse {
-        let next = if self.found.len() > self.size { self.found.pop_first() } else { None };
-        let next =
-            next.map(|((time, customer, tie), _)| ConversionsPageToken { time, customer, tie });
-        v1::ListConversionsResponse {
-            conversions: self.found.into_values().rev().collect(),
-            next_page_token: next.encode(),
-            total: self.total,
+        for order in &results.orders {
+            if self.is_credited(order)
+                && is_in_period(order.placed_at, self.request.period)
+                && !listed.contains(&order.id.as_str())
+            {
+                self.add(customer, self.describe_order(order));
+            }
         }
     }
 }

@@ -1,46 +1,31 @@
-//! The Goals service, which computes the results of a journey's signal goal from history. The rules
-//! are in [`sojourn_journey::reports::goal`].
+//! The Goals service, which reports on journeys' signal goals from the same sums and records as
+//! [`crate::results`]. The rules are in [`sojourn_journey::reports::goal`].
 
 mod conversions;
-mod periods;
 mod register;
-mod totals;
 
 pub(crate) use register::register;
 
-use crate::dashboards::{DEFAULT_PURCHASE_WINDOW, DEFAULT_PURCHASE_WINDOW_SPAN};
-use crate::paths::{GoalSource, PathsService, expiry_warning, fold_goal_log, run_resumable};
-use conversions::ConversionPage;
-use periods::GoalPeriods;
-use prost::Message as _;
-use sojourn_engine::catalog::JourneyView;
-use sojourn_engine::clock;
-use sojourn_engine::limits::MAX_GOAL_EMAIL_WINDOW;
-use sojourn_journey::customers::contact::addressed::is_written_to_customer;
-use sojourn_journey::feature::Feature;
-use sojourn_journey::reports::goal::{SignalGoal, is_customer_message};
+use crate::paths::{PathsService, missing_shards_error};
+use crate::results::{self, add_revenue, read_sums};
+use sojourn_engine::catalog::{JourneyView, WorkspaceView};
+use sojourn_journey::customers::results::CLICK_WINDOW;
+use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_journeys::journeys::find_published;
-use sojourn_node_journeys::lists::topics::contact_policy;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::validate_workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
-use sojourn_paths::Log;
 use sojourn_proto::v1;
-use tonic::{Code, Status};
-use totals::GoalTotals;
+use std::cmp::Reverse;
+use tonic::Status;
 
-/// How long before a version's publication history is read, since the nodes' clocks differ.
-pub(crate) const HISTORY_MARGIN_MICROS: i64 = 86_400_000_000;
-/// The most periods in one request.
-const MAX_PERIODS: usize = 400;
-
-// A longer window would credit emails whose rivals the goal table has left out.
-const _: () = assert!(DEFAULT_PURCHASE_WINDOW_SPAN.0 <= MAX_GOAL_EMAIL_WINDOW.0);
+const NO_PURCHASES_WARNING: &str = "no signal type counts as a purchase, so there is no revenue; see `sojourn signal meaning list`";
+const EXPIRED_PERIOD_WARNING: &str =
+    "figures by period are kept for 183 days, so earlier periods are incomplete";
 
 service!(GoalsService {
-    /// Reads the history.
+    /// Lets a long scan continue in a retry.
     paths: PathsService,
 });
 
@@ -50,55 +35,36 @@ impl GoalsService {
         call: CallContext,
         request: v1::GetGoalRequest,
     ) -> Result<v1::GetGoalResponse, Status> {
+        let api = &*self.api;
         let space = validate_workspace(&request.workspace)?;
-        let journey = find_published(&self.api, space, &request.journey)?;
-        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
+        let journey = find_published(api, space, &request.journey)?;
+        let Some(goal) = signal_goal(&journey, journey.live) else {
             return Ok(v1::GetGoalResponse::default());
         };
-        let version = request.version;
-        check_version(&journey, version)?;
-
-        let workspace = space.to_owned();
-        let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();
-        let counting = run_resumable(&self.paths, &call, space, key, move |paths| {
-            Box::pin(async move {
-                let totals = GoalTotals::new(&goal, version, clock::wall());
-                let add = GoalTotals::add_slice;
-                let totals = fold(&paths, &call, &workspace, &journey, &goal, totals, add).await?;
-
-                let mut response = totals.into_response(&journey);
-                response.goal = Some(goal_to_proto(&goal));
-                DEFAULT_PURCHASE_WINDOW.clone_into(&mut response.email_window);
-                response.warnings.extend(history_warnings(&paths, &workspace, &journey, &goal));
-                Ok(response)
-            })
-        });
-        counting.await
-    }
-
-    pub(super) async fn list_conversions(
-        &self,
-        call: CallContext,
-        request: v1::ListConversionsRequest,
-    ) -> Result<v1::ListConversionsResponse, Status> {
-        let space = validate_workspace(&request.workspace)?;
-        let journey = find_published(&self.api, space, &request.journey)?;
-        let Some(goal) = signal_goal(&journey, journey.live).cloned() else {
-            return Ok(v1::ListConversionsResponse::default());
+        let mut response = v1::GetGoalResponse {
+            goal: Some(goal_to_proto(goal)),
+            email_window: CLICK_WINDOW.to_string(),
+            warnings: Vec::from_iter(discard_warning(api, space, &journey, goal)),
+            ..Default::default()
         };
-        check_version(&journey, request.version)?;
 
-        let workspace = space.to_owned();
-        let key = [request.encode_to_vec(), journey.live.to_le_bytes().to_vec()].concat();
-        let page = ConversionPage::new(request.clone(), journey.clone())?;
-        let listing = run_resumable(&self.paths, &call, space, key, move |paths| {
-            Box::pin(async move {
-                let add = ConversionPage::add_slice;
-                let page = fold(&paths, &call, &workspace, &journey, &goal, page, add).await?;
-                Ok(page.into_response())
-            })
-        });
-        listing.await
+        let wanted = v1::GetResultsRequest {
+            workspace: space.to_owned(),
+            journey: request.journey.clone(),
+            version: request.version,
+            ..Default::default()
+        };
+        let sums = read_complete_sums(api, call, &wanted).await?;
+        if let Some(progress) = sums.progress {
+            check_counting_allowed(api, request.allow_counting, progress)?;
+            return Ok(v1::GetGoalResponse { counting: true, ..response });
+        }
+
+        if goal.amount.is_some() && !sums.counts_purchases {
+            response.warnings.push(NO_PURCHASES_WARNING.to_owned());
+        }
+        let own = sums.current.and_then(|mut all_time| all_time.journeys.remove(&request.journey));
+        Ok(with_figures(response, own.unwrap_or_default()))
     }
 
     pub(super) async fn list_results(
@@ -106,53 +72,130 @@ impl GoalsService {
         call: CallContext,
         request: v1::ListGoalResultsRequest,
     ) -> Result<v1::ListGoalResultsResponse, Status> {
+        let api = &*self.api;
         let space = validate_workspace(&request.workspace)?;
-        if request.periods.len() > MAX_PERIODS {
-            return Err(invalid_field("periods", format!("expected at most {MAX_PERIODS}")));
-        }
+        results::check_period_count(&request.periods)?;
 
-        let view = self.api.catalog.newest_view();
-        let mut journeys = Vec::new();
-        let mut key = request.encode_to_vec();
-        for journey in view.workspace_or_empty(space).journeys.values() {
-            if let Some(goal) = signal_goal(journey, journey.live).filter(|_| !journey.deleted) {
-                key.extend(format!("{} {} ", journey.name, journey.live).into_bytes());
-                journeys.push((journey.clone(), goal.clone()));
+        let view = api.catalog.newest_view();
+        let workspace = view.workspace_or_empty(space);
+        let mut response = v1::ListGoalResultsResponse::default();
+        for journey in workspace.journeys.values().filter(|journey| !journey.deleted) {
+            if let Some(goal) = signal_goal(journey, journey.live) {
+                response.journeys.push(journey.name.clone());
+                response.warnings.extend(discard_warning(api, space, journey, goal));
             }
         }
+        if response.journeys.is_empty() {
+            response.periods.resize(request.periods.len(), v1::GoalPeriod::default());
+            return Ok(response);
+        }
 
-        let workspace = space.to_owned();
-        let mut totals = GoalPeriods::new(&request.periods);
-        let counting = run_resumable(&self.paths, &call, space, key, move |paths| {
-            Box::pin(async move {
-                let mut response = v1::ListGoalResultsResponse::default();
-                for (journey, goal) in journeys {
-                    totals.start_journey(&journey.name);
-                    let add = GoalPeriods::add_slice;
-                    totals = fold(&paths, &call, &workspace, &journey, &goal, totals, add).await?;
+        response.has_amounts = results::counts_purchases(workspace);
+        response.warnings.extend(expired_period_warning(&response.journeys, workspace, &request));
+        response.warnings.sort();
+        response.warnings.dedup();
 
-                    response.journeys.push(journey.name.clone());
-                    response.has_amounts |= goal.amount.is_some();
-                    response.warnings.extend(history_warnings(&paths, &workspace, &journey, &goal));
-                }
+        let wanted = v1::GetResultsRequest {
+            workspace: space.to_owned(),
+            periods: request.periods,
+            ..Default::default()
+        };
+        let sums = read_complete_sums(api, call, &wanted).await?;
+        let mut listed = sums.current.iter().flat_map(|all_time| all_time.journeys.iter());
+        let lacks_goal = listed
+            .any(|(name, results)| results.goal.is_none() && response.journeys.contains(name));
+        if sums.progress.is_some() || lacks_goal {
+            check_counting_allowed(api, request.allow_counting, sums.progress.unwrap_or_default())?;
+            return Ok(v1::ListGoalResultsResponse { counting: true, ..response });
+        }
 
-                response.warnings.sort();
-                response.warnings.dedup();
-                response.periods = totals.into_periods();
-                Ok(response)
-            })
-        });
-        counting.await
+        let periods = sums.periods.into_iter().map(|one| to_goal_period(one, &response.journeys));
+        response.periods = periods.collect();
+        Ok(response)
     }
 }
 
-/// Checks that the journey has this version, unless it is 0.
-fn check_version(journey: &JourneyView, version: u32) -> Result<(), Status> {
-    if version != 0 && !journey.versions.contains_key(&version) {
-        let text = format!("journey {} has no version {version}", journey.name);
-        return Err(with_reason(Code::NotFound, "not_found", text));
+/// Reads the sums, and fails if any shard is missing, which these responses cannot say.
+async fn read_complete_sums(
+    api: &ApiContext,
+    call: CallContext,
+    request: &v1::GetResultsRequest,
+) -> Result<v1::GetResultsResponse, Status> {
+    let sums = read_sums(api, &CallContext { shard: None, ..call }, request).await?;
+    if sums.missing_shards.is_empty() { Ok(sums) } else { Err(missing_shards_error()) }
+}
+
+fn check_counting_allowed(
+    api: &ApiContext,
+    is_allowed: bool,
+    progress: v1::ResultsProgress,
+) -> Result<(), Status> {
+    if is_allowed { Ok(()) } else { Err(results::counting_error(api, progress)) }
+}
+
+fn with_figures(response: v1::GetGoalResponse, results: v1::JourneyResults) -> v1::GetGoalResponse {
+    let counts = results.goal.unwrap_or_default();
+    let emails = results.emails.into_iter().map(|one| {
+        let v1::GoalEmail { place, stage, label } = one.email.unwrap_or_default();
+        let conversions = credited_totals(&one.revenue).map(|total| total.orders).sum();
+        v1::EmailRevenue { place, stage, label, conversions, revenue: to_revenue(&one.revenue) }
+    });
+    v1::GetGoalResponse {
+        executions: counts.executions,
+        reached: counts.reached,
+        reached_before_message: counts.reached_before_message,
+        pending: counts.pending,
+        rate: counts.rate,
+        revenue: to_revenue(&results.revenue),
+        without_amount: credited_totals(&results.revenue).map(|total| total.without_amount).sum(),
+        emails: emails.collect(),
+        ..response
     }
-    Ok(())
+}
+
+/// The figures of these journeys in a period.
+fn to_goal_period(period: v1::ResultsPeriod, journeys: &[String]) -> v1::GoalPeriod {
+    let mut shown = v1::GoalPeriod::default();
+    let mut all_revenue = Vec::new();
+    for (name, results) in period.journeys {
+        let reached = results.goal.unwrap_or_default().reached_in_period;
+        if journeys.contains(&name) && (reached > 0 || !results.revenue.is_empty()) {
+            results.revenue.iter().for_each(|one| add_revenue(&mut all_revenue, one));
+            let revenue = to_revenue(&results.revenue);
+            shown.journeys.insert(name, v1::GoalFigures { reached, revenue });
+        }
+    }
+    shown.revenue = to_revenue(&all_revenue);
+    shown
+}
+
+fn credited_totals(revenue: &[v1::CurrencyResults]) -> impl Iterator<Item = v1::OrderTotal> {
+    revenue.iter().map(|one| one.credited.unwrap_or_default())
+}
+
+/// The credited orders that have a total, with the most common currency first.
+fn to_revenue(results: &[v1::CurrencyResults]) -> Vec<v1::Revenue> {
+    let each = results.iter().zip(credited_totals(results)).map(|(one, total)| v1::Revenue {
+        currency: one.currency.clone(),
+        amount: total.amount,
+        signals: total.orders - total.without_amount,
+    });
+    let mut revenue = Vec::from_iter(each.filter(|one| one.signals > 0));
+    revenue.sort_by_key(|one| (Reverse(one.signals), one.currency.clone()));
+    revenue
+}
+
+/// Warns if a period needs hours that have expired, in which one of the journeys was live.
+fn expired_period_warning(
+    journeys: &[String],
+    workspace: &WorkspaceView,
+    request: &v1::ListGoalResultsRequest,
+) -> Option<String> {
+    let kept_since = results::hourly_sums_start();
+    let mut views = journeys.iter().filter_map(|name| workspace.journeys.get(name));
+    let is_incomplete = request.periods.iter().any(|period| period.from < kept_since)
+        && views.any(|journey| first_publication(journey) < kept_since);
+    is_incomplete.then(|| EXPIRED_PERIOD_WARNING.to_owned())
 }
 
 /// A version's goal, if that is a signal.
@@ -171,78 +214,21 @@ pub(crate) fn goal_to_proto(goal: &SignalGoal) -> v1::SignalGoal {
     }
 }
 
-/// Calls `add_slice` for each slice of a goal's log, and returns the final state.
-pub(crate) async fn fold<S: Send + 'static>(
-    paths: &PathsService,
-    call: &CallContext,
-    space: &str,
-    journey: &JourneyView,
-    goal: &SignalGoal,
-    state: S,
-    add_slice: fn(&mut S, &Log),
-) -> Result<S, Status> {
-    let source = GoalSource {
-        journey: journey.name.clone(),
-        goal: goal.clone(),
-        sends_messages: sends_messages(paths, space, journey),
-        has_blocking_entries: has_blocking_entries(journey),
-        email_window: DEFAULT_PURCHASE_WINDOW_SPAN,
-    };
-    let since = first_publication(journey).saturating_sub(HISTORY_MARGIN_MICROS);
-    fold_goal_log(paths, call, space, (source, since), state, add_slice).await
-}
-
-/// The reasons why history may lack some of the goal's signals.
-pub(crate) fn history_warnings(
+/// Warns if some of the goal's signals were discarded after the journey was first published.
+pub(crate) fn discard_warning(
     api: &ApiContext,
     space: &str,
     journey: &JourneyView,
     goal: &SignalGoal,
-) -> Vec<String> {
+) -> Option<String> {
     let start = first_publication(journey);
     let discarded = api.shards.signal_types.discard_warning(space, |kind, at| {
         at.0 >= start && goal.on.iter().any(|wanted| wanted == kind)
     });
     // The goal's own types have been recorded since it was published, so there is nothing to advise.
-    let discarded = discarded.map(|(message, _)| message);
-    discarded.into_iter().chain(expiry_warning(api, space, start, false)).collect()
+    discarded.map(|(message, _)| message)
 }
 
-/// Whether the live version has an entry rule that leads straight to an end without actions,
-/// besides its ordinary ones. Such a rule keeps a late failure from reopening a paid invoice.
-fn has_blocking_entries(journey: &JourneyView) -> bool {
-    let Some(live) = journey.live().and_then(|version| version.compiled.as_deref().ok()) else {
-        return false;
-    };
-    let is_blocking = |stage: usize| {
-        live.stages.get(stage).is_some_and(|stage| stage.end.is_some() && stage.enter.is_empty())
-    };
-    live.entry.iter().any(|rule| is_blocking(rule.stage))
-        && !live.entry.iter().all(|rule| is_blocking(rule.stage))
-}
-
-fn first_publication(journey: &JourneyView) -> i64 {
+pub(crate) fn first_publication(journey: &JourneyView) -> i64 {
     journey.versions.values().map(|version| version.at).min().unwrap_or(i64::MIN)
-}
-
-fn sends_messages(api: &ApiContext, space: &str, journey: &JourneyView) -> bool {
-    let view = api.catalog.newest_view();
-    let workspace = view.workspace_or_empty(space);
-    let policy = contact_policy(api, space);
-    let is_channel = |name: &str| {
-        policy.names_channel(name)
-            || workspace.definitions.get(name).is_some_and(|endpoint| endpoint.has_messages())
-    };
-    let versions = journey.versions.values().filter_map(|one| one.compiled.as_deref().ok());
-    let mut actions = versions.flat_map(|compiled| compiled.actions());
-
-    // The requests that an older journey made before the upgrade were not recorded as messages, so
-    // its earlier conversions would seem to have preceded them.
-    let state = api.catalog.state();
-    let records_requests = Feature::WebhookMessages.is_available_at(state.cluster.level)
-        && state.upgraded_at < Some(first_publication(journey));
-    actions.any(|action| {
-        is_customer_message(action, &is_channel)
-            || (records_requests && is_written_to_customer(action))
-    })
 }

@@ -31,7 +31,8 @@ pub(crate) use progress::last_erasure_time;
 pub(crate) use reports::{expiry_warning, reports};
 pub(crate) use resumable::run_resumable;
 pub(crate) use table::{
-    AssignmentSource, GoalSource, GoalSubject, Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
+    AssignmentSource, CREDITED_FIELD, CREDITED_FOR_RESPONSE, CREDITED_FOR_SENDING, GoalSource,
+    Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
 use disclosure::authorize_report;

@@ -6,8 +6,8 @@ use super::passes::fold_slices;
 use super::sliced_reports::compute_sliced_reports;
 use super::snapshot::{ReportSpec, Snapshot, ViewSpec};
 use super::table::{
-    Column, EMAIL_TYPES, LoadedLog, LogRequest, LogSource, RefreshedLog, SignalSource, StageSource,
-    drop_redundant_bounds,
+    CREDITED_FIELD, Column, EMAIL_TYPES, LedgerSource, LoadedLog, LogRequest, LogSource,
+    RefreshedLog, SignalSource, StageSource, drop_redundant_bounds,
 };
 use super::{
     definitions, generate, loading, members, parse_definition, parse_query, signal_keys,
@@ -294,6 +294,7 @@ async fn prepare(
             includes_emails: request.messages,
             splits_clicks_by_link: request.messages
                 && required_columns(&query, None).iter().any(|(name, _)| name == "event.url"),
+            ledger: purchase.as_ref().and_then(|goal| ledger_source(api, space, goal, &query)),
             purchase,
             ..SignalSource::of_definition(definition.as_ref())
         }),
@@ -401,6 +402,21 @@ async fn purchase_goal(query: &Query, has_stages: bool) -> Result<Option<Arc<Sig
         Ok(Some(Arc::new(rule.to_goal())))
     })
     .await
+}
+
+/// How to read the ledger, if a query's `purchase` is the workspace's own.
+fn ledger_source(
+    api: &ApiContext,
+    space: &str,
+    purchase: &SignalGoal,
+    query: &Query,
+) -> Option<LedgerSource> {
+    let view = api.catalog.newest_view();
+    let rules = &view.workspace_or_empty(space).purchase_rules;
+    rules.describes(purchase).then(|| LedgerSource {
+        main_currency: rules.main_currency().unwrap_or_default().to_owned(),
+        names_emails: query.properties().contains(&Property::Event(CREDITED_FIELD.to_owned())),
+    })
 }
 
 fn set_lower_bounds(all: &mut [Result<PreparedReport, Status>], lower_bounds: &[Option<i64>]) {

@@ -22,12 +22,14 @@ mod traces;
 mod writer;
 
 pub(crate) use assignments::AssignmentSource;
-pub(crate) use goal::{GoalSource, GoalSubject, Purchase, for_each_goal_case};
-pub(crate) use messages::REQUIRED_EMAIL_FIELD;
+pub(crate) use goal::{GoalSource, Purchase, for_each_goal_case};
+pub(crate) use messages::{
+    CREDITED_FIELD, CREDITED_FOR_RESPONSE, CREDITED_FOR_SENDING, REQUIRED_EMAIL_FIELD,
+};
 pub(super) use messages::{EMAIL_FIELDS, EMAIL_TYPES};
 pub(super) use slices::SlicedLog;
 pub(super) use source::{
-    Column, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
+    Column, LedgerSource, LogRequest, LogSource, SignalSource, StageSource, TableRequirements,
     drop_redundant_bounds,
 };
 pub(super) use spill_file::SpillDirectory;

@@ -22,14 +22,7 @@ struct MessageAction {
 
 impl MessageAction {
     fn from_action(action: &Action) -> MessageAction {
-        let key = |name: &str| match &action.body {
-            Body::Map(keys) => match keys.get(name)? {
-                Body::Text(text) => Some(text.source.clone()),
-                Body::Plain(value) => Some(value.to_text()),
-                _ => None,
-            },
-            _ => None,
-        };
+        let key = |name: &str| written_key(action, name);
         let to = || action.to.as_ref().map(|to| to.source.clone());
         let stage = Place::parse(&action.place).stage;
         MessageAction {
@@ -66,6 +59,21 @@ impl MessageAction {
             .or_else(|| find(&|other| other.is_same_message(self)))
             .or_else(|| find(&is_edited))
     }
+}
+
+/// One of an action's keys, as it is written.
+fn written_key(action: &Action, name: &str) -> Option<String> {
+    let Body::Map(keys) = &action.body else { return None };
+    match keys.get(name)? {
+        Body::Text(text) => Some(text.source.clone()),
+        Body::Plain(value) => Some(value.to_text()),
+        _ => None,
+    }
+}
+
+/// The template of the email at a place of one version, if it has one.
+pub fn template_at(journey: &JourneyView, version: u32, place: &str) -> Option<String> {
+    written_key(action_at(compiled_version(journey, version)?, place)?, "template")
 }
 
 fn compiled_version(journey: &JourneyView, version: u32) -> Option<&CompiledJourney> {

@@ -3,7 +3,8 @@
 
 use super::people;
 use futures::{StreamExt as _, stream};
-use sojourn_sdk::{Client, wire};
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
+use sojourn_sdk::{Client, Error, Signal, wire};
 use std::collections::HashSet;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
@@ -19,34 +20,106 @@ const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
 const CONCURRENT_READERS: usize = 8;
 /// The most messages that the inbox lists.
 const MAX_INBOX_MESSAGES: u32 = 1_000;
+/// A broadcast's clicks in its first minute are taken for scanners, and earn nothing.
+const NEWSLETTER_READING_DELAY: Duration = Duration::from_secs(61);
 
-/// Reads new mail forever. `http` is the address of the demo's own HTTP port, and the only one that
-/// is contacted.
-pub(super) async fn run(client: &Client, http: &str) {
-    // reqwest needs a provider even for plain HTTP. With `--nodes`, no node in this process has
-    // installed one.
-    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
+/// A sample customer's address, and the order that they place in response to an email.
+pub(super) type Response = (String, Signal);
 
-    let browser = reqwest::Client::builder()
-        .redirect(reqwest::redirect::Policy::none())
-        .no_proxy()
-        .tls_certs_only([])
-        .user_agent("Sojourn sample customer")
-        .timeout(HTTP_TIMEOUT)
-        .build();
-    let browser = match browser {
-        Ok(browser) => browser,
-        Err(error) => return tracing::warn!(%error, "sample customers cannot open their email"),
-    };
+/// Follows the links in emails.
+pub(super) struct Browser {
+    client: reqwest::Client,
+    /// The address of the demo's own HTTP port, and the only one that is contacted.
+    http: String,
+}
 
+impl Browser {
+    pub fn new(http: String) -> Result<Browser, reqwest::Error> {
+        // reqwest needs a provider even for plain HTTP. With `--nodes`, no node in this process has
+        // installed one.
+        #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
+        let _ = rustls::crypto::ring::default_provider().install_default();
+
+        let client = reqwest::Client::builder()
+            .redirect(reqwest::redirect::Policy::none())
+            .no_proxy()
+            .tls_certs_only([])
+            .user_agent("Sojourn sample customer")
+            .timeout(HTTP_TIMEOUT)
+            .build()?;
+        Ok(Browser { client, http })
+    }
+
+    /// The first link to `route` in a text.
+    fn find_link(&self, text: &str, route: &str) -> Option<String> {
+        let path = text[text.find(route)?..].split('"').next()?;
+        Some(format!("http://{}{path}", self.http))
+    }
+
+    /// Clicks a link in a customer's latest email from a broadcast, or from a journey. Returns
+    /// whether they have such an email.
+    async fn click_latest_email(
+        &self,
+        client: &Client,
+        address: &str,
+        of_broadcast: bool,
+    ) -> Result<bool, Error> {
+        let inbox = client.inbox(address, MAX_INBOX_MESSAGES).await?.messages;
+        let candidates =
+            inbox.iter().filter(|one| broadcast_of_journey(&one.journey).is_some() == of_broadcast);
+        let Some(latest) = candidates.max_by_key(|one| one.received_at) else {
+            return Ok(false);
+        };
+
+        let email = client.inbox_message(&latest.id).await?.email.unwrap_or_default();
+        if let Some(url) = self.find_link(email.html(), "/mail/c/") {
+            // If this fails, the order that follows is merely not credited.
+            let _ = self.client.get(url).send().await;
+        }
+        Ok(true)
+    }
+}
+
+/// Has the customers whom a journey has emailed click and order. Returns the other responses.
+pub(super) async fn respond_to_journeys(
+    client: &Client,
+    browser: &Browser,
+    responses: Vec<Response>,
+) -> Result<Vec<Response>, Error> {
+    let mut remaining = Vec::new();
+    for (address, order) in responses {
+        if browser.click_latest_email(client, &address, false).await? {
+            client.send(order).await?;
+        } else {
+            remaining.push((address, order));
+        }
+    }
+    Ok(remaining)
+}
+
+/// Has customers click in their newsletter and order, once a person could have read it. Failures
+/// are ignored, because the user may be stopping nodes.
+pub(super) async fn respond_to_newsletter(
+    client: &Client,
+    browser: &Browser,
+    responses: Vec<Response>,
+) {
+    tokio::time::sleep(NEWSLETTER_READING_DELAY).await;
+    for (address, order) in responses {
+        let _ = browser.click_latest_email(client, &address, true).await;
+        let _ = client.send(order).await;
+    }
+}
+
+/// Reads new mail forever.
+pub(super) async fn run(client: &Client, browser: &Browser) {
     let mut seen = HashSet::new();
     loop {
         if let Ok(inbox) = client.inbox("", MAX_INBOX_MESSAGES).await {
             let unread = inbox.messages.iter().filter(|m| !seen.contains(&m.id));
             stream::iter(unread)
                 .for_each_concurrent(CONCURRENT_READERS, |message| {
-                    simulate_reading_email(client, &browser, http, message)
+                    simulate_reading_email(client, browser, message)
                 })
                 .await;
             seen = inbox.messages.into_iter().map(|m| m.id).collect();
@@ -56,12 +129,7 @@ pub(super) async fn run(client: &Client, http: &str) {
 }
 
 /// Failures are ignored: the email then stays unopened.
-async fn simulate_reading_email(
-    client: &Client,
-    browser: &reqwest::Client,
-    http: &str,
-    summary: &wire::InboxMessage,
-) {
+async fn simulate_reading_email(client: &Client, browser: &Browser, summary: &wire::InboxMessage) {
     let interest = xxh3_64(summary.id.as_bytes()) % 100;
     let customer = summary.customer.as_ref();
     if interest >= OPENED_PERCENT
@@ -73,20 +141,16 @@ async fn simulate_reading_email(
         return;
     };
     let email = message.email.unwrap_or_default();
-    let url = |text, route| find_link_path(text, route).map(|path| format!("http://{http}{path}"));
+    let url = |text, route| browser.find_link(text, route);
     let mut requests = Vec::new();
-    requests.extend(url(email.html(), "/mail/o/").map(|url| browser.get(url)));
+    requests.extend(url(email.html(), "/mail/o/").map(|url| browser.client.get(url)));
     if interest < UNSUBSCRIBED_PERCENT {
-        requests.extend(url(&email.unsubscribe_url, "/mail/u/").map(|url| browser.post(url)));
+        requests
+            .extend(url(&email.unsubscribe_url, "/mail/u/").map(|url| browser.client.post(url)));
     } else if interest < UNSUBSCRIBED_PERCENT + CLICKED_PERCENT {
-        requests.extend(url(email.html(), "/mail/c/").map(|url| browser.get(url)));
+        requests.extend(url(email.html(), "/mail/c/").map(|url| browser.client.get(url)));
     }
     for request in requests {
         let _ = request.send().await;
     }
-}
-
-/// Returns the path of the first link to `route`.
-fn find_link_path<'a>(text: &'a str, route: &str) -> Option<&'a str> {
-    text[text.find(route)?..].split('"').next()
 }

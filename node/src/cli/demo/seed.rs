@@ -3,6 +3,7 @@
 use super::behaviour;
 use super::calendar::{self, DAY, HOUR};
 use super::people::Person;
+use super::readers::Response;
 use super::story::CustomerScript;
 use super::workspace::{self, ACTOR, WELCOME_JOURNEY};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -68,7 +69,7 @@ pub(super) async fn install_welcome_journey(client: &Client) -> Result<(), Error
 pub(super) async fn install_sample_company(
     client: &Client,
     customers: usize,
-) -> Result<Vec<CustomerScript>, Error> {
+) -> Result<(Vec<CustomerScript>, Vec<Response>), Error> {
     workspace::install(client).await?;
     // Without customers, the shop's journeys would have nothing to show.
     if customers > 0 {
@@ -90,11 +91,10 @@ pub(super) async fn install_sample_company(
 
     // Journeys' emails take priority over newsletters, so they have been sent by the end of these.
     super::broadcast::send_all(client, customers).await?;
-    let responses = stories.iter_mut().filter_map(CustomerScript::take_response_to_email);
-    send_all(client, responses.collect()).await?;
+    let responses = stories.iter_mut().filter_map(CustomerScript::take_response_to_email).collect();
 
     stories.retain(|story| !story.steps.is_empty());
-    Ok(stories)
+    Ok((stories, responses))
 }
 
 /// Suppresses the addresses of the first `customers` sample customers, so that a real relay never

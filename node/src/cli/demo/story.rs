@@ -2,6 +2,7 @@
 
 use super::calendar::{self, DAY};
 use super::people::Person;
+use super::readers::Response;
 use serde_json::{Value, json};
 use sojourn_sdk::{History, Signal};
 use std::collections::VecDeque;
@@ -18,7 +19,7 @@ pub(super) struct ScriptStep {
     pub imported: bool,
     /// It belongs to an appointment, so live traffic cannot bring it forward.
     pub scheduled: bool,
-    /// It is sent as soon as the demo's first emails have been, so that they have earned something.
+    /// It follows a click in one of the demo's first emails, so that they earn something.
     pub responds_to_email: bool,
 }
 
@@ -76,8 +77,9 @@ impl CustomerScript {
     }
 
     /// Like [`CustomerScript::take_next`], if the next step responds to one of the first emails.
-    pub fn take_response_to_email(&mut self) -> Option<Signal> {
-        if self.steps.front()?.responds_to_email { self.take_next() } else { None }
+    pub fn take_response_to_email(&mut self) -> Option<Response> {
+        let order = if self.steps.front()?.responds_to_email { self.take_next() } else { None };
+        Some((self.person.email.clone(), order?))
     }
 
     fn build_signal(&mut self, step: &ScriptStep) -> Signal {

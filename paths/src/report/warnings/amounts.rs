@@ -1,5 +1,6 @@
 //! Warns about the amounts that sums leave out or may count twice.
 
+use super::currencies::currency_warnings;
 use super::{CheckResult, Warning, combine_checks, format_count_with_verb};
 use crate::log::Case;
 use crate::query::{Cohorts, CountingRules, GroupBy};
@@ -12,10 +13,6 @@ use crate::report::merge::{Merge as _, merge_fields};
 use crate::report::parts::FilteredLogs;
 use crate::report::totals::CustomerNumbering;
 use crate::report::touches::TouchFinder;
-use std::collections::BTreeSet;
-
-/// The most currencies that a warning names.
-const MAX_LISTED_CURRENCIES: usize = 5;
 
 /// `names` are the reports that were requested, including the warnings.
 pub(super) fn warnings(parts: &FilteredLogs<'_>, names: &[&str]) -> CheckResult {
@@ -63,11 +60,11 @@ fn sum_warnings(
         path_sum_warnings(scope, &counter, measure)
     };
     let currencies = currency_warnings(scope, |case, summed| {
-        if counter.path_amount(case).and_then(Amount::number).is_some() {
-            summed.extend(counter.counted_events(case).next().map(|_| case.times.len() - 1));
+        if let Some(amount) = counter.path_amount(case) {
+            let is_counted = counter.counted_events(case).next().is_some();
+            summed.extend(is_counted.then(|| (case.times.len() - 1, amount)));
         }
-        counter
-            .for_each_amount(case, |one, amount| summed.extend(amount.number().map(|_| one.event)));
+        counter.for_each_amount(case, |one, amount| summed.push((one.event, amount)));
     });
     combine_checks(vec![amounts, currencies])
 }
@@ -260,113 +257,8 @@ fn listed_amount_warnings(
         });
         audit
     });
-    let currencies = currency_warnings(scope, |case, summed| {
-        let amounts = list_amounts(case).into_iter();
-        summed.extend(amounts.filter_map(|(event, amount)| amount.number().map(|_| event)));
-    });
+    let currencies = currency_warnings(scope, |case, summed| summed.extend(list_amounts(case)));
     combine_checks(vec![audit.map(|audit| audit_warnings(audit, name, true)), currencies])
-}
-
-/// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case
-/// that added one.
-fn currency_warnings(
-    scope: QueryScope<'_>,
-    find: impl Fn(&Case<'_>, &mut Vec<usize>),
-) -> CheckResult {
-    if scope.query.may_mix_currencies() {
-        return mixed_currency_warnings(scope, find);
-    }
-
-    let measure = scope.query.measure.as_deref().unwrap_or_default();
-    // A measure such as `amount_usd` has been converted already.
-    let Some(expected) = scope.query.currency.as_ref().filter(|code| !has_word(measure, code))
-    else {
-        return Ok(Vec::new());
-    };
-
-    let others = scope.fold("currencies", || find_other_currencies(scope, expected, find))?;
-    let listed = Vec::from_iter(others.into_iter().take(MAX_LISTED_CURRENCIES)).join(", ");
-    let message = format!(
-        "amounts in {listed} are counted as {expected} without being converted; select one currency with `where`"
-    );
-    Ok(Vec::from_iter((!listed.is_empty()).then(|| Warning::new("other_currencies", message))))
-}
-
-/// Warns if the purchases that a query adds up are in several currencies.
-fn mixed_currency_warnings(
-    scope: QueryScope<'_>,
-    find: impl Fn(&Case<'_>, &mut Vec<usize>),
-) -> CheckResult {
-    let all = scope.fold("currencies", || find_other_currencies(scope, "", find))?;
-    let is_mixed = all.len() > 1;
-    let listed = Vec::from_iter(all.into_iter().take(MAX_LISTED_CURRENCIES)).join(", ");
-    let message = format!(
-        "amounts in {listed} are added up without being converted; select one currency with `where`"
-    );
-    Ok(Vec::from_iter(is_mixed.then(|| Warning::new("other_currencies", message))))
-}
-
-fn find_other_currencies(
-    scope: QueryScope<'_>,
-    expected: &str,
-    find: impl Fn(&Case<'_>, &mut Vec<usize>),
-) -> BTreeSet<String> {
-    let QueryScope { log, query, .. } = scope;
-    let columns: Vec<usize> = query
-        .currency_fields()
-        .into_iter()
-        .filter_map(|field| log.property_column(&field.key()))
-        .collect();
-    let texts: Vec<&str> = log.values().collect();
-    let mut summed = Vec::new();
-    let mut others = BTreeSet::<&str>::new();
-    let since = query.earliest_needed_event_time();
-
-    scope.for_each_case(|case| {
-        find(case, &mut summed);
-        for event in summed.drain(..) {
-            let mut stated = columns.iter().map(|column| {
-                texts[latest_value_since(case, event, *column, since) as usize].trim()
-            });
-            others.extend(
-                stated
-                    .find(|text| !text.is_empty())
-                    .filter(|text| !text.eq_ignore_ascii_case(expected)),
-            );
-        }
-    });
-
-    others.into_iter().take(MAX_LISTED_CURRENCIES).map(str::to_owned).collect()
-}
-
-/// A column's latest value at an event, or 0 if no event has carried one from `since` on. The
-/// history before a query's lower bound may not have been read, so it must not count.
-fn latest_value_since(case: &Case<'_>, event: usize, column: usize, since: Option<i64>) -> u32 {
-    let latest = case.value(event, column).latest();
-    let Some(since) = since.filter(|_| latest != 0) else {
-        return latest;
-    };
-    let mut recent = (0..=event).rev().take_while(|at| case.times[*at] >= since);
-    let is_recent = recent.any(|at| case.value(at, column).uninherited_value() != 0);
-    if is_recent { latest } else { 0 }
-}
-
-/// Whether a name in snake case or camel case contains a word, ignoring case.
-fn has_word(name: &str, wanted: &str) -> bool {
-    let mut spaced = String::new();
-    for (at, letter) in name.char_indices() {
-        let before = &name[..at];
-        let after = &name[at + letter.len_utf8()..];
-        if letter.is_uppercase()
-            && (before.ends_with(char::is_lowercase) || after.starts_with(char::is_lowercase))
-        {
-            spaced.push(' ');
-        }
-        spaced.push(letter);
-    }
-    spaced
-        .split(|letter: char| !letter.is_alphabetic())
-        .any(|word| word.eq_ignore_ascii_case(wanted))
 }
 
 fn repeat_conversions_warning(paths: u64) -> Option<Warning> {
@@ -376,19 +268,4 @@ fn repeat_conversions_warning(paths: u64) -> Option<Warning> {
         format_count_with_verb(paths, "path")
     );
     (paths > 0).then(|| Warning::new("repeat_conversions", message))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::has_word;
-
-    #[test]
-    fn a_currency_code_matches_only_a_whole_word_of_a_measure_name() {
-        for name in ["event.net_eur", "netEur", "netEUR", "eurNet", "EURNet"] {
-            assert!(has_word(name, "EUR"), "{name}");
-        }
-        for name in ["event.valeur", "VALEUR", "netEurope", "coût"] {
-            assert!(!has_word(name, "EUR"), "{name}");
-        }
-    }
 }

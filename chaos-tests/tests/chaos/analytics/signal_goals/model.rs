@@ -76,18 +76,21 @@ impl Customer {
     fn add_to(&self, figures: &mut Figures) {
         let mut orders = self.orders.clone();
         orders.sort_by_key(|order| order.time);
+        orders.retain(|order| order.total >= 5);
+        // An order has the time of its first signal, and the total of its last.
+        let latest = BTreeMap::from_iter(orders.iter().map(|order| (order.number, *order)));
         let mut numbers = BTreeSet::new();
-        orders.retain(|order| order.total >= 5 && numbers.insert(order.number));
+        orders.retain(|order| numbers.insert(order.number));
 
         figures.executions += self.executions.len() as u64;
         let mut decided = BTreeSet::new();
         for order in orders {
-            let add = |revenue: &mut BTreeMap<String, f64>| {
-                *revenue.entry(order.currency.to_owned()).or_default() += f64::from(order.total);
-            };
             let last_email = self.emails.iter().filter(|(sent, _)| *sent < order.time).max();
             if last_email.is_some_and(|(_, is_reminder)| *is_reminder) {
-                add(&mut figures.email_revenue);
+                let Order { total, currency, .. } = latest[&order.number];
+                for revenue in [&mut figures.revenue, &mut figures.email_revenue] {
+                    *revenue.entry(currency.to_owned()).or_default() += f64::from(total);
+                }
             }
 
             let entries = self.executions.iter().enumerate().flat_map(|(index, execution)| {
@@ -100,7 +103,6 @@ impl Customer {
             let is_first = u64::from(decided.insert(index));
             if self.executions[index].emailed.is_some_and(|sent| sent < order.time) {
                 figures.reached += is_first;
-                add(&mut figures.revenue);
             } else {
                 figures.before_message += is_first;
             }

@@ -14,7 +14,7 @@ use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Server;
 use sojourn_chaos_tests::restore::restore_server;
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::wire::{CardResult, RunDashboardRequest};
+use sojourn_client::wire::{CardResult, GetResultsRequest, RunDashboardRequest};
 use sojourn_client::{DEADLINE_MAX, History, Signal};
 
 const BOUNDED_NODE: usize = 0;
@@ -29,6 +29,7 @@ cards:
   - title: Revenue
     type: emails
     period: 7d
+    window: 7d
     purchase: { on: order.updated, once_per: signal.data.order, amount: signal.data.total }
     activities: (purchase)
     variable: event.purchase.amount
@@ -56,6 +57,7 @@ cards: [{ title: Totals, type: number, metric: sum, variable: event.total, activ
 struct Sales {
     executions: u64,
     conversions: u64,
+    /// The total of the week's orders.
     revenue: f64,
     /// The sum of the week's order signals, including those that repeat an order.
     recent_total: f64,
@@ -111,6 +113,9 @@ async fn check_totals(cluster: &Cluster, totals: [f64; 2]) -> Result<()> {
 async fn read_sales(node: &Server) -> Result<Sales> {
     let client = node.client()?;
     let goal = client.goal("visit", None).await?;
+    let week = client.results(GetResultsRequest { days: 7, ..Default::default() }).await?;
+    ensure!(week.missing_shards.is_empty(), "missing shards: {:?}", week.missing_shards);
+    let revenue = week.current.context("no figures")?.revenue;
     let request = RunDashboardRequest { text: RECENT_CARD.to_owned(), ..Default::default() };
     let result = client.run_dashboard(request).await?;
     ensure!(result.missing_shards.is_empty(), "missing shards: {:?}", result.missing_shards);
@@ -120,7 +125,7 @@ async fn read_sales(node: &Server) -> Result<Sales> {
     Ok(Sales {
         executions: goal.executions,
         conversions: goal.reached,
-        revenue: goal.revenue.iter().map(|revenue| revenue.amount).sum(),
+        revenue: revenue.iter().filter_map(|one| one.total).map(|total| total.amount).sum(),
         recent_total: grand_total(card),
     })
 }
@@ -202,7 +207,6 @@ async fn a_broadcasts_page_equals_a_full_scan_after_a_merge_an_erasure_a_failove
     cli.expect_exit(0, &["backup", "now", "--to", &backups]).await?;
     cluster.kill(FAILING_NODE)?;
     check_totals(&cluster, [2.0, 5.0]).await?;
-    // The first node has the goal's table in its cache, and the second loads it only now.
     for node in [BOUNDED_NODE, REFERENCE_NODE] {
         until_sales(cluster.node(node), erased).await?;
     }

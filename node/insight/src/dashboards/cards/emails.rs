@@ -4,13 +4,16 @@ use super::formula::BLANK_CELLS_WARNING;
 use super::table::{Axis, AxisKey, AxisPosition, Table};
 use super::{cell, headings, plain_heading};
 use crate::dashboards::conditions::strip_property_prefix;
-use crate::dashboards::emails::{RATE_COLUMNS, purchase_window};
+use crate::dashboards::emails::{RATE_COLUMNS, REVENUE_COLUMN, purchase_window};
 use crate::dashboards::plan::CardPlan;
+use sojourn_journey::customers::broadcast::broadcast_of_journey;
 use sojourn_proto::v1::{CardCell, CardResult, CardUnit, WarningCode};
 
 const NO_OPENS_WARNING: &str = "no opens or clicks were recorded; check `tracking` in the contact policy, and `email.tracking`";
 
 const UNTRACKED_NOTE: &str = "open and click rates leave out the emails that were not tracked";
+
+const STORED_CREDIT_NOTE: &str = "conversions are orders, counted when they were placed, and each is credited to at most one email, as for journeys and broadcasts; revenue includes that after sending only";
 
 /// `tables` has the table of each of the card's
 /// [`column_plans`](crate::dashboards::emails::column_plans), whose plans are `plans`.
@@ -18,7 +21,9 @@ pub(in crate::dashboards) fn emails_table(
     plans: &[CardPlan],
     tables: &[Table],
 ) -> Result<Table, String> {
-    let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), tables.last()) else {
+    // The first table gives two columns.
+    let last = tables.get(REVENUE_COLUMN - 1).or(tables.last());
+    let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), last) else {
         return Err("a report is missing".to_owned());
     };
 
@@ -29,7 +34,10 @@ pub(in crate::dashboards) fn emails_table(
     }
     let places = Vec::from_iter(tables.iter().map(|table| table.rows.positions_of(&rows)));
     let row = |at: usize| row_cells(tables, |part| places[part][at]);
-    let all: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
+    let mut all: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
+    if plan.uses_stored_credit {
+        mark_untracked_broadcasts(&rows, &mut all);
+    }
 
     let mut columns = vec![plain_heading("Sent")];
     columns.extend(RATE_COLUMNS.iter().map(|(heading, ..)| plain_heading(*heading)));
@@ -42,12 +50,17 @@ pub(in crate::dashboards) fn emails_table(
     }
     if let Some(variable) = &card.variable {
         columns.extend([plain_heading("Conversions"), plain_heading("Revenue")]);
-        notes.push(format!(
-            "revenue is the {} of each {}, credited to the customer's last email if that was at most {} earlier, whether or not they opened it",
-            strip_property_prefix(variable),
-            card.activities.join(" or "),
-            purchase_window(card)
-        ));
+        columns.extend(plan.uses_stored_credit.then(|| plain_heading("After sending only")));
+        notes.push(if plan.uses_stored_credit {
+            STORED_CREDIT_NOTE.to_owned()
+        } else {
+            format!(
+                "revenue is the {} of each {}, credited to the customer's last email if that was at most {} earlier, whether or not they opened it; it can differ from that of journeys and broadcasts",
+                strip_property_prefix(variable),
+                card.activities.join(" or "),
+                purchase_window(card)
+            )
+        });
     }
     notes.extend(last.card.notes.iter().cloned());
 
@@ -89,6 +102,18 @@ pub(in crate::dashboards) fn emails_table(
         cells: all,
         empty: row_cells(tables, |_| AxisPosition::Empty),
     })
+}
+
+/// A broadcast earns revenue only through opens and clicks, so without tracking its revenue is
+/// unknown.
+fn mark_untracked_broadcasts(rows: &Axis, cells: &mut [Vec<CardCell>]) {
+    for (key, cells) in rows.keys().zip(cells) {
+        let is_broadcast =
+            matches!(key, AxisKey::Value(name) if broadcast_of_journey(name).is_some());
+        if is_broadcast && cells[1].untracked {
+            cells.iter_mut().skip(1 + RATE_COLUMNS.len()).for_each(|cell| cell.untracked = true);
+        }
+    }
 }
 
 /// The emails in a row of a rate's table whose outcome is neither 0 nor 1.

@@ -11,7 +11,7 @@ use crate::dashboards::definition::{Card, Metric};
 use crate::dashboards::plan::CardPlan;
 use serde_json::{Value, json};
 use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
-use sojourn_paths::{PURCHASE_ACTIVITY, PURCHASE_CURRENCY_FIELD, Property};
+use sojourn_paths::{PURCHASE_ACTIVITY, Property, is_currency_property, is_money_property};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
 pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, String> {
@@ -67,15 +67,17 @@ pub(super) fn build_table(plan: &CardPlan, report: &Pivot) -> Result<Table, Stri
     Ok(Table::new(result, keys, vec![metric_cell(plan, None, [None, None])]))
 }
 
-/// Empties the totals of revenue along an axis that lists several currencies.
+/// Empties the totals of money along an axis that lists several currencies.
 fn clear_totals_across_currencies(plan: &CardPlan, report: &Pivot, result: &mut CardResult) {
     let card = &plan.card;
-    if !card.measures_revenue() || !matches!(card.metric(), Metric::Sum | Metric::Mean) {
+    let may_mix_money = matches!(card.metric(), Metric::Sum | Metric::Mean)
+        && card.variable.as_deref().is_some_and(is_money_property)
+        && plan.unit.may_be_money()
+        && plan.unit.currency.is_empty();
+    if !may_mix_money {
         return;
     }
-    let is_currency = |axis: Option<&str>| {
-        axis.and_then(|name| name.strip_prefix("event.")) == Some(PURCHASE_CURRENCY_FIELD)
-    };
+    let is_currency = |axis: Option<&str>| axis.is_some_and(is_currency_property);
 
     if is_currency(card.by.as_deref())
         && report.rows.len() > 1
@@ -101,6 +103,9 @@ fn purchase_metric_label(plan: &CardPlan) -> Option<&'static str> {
     match card.metric() {
         Metric::Paths | Metric::Customers => Some("Buyers"),
         Metric::Events => Some("Purchases"),
+        Metric::Sum if plan.reads_ledger && !sums_items(card) => {
+            card.measures_revenue().then_some("Revenue")
+        }
         Metric::Sum => card.measures_revenue().then_some("Revenue before refunds"),
         Metric::Mean if sums_items(card) => None,
         Metric::Mean => card.measures_revenue().then_some("Average order value"),
@@ -285,7 +290,7 @@ fn dropped_paths_warning(plan: &CardPlan) -> Option<String> {
 fn notes(plan: &CardPlan, report: &Pivot) -> Vec<String> {
     let card = &plan.card;
     let mut notes = Vec::new();
-    if let Some(name) = card.variable.as_deref().filter(|_| !plan.credits_last_email) {
+    if let Some(name) = card.variable.as_deref().filter(|_| !plan.is_email_revenue()) {
         notes.extend(match report.amount_rule {
             Some(AmountRule::Path) => Some(format!("each path adds its newest {name} once")),
             Some(AmountRule::Own) if sums_items(card) => {

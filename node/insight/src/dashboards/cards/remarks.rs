@@ -2,6 +2,7 @@
 
 use super::table::Table;
 use crate::dashboards::calendar::Period;
+use crate::dashboards::currencies::MIXED_CURRENCIES_KIND;
 use crate::dashboards::definition::{Kind, PeriodOf};
 use crate::dashboards::emails;
 use crate::dashboards::filters::FilterSelection;
@@ -50,11 +51,14 @@ fn explain_purchases(table: &mut Table, plan: &CardPlan, reported: &mut Vec<Warn
     if purchase.once_per.is_some() {
         notes.push("each order counts once, however many signals mention it".to_owned());
     }
+    if plan.reads_ledger {
+        notes.push("unpaid, cancelled and test orders are left out".to_owned());
+    }
     if plan.card.measures_revenue() {
-        notes.push("revenue is before refunds".to_owned());
-        if plan.card.summed_property().is_some_and(|amount| amount.is_item_property()) {
-            notes.push(ITEM_REVENUE_NOTE.to_owned());
-        }
+        let sums_items = plan.card.summed_property().is_some_and(|one| one.is_item_property());
+        let is_net = plan.reads_ledger && !sums_items;
+        notes.push(format!("revenue is {} refunds", if is_net { "after" } else { "before" }));
+        notes.extend(sums_items.then(|| ITEM_REVENUE_NOTE.to_owned()));
     }
 
     let is_unknown = |one: &WarningRow| {
@@ -78,6 +82,12 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
     if plan.broadcast_start.is_some() {
         reported.retain(|warning| !emails::is_expected_for_broadcast(warning));
     }
+    if !plan.credit_kinds.is_empty() {
+        // Orders lack the properties of emails until one has been credited.
+        let is_of_email =
+            |name: &str| emails::is_email_property(name) || name == emails::credited_property();
+        reported.retain(|warning| !warning.name.as_deref().is_some_and(is_of_email));
+    }
     let is_empty =
         table.cells.iter().flatten().all(|cell| cell.records.is_none() && cell.base.is_none());
     let card = &mut table.card;
@@ -95,6 +105,8 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
             _ if is_built_in || is_about(&emails::required_email_property()) => {}
             // A card judges this by its own period.
             ("expired_history", _) => {}
+            // The card's unit says that its numbers are not money.
+            (MIXED_CURRENCIES_KIND, _) if !plan.unit.may_be_money() => {}
             ("carried_amount", _) => card.notes.push(warning.message),
             ("unknown_variable", Some(filter)) => {
                 let whose = "this card's data source does not have it";
@@ -114,7 +126,7 @@ pub(super) fn add_to_table(table: &mut Table, plan: &CardPlan, mut reported: Vec
 
     // No opens or bounces is an ordinary result, not a sign of a misspelt value.
     if is_empty
-        && !plan.credits_last_email
+        && !plan.is_email_revenue()
         && !plan.card.messages
         && !plan.card.conditions.is_empty()
     {

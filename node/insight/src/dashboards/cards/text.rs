@@ -14,7 +14,7 @@ pub(in crate::dashboards) fn format_card(card: &mut CardResult, kind: Kind, unit
     // On some cards, the unit is only that of the columns with amounts.
     let has_unit = |column: usize| match kind {
         Kind::Attribution => column == 1,
-        Kind::Emails => column == REVENUE_COLUMN,
+        Kind::Emails => column >= REVENUE_COLUMN,
         Kind::Cohort => column > 0,
         _ => true,
     };

@@ -202,7 +202,7 @@ fn write_cases(
         LogSource::Stages(source) => {
             stages::write_execution_cases(writer, customers, source, renames)
         }
-        LogSource::Goal(source) => write_goal_cases(writer, customers, source, contents.workspace),
+        LogSource::Goal(source) => write_goal_cases(writer, customers, source),
         LogSource::Assigned(source) => write_assignment_cases(writer, customers, source),
     }
 }

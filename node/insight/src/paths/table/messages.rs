@@ -5,7 +5,8 @@ use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::messages::{OTHER_RECIPIENT_CLASS, fill_in_class, fold_into_records};
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::contact::class::MessageClass;
-use sojourn_node_journeys::journeys::messages::stage_and_label;
+use sojourn_journey::customers::results::EmailStep;
+use sojourn_node_journeys::journeys::messages::{stage_and_label, template_at};
 use sojourn_proto::v1;
 
 const SENT_ACTIVITY: &str = "email.sent";
@@ -18,8 +19,15 @@ pub(in crate::paths) const EMAIL_TYPES: [&str; 4] =
 /// The field that is 1 for the events of required emails. Unlike `class`, it is not a name that
 /// signals use too.
 pub(crate) const REQUIRED_EMAIL_FIELD: &str = "__REQUIRED_EMAIL__";
-/// Every field that the event of an email can have.
-pub(in crate::paths) const EMAIL_FIELDS: [&str; 14] = [
+/// The field that says how an email has earned a purchase. In a report that reads it, such a
+/// purchase also has the fields that identify its email.
+pub(crate) const CREDITED_FIELD: &str = "__CREDITED__";
+/// The values of [`CREDITED_FIELD`].
+pub(crate) const CREDITED_FOR_SENDING: &str = "sent";
+pub(crate) const CREDITED_FOR_RESPONSE: &str = "response";
+/// Every field that the event of an email, or of a purchase that it earned, can have.
+pub(in crate::paths) const EMAIL_FIELDS: [&str; 15] = [
+    CREDITED_FIELD,
     "journey",
     "broadcast",
     "stage",
@@ -112,6 +120,23 @@ fn was_untracked_at_level_10(event: &v1::MessageEvent, workspace: &WorkspaceView
     let name = broadcast::broadcast_of_journey(&event.journey);
     let record = name.and_then(|name| workspace.broadcasts.get(name));
     !event.class.is_empty() && record.is_some_and(|one| !one.tracked && one.sent_emails.is_empty())
+}
+
+/// The fields that a purchase takes from the email that earned it.
+pub(super) fn credited_email_fields(
+    email: &EmailStep,
+    workspace: &WorkspaceView,
+) -> Vec<(&'static str, String)> {
+    let EmailStep { journey, version, place } = email.clone();
+    let view = workspace.journeys.get(&journey);
+    let template = view.and_then(|view| template_at(view, version, &place)).unwrap_or_default();
+    let mut event = v1::MessageEvent { journey, version, place, ..Default::default() };
+    fill_in_class(&mut event, workspace);
+
+    let v1::MessageEvent { journey, place, class, .. } = event;
+    let record =
+        v1::MessageRecord { journey, version, place, class, template, ..Default::default() };
+    identifying_fields(&record, workspace)
 }
 
 /// The fields that say which message an event is about. They come from the version that sent it,

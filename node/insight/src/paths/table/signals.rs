@@ -2,7 +2,7 @@
 
 use super::customers::{Customer, Customers};
 use super::messages;
-use super::purchases::{PurchaseFinder, add_purchase};
+use super::purchases::PurchaseFinder;
 use super::source::{Column, SignalSource, TableRequirements};
 use super::writer::LogWriter;
 use prost::Message;
@@ -48,7 +48,8 @@ pub(super) fn write_customer_cases(
     let is_replaced =
         |name: &String| source.includes_emails && messages::replaces_signal_type(name);
     let replaced: Vec<bool> = writer.names.iter().map(is_replaced).collect();
-    let finder = source.purchase.as_deref().map(|goal| PurchaseFinder::new(goal, writer));
+    let ledger = source.ledger.as_ref();
+    let finder = source.purchase.as_deref().map(|goal| PurchaseFinder::new(goal, ledger, writer));
 
     let mut signals = Vec::new();
     for customer in customers.iter() {
@@ -59,21 +60,21 @@ pub(super) fn write_customer_cases(
             Vec::new()
         };
         let mut emails = email_rows.iter().peekable();
-        let purchases = finder.as_ref().map(|finder| finder.find(&signals)).unwrap_or_default();
-        let mut purchases = purchases.iter().peekable();
+        let purchases = finder.as_ref().map(|finder| finder.find(customer, &mut signals));
+        let mut purchases = purchases.iter().flatten().peekable();
 
         writer.start_case();
-        for (position, &(time, name, values)) in (0_i64..).zip(&signals) {
+        for (position, &(time, name, values)) in signals.iter().enumerate() {
             while let Some(email) = emails.next_if(|email| email.time < time) {
                 add_email(writer, email);
             }
-            let purchase = purchases.next_if(|purchase| purchase.at.arrival == position);
+            let purchase = purchases.next_if(|purchase| purchase.position == position);
             if replaced[name] || !naming.is_in_logs(values) {
                 continue;
             }
             writer.set_signal_values(values);
-            if let Some(purchase) = purchase {
-                add_purchase(writer, purchase);
+            if let Some((finder, purchase)) = finder.as_ref().zip(purchase) {
+                finder.add_purchase(writer, workspace, purchase, time);
             } else if let Some(step) = naming.step(writer, name, time, values) {
                 writer.rows.add(step);
             }

@@ -120,7 +120,7 @@ pub(in crate::paths) enum LogSource {
     Stages(StageSource),
     /// A case for each customer whom a journey's split counts, from their assignment on.
     Assigned(AssignmentSource),
-    /// A case for each result of a journey's signal goal.
+    /// A case for each assignment in a journey's splits, with the signals of its goal.
     Goal(Box<GoalSource>),
 }
 
@@ -139,6 +139,17 @@ pub(in crate::paths) struct SignalSource {
     pub splits_clicks_by_link: bool,
     /// The signals that become purchases.
     pub purchase: Option<Arc<SignalGoal>>,
+    /// Set if those purchases are the orders in the customers' ledgers.
+    pub ledger: Option<LedgerSource>,
+}
+
+/// How the orders in a ledger become purchases.
+#[derive(Clone, PartialEq)]
+pub(in crate::paths) struct LedgerSource {
+    /// The currency of the orders that name none.
+    pub main_currency: String,
+    /// Whether a purchase gets the fields of the email that earned it.
+    pub names_emails: bool,
 }
 
 /// Which executions become cases.
@@ -267,6 +278,7 @@ impl LogRequest {
                     needs.columns.insert(Column::for_expression(text));
                 }
                 needs.messages = signals.includes_emails;
+                needs.orders = signals.ledger.is_some();
             }
             LogSource::Stages(_) => {
                 needs.stages = true;
@@ -283,7 +295,8 @@ impl LogRequest {
                 needs.columns.remove(&Column::CountedGroup);
             }
             LogSource::Goal(source) => {
-                let expressions = source.goal.expressions();
+                let expressions = source.expressions();
+                needs.orders = source.reads_orders();
                 needs.columns = expressions.map(|text| Column::for_expression(text)).collect();
                 needs.goal = Some((source.journey.clone(), source.goal.on.clone()));
             }
@@ -298,6 +311,7 @@ pub(in crate::paths) struct TableRequirements {
     pub columns: BTreeSet<Column>,
     pub stages: bool,
     pub messages: bool,
+    pub orders: bool,
     /// A journey and the signal types of its goal or its metrics. Such a table has only the rows
     /// for those.
     pub goal: Option<(String, Vec<String>)>,
@@ -322,6 +336,7 @@ impl TableRequirements {
             && (self.since.is_none() || self.repeatable_types.is_superset(&other.repeatable_types))
             && self.stages >= other.stages
             && self.messages >= other.messages
+            && self.orders >= other.orders
             && self.columns.is_superset(&other.columns)
     }
 
@@ -345,6 +360,7 @@ impl TableRequirements {
             columns: &self.columns | &other.columns,
             stages: self.stages || other.stages,
             messages: self.messages || other.messages,
+            orders: self.orders || other.orders,
             goal: self.goal.clone(),
             since: self.since.min(other.since),
             repeatable_types: &self.repeatable_types | &other.repeatable_types,
@@ -370,7 +386,7 @@ impl TableRequirements {
             goal: self.goal.clone().map(|(journey, types)| v1::TableGoal { journey, types }),
             since: self.since,
             repeatable_types: self.repeatable_types.iter().cloned().collect(),
-            orders: false,
+            orders: self.orders,
         }
     }
 }

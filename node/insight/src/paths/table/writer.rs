@@ -91,10 +91,21 @@ impl<'a> LogWriter<'a> {
 
     /// Sets a field of the current signal, if the log has a column for it.
     pub fn set_field(&mut self, name: &str, text: &str) {
-        let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
-        if let Some(column) = self.event_columns.iter().position(is_match) {
+        if let Some(column) = self.field_column(name) {
             self.rows.set(column, self.log.intern_value(text));
         }
+    }
+
+    /// Removes a field from the current signal.
+    pub fn clear_field(&mut self, name: &str) {
+        if let Some(column) = self.field_column(name) {
+            self.rows.clear(column);
+        }
+    }
+
+    fn field_column(&self, name: &str) -> Option<usize> {
+        let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
+        self.event_columns.iter().position(is_match)
     }
 
     /// Starts a signal that may be older than those before it, whose values then stay the latest.

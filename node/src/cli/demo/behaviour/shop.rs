@@ -1,6 +1,6 @@
 //! How the shop's customers behave.
 //!
-//! Imported history sends no email, and a goal counts only what follows one. The revenue of the ready
+//! Imported history sends no email, and only an email earns revenue. The revenue of the ready
 //! journeys and the newsletter therefore comes from orders that are placed just after the demo starts.
 
 use super::{CHECKOUT, ScriptBuilder};
