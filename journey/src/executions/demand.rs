@@ -164,7 +164,7 @@ impl CompiledJourney {
             return false;
         }
 
-        if self.reads_purchases() && customer.purchases().last_at.is_some() {
+        if self.reads_purchases() && has_order_updated_at(customer, signal.occurred_at(now)) {
             return true;
         }
 
@@ -187,6 +187,12 @@ impl CompiledJourney {
             _ => false,
         })
     }
+}
+
+/// Whether a signal with this event time was the latest to place, pay or cancel one of the orders.
+fn has_order_updated_at(customer: &Customer, time: Time) -> bool {
+    let mut orders = customer.results.iter().flat_map(|results| &results.orders);
+    orders.any(|order| order.reported_state.as_ref().is_some_and(|state| state.at == time))
 }
 
 impl Execution {

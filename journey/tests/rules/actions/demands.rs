@@ -49,6 +49,18 @@ fn assert_sent(journey: &str, steps: &str, sent: &str) {
 }
 
 #[test]
+fn an_order_withdraws_a_reminder_that_was_due_for_lack_of_orders() {
+    let journey =
+        journey("{ to: bought, when: purchases.count > 0 }, { to: reminded, after: 1h }", "");
+    for (kind, sent) in [("shop.paid", ""), ("web.viewed", "Reminder")] {
+        let steps = format!(
+            "{{ signal: shop.filled }}, {{ after: 90m, signal: {kind} }}, {{ after: 10h, expect: {{ sent: [{sent}] }} }}"
+        );
+        assert_passes(&journey, "purchases: { on: shop.paid }", &steps);
+    }
+}
+
+#[test]
 fn a_signal_that_would_have_prevented_the_timeout_withdraws_the_reminder_of_an_ended_run() {
     let timeout = "{ to: reminded, after: 1h }";
     let unless = |condition: &str| format!("{{ to: bought, when: {condition} }}, {timeout}");
