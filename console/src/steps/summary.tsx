@@ -11,13 +11,13 @@ import { valueAt } from "../document/values";
 import { goalAchievement } from "../document/wording/sentences";
 import { formatNumber, formatPercent, pluralise } from "../format/numbers";
 import { creditedCurrencies, CurrencyAmount, CurrencyNotes, type EarlierRevenue } from "../revenue/amounts";
-import { useRoute } from "../routing";
+import { type Filter, useRoute } from "../routing";
 import { FigureLink } from "./figures";
 import { type Figure, IN_PROGRESS, type JourneyResults, countFigure, recordsOf } from "./results";
 import style from "./summary.module.css";
 
 /** Leaves out the runs that a second trigger ends at once, such as a refund that came before its order. */
-function enteredFigures(results: JourneyResults, live: Journey | undefined): Figure[] {
+export function realEntries(results: JourneyResults, live: Journey | undefined): { count: bigint; filter: Filter } {
   const starts = live ? firstStages(live) : [];
   const ends = starts.every(isEndWithoutActions) ? [] : starts.filter(isEndWithoutActions);
   const { started, flows, stages, messages } = results.report;
@@ -36,7 +36,7 @@ function enteredFigures(results: JourneyResults, live: Journey | undefined): Fig
     .reduce((sum, { count }) => sum + count, 0n);
 
   const visited = stages.map(({ stage }) => stage).filter((stage) => !endsAtOnce(stage));
-  return countFigure(started - unused, "entered", { to: recordsOf(results, unused > 0n ? { visited } : {}) });
+  return { count: started - unused, filter: unused > 0n ? { visited } : {} };
 }
 
 function successFigure(results: JourneyResults, rate: SuccessRate, achievement: string): Figure {
@@ -87,8 +87,9 @@ export function JourneySummary({ results, live, rate }: SummaryProps) {
   const wording = useWording(useRoute().workspace, live?.definition);
   const { report, version } = results;
   const achievement = goalAchievement(valueAt(live?.definition, ["goal"]), wording);
+  const entries = realEntries(results, live);
   const figures: Figure[] = [
-    ...enteredFigures(results, live),
+    ...countFigure(entries.count, "entered", { to: recordsOf(results, entries.filter) }),
     ...(rate && rate.entries > 0n ? [successFigure(results, rate, achievement)] : []),
     ...countFigure(report.active, "in progress", { to: recordsOf(results, IN_PROGRESS) }),
     ...(version === undefined ? [] : countFigure(report.migratedIn, "migrated in")),

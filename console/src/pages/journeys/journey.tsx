@@ -173,6 +173,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
                   days={days}
                   results={results}
                   stored={shown.data}
+                  live={live}
                   canConvert={rate?.measure === "converted"}
                 />
               )}

@@ -1,15 +1,16 @@
 // A journey's results in the last days, each compared with the days before.
 import type { ReactNode } from "react";
-import { Journeys, useRead } from "../../api";
-import { isPeriodFullyCounted, periodCount } from "../../api/analytics/daily";
+import { Journeys, useCount, useRead } from "../../api";
+import { type DailyPeriod, isPeriodFullyCounted, periodCount } from "../../api/analytics/daily";
 import { type GetResultsResponse, hasRevenue, ifComplete, spanOf } from "../../api/analytics/results";
 import { RelativeChange } from "../../components/change";
+import type { Journey } from "../../document/model";
 import { formatNumber, formatPercent, formatRate } from "../../format/numbers";
 import { toDate, zoneName } from "../../format/times";
 import type { Filter } from "../../routing";
 import { FigureLink } from "../../steps/figures";
 import { type Figure, type JourneyResults, recordsOf } from "../../steps/results";
-import { RevenueSummary, SummaryRow } from "../../steps/summary";
+import { realEntries, RevenueSummary, SummaryRow } from "../../steps/summary";
 
 interface PeriodProps {
   workspace: string;
@@ -38,25 +39,42 @@ const ComparedFigure = ({ days, results, figure, earlier }: ComparedFigureProps)
   </p>
 );
 
+interface DailyFigureProps extends PeriodProps {
+  measure: "entered" | "converted";
+  /** Limits the entries. The daily counts cannot, so the executions are counted instead. */
+  only?: Filter;
+}
+
 /** Days are not counted by version. */
-function DailyFigure({ workspace, days, results, measure }: PeriodProps & { measure: "entered" | "converted" }) {
+function DailyFigure({ workspace, days, results, measure, only = {} }: DailyFigureProps) {
   const { journey } = results;
   const request = { workspace, journey, days, timeZone: zoneName() };
   const all = useRead(Journeys.method.getDailyCounts, request, { every: 10_000 }).data;
-  if (!all?.current) return null;
 
-  const now = periodCount(all.current, measure, journey);
-  const before = periodCount(all.previous, measure, journey);
-  const span = [`${toDate(all.current.from).toISOString()}..${toDate(all.current.to).toISOString()}`];
-  const filter: Filter = measure === "entered" ? { started: span } : { ended: span, outcome: ["converted"] };
-  const value = `${formatNumber(now)}${isPeriodFullyCounted(all, all.current) ? "" : "+"}`;
-  const earlier = isPeriodFullyCounted(all, all.previous) && (
+  const filterOf = ({ from = 0n, to = 0n }: Partial<DailyPeriod> = {}): Filter => {
+    const span = [`${toDate(from).toISOString()}..${toDate(to).toISOString()}`];
+    const ofMeasure = measure === "entered" ? { started: span } : { ended: span, outcome: ["converted"] };
+    return { journey: [journey], ...ofMeasure, ...only };
+  };
+  const isLimited = Object.keys(only).length > 0;
+  const when = isLimited && all !== undefined;
+  const limitedNow = useCount(workspace, filterOf(all?.current), { when }).data;
+  const limitedBefore = useCount(workspace, filterOf(all?.previous), { when }).data;
+
+  const now = isLimited ? limitedNow?.count : periodCount(all?.current, measure, journey);
+  const before = isLimited ? limitedBefore?.count : periodCount(all?.previous, measure, journey);
+  if (!all || now === undefined) return null;
+
+  const isComplete = isPeriodFullyCounted(all, all.current) && !limitedNow?.atLeast;
+  const canCompare = isComplete && isPeriodFullyCounted(all, all.previous) && !limitedBefore?.atLeast;
+  const earlier = canCompare && before !== undefined && (
     <>
       <RelativeChange now={now} before={before} />
       vs {formatNumber(before)}
     </>
   );
-  const figure = { value, words: measure, to: recordsOf(results, filter) };
+  const value = `${formatNumber(now)}${isComplete ? "" : "+"}`;
+  const figure = { value, words: measure, to: recordsOf(results, filterOf(all.current)) };
   return <ComparedFigure days={days} results={results} figure={figure} earlier={earlier} />;
 }
 
@@ -76,7 +94,13 @@ function GoalFigure({ days, results, stored }: PeriodProps) {
   return <ComparedFigure days={days} results={results} figure={figure} earlier={earlier} />;
 }
 
-export default function PeriodSummary({ canConvert, ...props }: PeriodProps & { canConvert: boolean }) {
+interface PeriodSummaryProps extends PeriodProps {
+  live: Journey | undefined;
+  /** Its success is an outcome, rather than a signal goal. */
+  canConvert: boolean;
+}
+
+export default function PeriodSummary({ live, canConvert, ...props }: PeriodSummaryProps) {
   const { days, results, stored } = props;
   const { journey, version } = results;
   const before = ifComplete(stored, stored.previous);
@@ -87,7 +111,7 @@ export default function PeriodSummary({ canConvert, ...props }: PeriodProps & { 
   };
   return (
     <SummaryRow>
-      {version === undefined && <DailyFigure {...props} measure="entered" />}
+      {version === undefined && <DailyFigure {...props} measure="entered" only={realEntries(results, live).filter} />}
       {version === undefined && canConvert && <DailyFigure {...props} measure="converted" />}
       <GoalFigure {...props} />
       {hasRevenue(stored) && <RevenueSummary results={results} period={stored.current} earlier={earlier} />}
