@@ -11,21 +11,22 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::{Job, OwnerLoop};
 use sojourn_node_runtime::registry::Registry;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
 /// How often the catalog's owner looks for changes that build no new view.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How often it counts the orders of a workspace that has a main currency. One that has none yet is
-/// counted at every poll.
-const CURRENCY_INTERVAL: Duration = Duration::from_secs(30);
+/// The longest pause between two counts of a workspace's orders.
+const MAX_COUNT_PAUSE: Duration = Duration::from_secs(30);
 
 /// What the job remembers about a workspace.
 struct Watched {
     derived: DerivedRules,
-    /// When its orders were last counted.
-    counted_at: Option<Instant>,
+    /// When to count its orders next. The pause before that doubles with each count.
+    next_count: Instant,
+    pause: Duration,
 }
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
@@ -33,7 +34,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     registry.add_job(Job::restartable("purchase_rules", &api, run));
 }
 
-async fn run(api: ApiContext) {
+async fn run(api: Arc<ApiContext>) {
     api.catalog.level().wait_for(Feature::PurchaseLedger).await;
     let mut owner = OwnerLoop::every(&api.membership, POLL_INTERVAL).and_on_catalog_changes();
     let mut watched: BTreeMap<String, Watched> = BTreeMap::new();
@@ -61,38 +62,36 @@ fn open_workspaces(api: &ApiContext) -> Vec<String> {
 }
 
 async fn update(
-    api: &ApiContext,
+    api: &Arc<ApiContext>,
     workspace: &str,
     earlier: Option<Watched>,
 ) -> Result<Watched, Status> {
-    let mut counted_at = earlier.as_ref().and_then(|earlier| earlier.counted_at);
-    let mut derived = match earlier.filter(|earlier| earlier.derived.is_current(api)) {
-        Some(earlier) => earlier.derived,
+    let watched = match earlier.filter(|earlier| earlier.derived.is_current(api)) {
+        Some(mut watched) => {
+            follow_main_currency(api, workspace, &mut watched).await;
+            watched
+        }
         None => {
             let derived = DerivedRules::derive(api, workspace).await?;
-            if derived.is_new() {
-                // The orders are counted once the new rules apply.
-                derived.save(api).await?;
-                return Ok(Watched { derived, counted_at: None });
-            }
-            derived
+            Watched { derived, next_count: Instant::now(), pause: POLL_INTERVAL }
         }
     };
+    watched.derived.save(api).await?;
+    Ok(watched)
+}
 
-    if let Some(rules) = &mut derived.rules
-        && rules.has_received
-        && !derived.is_currency_chosen
-    {
-        let is_known = !rules.main_currency.is_empty();
-        let interval = if is_known { CURRENCY_INTERVAL } else { POLL_INTERVAL };
-        if counted_at.is_none_or(|at| at.elapsed() >= interval) {
-            counted_at = Some(Instant::now());
-            let call = CallContext::internal();
-            if let Ok(Some(orders)) = orders_by_currency(api, &call, workspace).await {
-                rules.main_currency = main_currency_for(&rules.main_currency, &orders).to_owned();
-            }
-        }
+/// Makes the currency of most orders the main one, unless someone has chosen that.
+async fn follow_main_currency(api: &ApiContext, workspace: &str, watched: &mut Watched) {
+    let Some(rules) = &mut watched.derived.rules else { return };
+    let is_due = Instant::now() >= watched.next_count;
+    if !is_due || !rules.has_received || watched.derived.is_currency_chosen {
+        return;
     }
-    derived.save(api).await?;
-    Ok(Watched { derived, counted_at })
+
+    let counted = orders_by_currency(api, &CallContext::internal(), workspace).await;
+    if let Ok(Some(orders)) = counted {
+        rules.main_currency = main_currency_for(&rules.main_currency, &orders).to_owned();
+    }
+    watched.next_count = Instant::now() + watched.pause;
+    watched.pause = MAX_COUNT_PAUSE.min(watched.pause * 2);
 }

@@ -120,7 +120,7 @@ pub struct DerivedRules {
 impl DerivedRules {
     /// # Errors
     /// The blocking task failed.
-    pub async fn derive(api: &ApiContext, workspace: &str) -> Result<DerivedRules, Status> {
+    pub async fn derive(api: &Arc<ApiContext>, workspace: &str) -> Result<DerivedRules, Status> {
         let inputs = Inputs::collect(api, workspace);
         let api = api.clone();
         let derive = move || {
@@ -144,18 +144,13 @@ impl DerivedRules {
             && Inputs::collect(api, workspace) == self.inputs
     }
 
-    /// Whether they differ from the rules that were saved when they were derived.
-    pub fn is_new(&self) -> bool {
-        self.rules != self.inputs.context.saved
-    }
-
     /// Saves the rules if they differ from the saved ones, and waits until they apply on this node,
     /// which must own the catalog.
     ///
     /// # Errors
     /// The saved rules have changed in the meantime, or the catalog cannot be changed now.
     pub async fn save(&self, api: &ApiContext) -> Result<(), Status> {
-        if !self.is_new() {
+        if self.rules == self.inputs.context.saved {
             return Ok(());
         }
         let Inputs { workspace, rules_revision, .. } = &self.inputs;
@@ -177,7 +172,7 @@ impl DerivedRules {
 
 /// Saves a workspace's purchase rules after a request has changed its meanings, so that the very next
 /// order counts. A failure is left to the job that keeps the rules up to date.
-pub async fn refresh_purchase_rules(api: &ApiContext, workspace: &str) {
+pub async fn refresh_purchase_rules(api: &Arc<ApiContext>, workspace: &str) {
     if rehearsal::is_active() || !api.catalog.level().has(Feature::PurchaseLedger) {
         return;
     }
