@@ -43,6 +43,13 @@ def labels(card: Json, result: Json) -> tuple[list[str], list[str]]:
     return rows, columns if "split" in card else ["All"]
 
 
+def as_plain_numbers(card: Json) -> Json:
+    """These cards check how amounts are counted, in all currencies at once. A suffix says that they are not money."""
+    has_sums = "variable" in card or "terms" in card
+    has_currency = isinstance(card.get("unit"), dict) and "currency" in card["unit"]
+    return card | {"unit": {"suffix": "points"}} if has_sums and not has_currency else card
+
+
 def lower_bound(label: str) -> str:
     if bound := re.match(r"(\d+) (min|h|d)", label):
         return str(int(bound[1]) * {"min": 60, "h": HOUR, "d": DAY}[bound[2]])
@@ -84,7 +91,7 @@ class Checker:
             "dashboard": "shop",
             "time_zone": "Europe/Amsterdam",
             "filters": [{"title": name, "by": name} for name in filters],
-            "cards": [{"title": title, **card} for title, card in cards.items()],
+            "cards": [{"title": title, **as_plain_numbers(card)} for title, card in cards.items()],
         }
         selected = [{"title": name, "values": values} for name, values in filters.items()]
         response = self.server.call("dashboards/run", {"text": json.dumps(file), "filters": selected})
