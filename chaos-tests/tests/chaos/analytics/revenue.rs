@@ -59,7 +59,7 @@ cards:
   - { title: Emails, type: emails, by: journey, activities: shop.order, variable: event.total }
   - title: Revenue
     type: number
-    purchase: { on: shop.order, once_per: signal.data.id, amount: signal.data.total, currency: signal.data.currency }
+    purchase: { on: shop.order, once_per: string(signal.data.id), amount: signal.data.total, currency: signal.data.currency }
     activities: (purchase)
     metric: sum
     variable: event.purchase.amount

@@ -5,7 +5,7 @@ period: 90d
 cards:
   - title: Revenue in 30 days
     type: number
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: sum
     variable: event.purchase.amount
     activities: (purchase)
@@ -14,14 +14,14 @@ cards:
     compare: previous
   - title: Orders in 30 days
     type: number
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: events
     activities: (purchase)
     period: 30d
     compare: previous
   - title: Average order in 30 days
     type: number
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: mean
     variable: event.purchase.amount
     activities: (purchase)
@@ -30,14 +30,14 @@ cards:
     compare: previous
   - title: Buyers in 30 days
     type: number
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: customers
     activities: (purchase)
     period: 30d
     compare: previous
   - title: Revenue from new and returning customers
     type: bar
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: sum
     variable: event.purchase.amount
     activities: (purchase)
@@ -46,7 +46,7 @@ cards:
     split: first_time
   - title: Revenue by main product
     type: bar
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     metric: sum
     variable: event.purchase.amount
     activities: (purchase)
@@ -55,7 +55,7 @@ cards:
   - title: Revenue after each email
     type: emails
     wide: true
-    purchase: { on: shop.order.placed, once_per: signal.data.order_id, amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
+    purchase: { on: shop.order.placed, once_per: string(signal.data.order_id), amount: 'signal.data.total == null ? null : double(signal.data.total)', currency: signal.data.currency }
     variable: event.purchase.amount
     activities: (purchase)
     unit: { currency: GBP }
