@@ -15,6 +15,7 @@ mod goals;
 mod ledger;
 mod order;
 mod recount;
+mod rewind;
 pub mod rules;
 mod summary;
 mod sums;

@@ -62,6 +62,9 @@ pub(crate) fn rewind_customer(record: &mut Customer, now: Time) {
     if let Some(consent) = &mut record.consent {
         std::sync::Arc::make_mut(consent).rewind_future_times(now);
     }
+    if let Some(results) = &mut record.results {
+        std::sync::Arc::make_mut(results).rewind_future_times(now);
+    }
     record.list_times.0.values_mut().for_each(cap);
     for membership in &mut record.member_of {
         cap(&mut membership.occurred);

@@ -5,7 +5,7 @@ use super::facts::{ResultFact, signals};
 use super::goals::{
     JourneyGoal, RunOutcome, RunRecord, progressing_execution, purchase_of, with_progress,
 };
-use super::order::Order;
+use super::order::{Order, OrderReport};
 use super::{CustomerResults, ResultDefinitions, ledger};
 use crate::customers::plan::Catalog;
 use crate::data::identifier::ExecutionId;
@@ -31,8 +31,11 @@ pub fn recount(
         keep_expired(definitions, &mut results, previous, cutoff);
     }
 
-    let reported = signals(facts).filter_map(|(one, at)| definitions.read_order(one, at.time));
-    let kept = std::mem::take(&mut results.orders);
+    let rules = definitions.purchases();
+    let reports = Vec::from_iter(signals(facts).filter_map(|(one, at)| rules.read(one, at.time)));
+    let mut kept = std::mem::take(&mut results.orders);
+    forget_reproducible_values(&mut kept, &reports);
+    let reported = reports.into_iter().map(Order::from);
     results.orders = ledger::join_all(kept.into_iter().chain(reported));
     results.orders.retain(|order| !order.is_among(&results.folded_keys));
     if !results.orders.is_empty() {
@@ -70,6 +73,32 @@ fn keep_expired(
         record.run.entry.arrival <= cutoff.0 && definitions.has_goal(&record.journey)
     };
     results.runs.extend(previous.runs.iter().filter(is_kept).cloned());
+}
+
+/// Reduces a kept order to its credit, if the signals that placed it and gave it its state and
+/// total remain. That is so for an old order that was imported lately, whose values must follow the
+/// present rules.
+fn forget_reproducible_values(kept: &mut [Order], reports: &[OrderReport]) {
+    if kept.is_empty() {
+        return;
+    }
+    let times = BTreeSet::from_iter(reports.iter().map(|report| report.at));
+    let placing = reports.iter().filter(|report| report.is_purchase);
+    let placed = BTreeMap::from_iter(placing.map(|report| {
+        let order = Order::from(report.clone());
+        (order.id, order.placed_at)
+    }));
+
+    for order in kept {
+        let state_at = order.reported_state.as_ref().map(|state| state.at);
+        let total_at = order.reported_total.as_ref().map(|total| total.at);
+        if let Some(&placed_at) = placed.get(&order.id)
+            && state_at.into_iter().chain(total_at).all(|at| times.contains(&at))
+        {
+            let Order { id, aliases, credit, .. } = std::mem::take(order);
+            *order = Order { id, aliases, credit, placed_at, is_placed: true, ..Order::default() };
+        }
+    }
 }
 
 fn add_runs(definitions: &ResultDefinitions, results: &mut CustomerResults, facts: &[ResultFact]) {

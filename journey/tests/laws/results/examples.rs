@@ -6,10 +6,12 @@ use super::shop::{
 };
 use crate::world::time;
 use sojourn_journey::customers::broadcast;
+use sojourn_journey::customers::customer::CustomerChange;
 use sojourn_journey::customers::results::{
     CreditRule, HistoryNeed, MAX_GOAL_RUNS, MAX_ORDERS, ResultFact, RunOutcome, SentEmail,
     to_millionths,
 };
+use std::sync::Arc;
 
 const BROWSER: &str = "Mozilla/5.0 (Windows NT 10.0)";
 
@@ -228,6 +230,34 @@ fn results_outlast_expired_history() {
     assert_eq!(record.customer.results, live);
     assert_eq!(earned(&record, REMINDER), 10_000_000);
     assert_eq!(outcome(&record), RunOutcome::Reached { at: time(2 * HOUR) });
+}
+
+#[test]
+fn an_old_order_whose_signal_remains_follows_corrected_rules() {
+    let shop = Shop::open();
+    let mut record = shop.customer("a");
+    record.add([order("1", "1999", 0, r#", "test": true"#), order("2", "5", HOUR, "")]);
+
+    // Corrected rules read the remaining signal differently.
+    record.history = vec![order("1", "19.99", 0, "")];
+    record.recount(Some(time(DAY)));
+    assert_eq!(record.customer.purchases().spent, 24_990_000);
+}
+
+#[test]
+fn an_order_that_a_wrong_clock_dated_can_be_cancelled_after_the_repair() {
+    let shop = Shop::open();
+    let mut record = shop.customer("a");
+    let entry = started(REMINDER, execution(REMINDER, None, 1), at(901 * DAY));
+    record.add([order("1", "11", 900 * DAY, ""), entry]);
+
+    let repair = CustomerChange { rewind_to: Some(time(DAY)), ..CustomerChange::default() };
+    Arc::make_mut(&mut record.customer).apply(&repair);
+    assert_eq!(record.customer.purchases().last_at, Some(time(DAY)));
+    assert_eq!(outcome(&record), RunOutcome::Open { until: time(4 * DAY) });
+
+    record.add([signal("shop.cancelled", at(2 * DAY), r#""id": "1""#)]);
+    assert_eq!(record.customer.purchases().count, 0);
 }
 
 #[test]

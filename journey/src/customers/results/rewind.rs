@@ -1,0 +1,40 @@
+//! Moves the times that a wrong clock left in a customer's results back to the present.
+
+use super::{CustomerResults, RunOutcome, RunRecord};
+use crate::data::time::Time;
+
+impl CustomerResults {
+    /// Caps the times at `now`, so that the next signal about an order is not taken for an old one.
+    /// Replicas apply this, so its effect must never change.
+    pub(crate) fn rewind_future_times(&mut self, now: Time) {
+        let cap = |time: &mut Time| *time = now.min(*time);
+        self.last_goal_signal_at.iter_mut().for_each(cap);
+
+        for order in &mut self.orders {
+            cap(&mut order.placed_at);
+            order.reported_state.iter_mut().for_each(|state| cap(&mut state.at));
+            order.reported_total.iter_mut().for_each(|total| cap(&mut total.at));
+            order.reported_currency.iter_mut().for_each(|currency| cap(&mut currency.at));
+            order.credit.iter_mut().for_each(|credit| cap(&mut credit.at));
+        }
+        self.orders.sort_by(|one, other| one.position().cmp(&other.position()));
+
+        for RunRecord { run, outcome, .. } in &mut self.runs {
+            match outcome {
+                RunOutcome::Open { until } if run.entry.time > now && until.0 != i64::MAX => {
+                    *until = now.plus(until.since(run.entry.time));
+                }
+                RunOutcome::Reached { at } => cap(at),
+                _ => {}
+            }
+            for occurrence in run.first_message.iter_mut().chain([&mut run.entry]) {
+                cap(&mut occurrence.time);
+                occurrence.arrival = occurrence.arrival.min(now.0);
+            }
+            if run.ended_at != i64::MAX {
+                run.ended_at = run.ended_at.min(now.0);
+            }
+        }
+        self.runs.sort_by_key(RunRecord::position);
+    }
+}
