@@ -1,7 +1,7 @@
 //! Puts a workspace's meanings together from all of their sources.
 
 use super::purchases::{self, PurchaseContext};
-use super::{KINDS, MeaningKind, OwnMeanings, combine};
+use super::{KINDS, MeaningKind, OwnMeanings, combine, segment};
 use sojourn_journey::customers::results::rules::RulesDefinition;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -64,6 +64,7 @@ pub fn resolve_workspace(
         if meanings.is_empty() {
             continue;
         }
+        segment::assume_currency(&mut meanings, &own.currency);
         for meaning in &mut meanings {
             meaning.source.clone_from(&name);
         }

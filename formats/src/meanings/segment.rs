@@ -102,6 +102,14 @@ const STANDARD_EVENTS: [StandardEvent; 5] = [
     },
 ];
 
+/// Makes the main currency, if one was chosen, that of the standard events that name none.
+pub(super) fn assume_currency(meanings: &mut [v1::SignalMeaning], chosen: &str) {
+    let currencies = meanings.iter_mut().filter_map(|meaning| meaning.fields.get_mut("currency"));
+    for currency in currencies.filter(|source| !chosen.is_empty() && *source == CURRENCY) {
+        *currency = CURRENCY.replace("USD", chosen);
+    }
+}
+
 /// The meanings of the standard events in every spelling, whether or not they have arrived.
 pub(super) fn all_spellings(prefixes: &[String]) -> Vec<v1::SignalMeaning> {
     let mut meanings = Vec::new();

@@ -286,6 +286,10 @@ fn a_write_key_counts_its_first_order_in_dollars_unless_that_names_a_currency() 
         let found = read(&rules, &format!("web.{name}"), "m1", data.to_string().as_bytes());
         assert_eq!(found, expected, "{name} with {data}");
     }
+
+    let in_euros = compile(Vec::new(), "currency: EUR", &context);
+    let order = br#"{"order_id": 7, "total": 5}"#;
+    assert_eq!(read(&in_euros, "web.Order_Completed", "m1", order), "7 paid 5 EUR placed now");
 }
 
 #[test]
@@ -358,4 +362,11 @@ fn the_rules_recognise_the_cards_that_were_generated_for_them() {
         ..rules.to_goal().unwrap()
     };
     assert!(rules.describes(&released));
+
+    let keyed_by = |key: &str| SignalGoal { once_per: Some(key.to_owned()), ..released.clone() };
+    assert!(rules.describes(&keyed_by("signal.data.id")));
+    assert!(!rules.describes(&keyed_by("signal.data.name")));
+
+    let of_goal = PurchaseRules::from_goal(&SignalGoal { once_per: None, ..released.clone() });
+    assert!(of_goal.unwrap().describes(&keyed_by("signal.id")));
 }

@@ -66,6 +66,7 @@ pub(super) fn of_segment(own: &OwnMeanings, context: &PurchaseContext) -> RulesD
             None => meanings.push(standard),
         }
     }
+    segment::assume_currency(&mut meanings, &own.currency);
 
     let events = combine(&v1::MeaningSource::default(), &meanings, &|_| false);
     let purchase = events.iter().find(|event| event.meaning == ORDER_MEANING);

@@ -111,7 +111,7 @@ impl PurchaseBlock {
             own.split_whitespace().eq(other.as_deref().unwrap_or_default().split_whitespace())
         };
         is_same(&self.condition, &goal.condition)
-            && is_same(&self.once_per, &goal.once_per)
+            && plain_key(&self.once_per) == plain_key(goal.once_per.as_deref().unwrap_or_default())
             && is_same(&self.amount, &goal.amount)
     }
 
@@ -127,6 +127,17 @@ impl PurchaseBlock {
             once_per: unless_empty(&self.once_per),
             instance_key: None,
         }
+    }
+}
+
+/// A key's expression without what makes no difference: keys are compared as text, and a signal's
+/// own ID is as good as none.
+fn plain_key(key: &str) -> String {
+    let key = String::from_iter(key.split_whitespace());
+    let inner = key.strip_prefix("string(").and_then(|rest| rest.strip_suffix(')'));
+    match inner.unwrap_or(&key) {
+        "signal.id" => String::new(),
+        plain => plain.to_owned(),
     }
 }
 
