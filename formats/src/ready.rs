@@ -55,6 +55,8 @@ pub struct Workspace {
     pub account_integrations: BTreeSet<String>,
     /// Whether `account_id` is a linked identifier.
     pub links_account_ids: bool,
+    /// Whether an upgrade is unfinished, so that hooks send no releases yet.
+    pub awaits_upgrade: bool,
     /// The live journeys that already email new subscribers.
     pub welcomes: Vec<Welcome>,
     /// The text of each saved template, by name.

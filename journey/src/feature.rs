@@ -58,6 +58,8 @@ pub enum Feature {
     TraceableMessageIds,
     /// A signal about a checkout, invoice or booking reaches its execution under any address.
     FollowedRecords,
+    /// The counts by day leave out runs that only block a later entry.
+    UncountedBlockingRuns,
 }
 
 impl Feature {
@@ -90,6 +92,7 @@ impl Feature {
             Self::JourneyLinkTags => "UTM tags in journeys",
             Self::RememberedSites => "remembering a shop's site",
             Self::TraceableMessageIds => "message IDs that name their execution",
+            Self::UncountedBlockingRuns => "leaving out runs that only block an entry",
             Self::FollowedRecords => "following a record across addresses",
         }
     }

@@ -2,6 +2,7 @@
 //! expressions and templates.
 
 pub mod action_kind;
+mod blocking;
 pub mod changes;
 pub mod compile;
 pub mod compiled;

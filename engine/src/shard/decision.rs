@@ -102,6 +102,9 @@ pub struct CounterInputs {
     pub hourly_untracked: bool,
     /// Set from feature level 13 for the first click on a link in a broadcast's email.
     pub link_click: Option<Box<stored::LinkClick>>,
+    /// Set from feature level 13: the journeys in which the decision starts a run only to block a
+    /// later entry. The hourly counts leave those runs out.
+    pub blocked_journeys: Vec<String>,
 }
 
 // Debug builds compare this with the state that the events produce. In release builds, only
@@ -228,6 +231,7 @@ impl Decision {
                 subscribed: counted.subscribed,
                 hourly_untracked: counted.hourly_untracked,
                 link_click: counted.link_click.map(Box::new),
+                blocked_journeys: counted.blocked_journeys,
             }),
             outcome: None,
         })

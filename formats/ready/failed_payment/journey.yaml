@@ -27,6 +27,19 @@ entry:
   - on: ${failure.on}
     where: ${failure.where?}
     when: ${not_stopped?}
+#if needs_blocking
+  # An invoice that closes first uses up its only run.
+#if closure
+  - on: ${closure.on}
+    where: ${closure.where?}
+    stage: closed
+#end
+#if early_payment
+  - on: ${payment.on}
+    where: ${payment.where?}
+    stage: closed
+#end
+#end
 exit:
 #if payment
   - on: ${payment.on}
@@ -84,3 +97,6 @@ stages:
     transitions:
       - { to: unpaid, after: 7d }
   - { stage: unpaid, title: Still unpaid, end: lost }
+#if needs_blocking
+  - { stage: closed, title: Already closed, end: neutral }
+#end

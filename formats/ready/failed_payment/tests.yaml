@@ -40,14 +40,17 @@
       - ${signal stop id=1002}
       - { after: 1h, expect: { sent: [${email.first}] } }
 
-  - test: an invoice gets no email if its failure is reported after it has closed
+  - test: an invoice that closes first gets no email
     customer: ${test_customer}
     steps:
       - ${administrator_joins?}
       - ${signal stop id=1001}
       - after: 1m
         ${signal failure id=1001 total currency link}
+#if needs_blocking
+#else
         time: -1h
+#end
       - { after: 30d, expect: { sent: [] } }
 
 #if ending

@@ -97,7 +97,7 @@ impl ReadyCopy {
 
     fn is_unedited(&self, workspace: &Workspace, answers: &Answers) -> bool {
         let workspace = released::workspace(workspace);
-        let original = self.plan(&workspace, answers).ok().and_then(released::write);
+        let original = self.plan(&workspace, answers).ok().and_then(|plan| released::write(&plan));
         original.as_deref().and_then(parse).as_ref() == Some(&self.live)
     }
 

@@ -109,3 +109,37 @@ async fn imported_history_counts_its_entries_and_explains_its_unsent_emails() ->
     ensure!(imported.skipped == 1 && imported.sent_since >= Some(started));
     Ok(())
 }
+
+const DUNNING_JOURNEY: &str = r#"
+journey: dunning
+instance_key: signal.data.invoice
+reentry: { mode: never }
+entry: [{ on: invoice.failed }, { on: invoice.paid, stage: closed }]
+exit: [{ on: invoice.paid, outcome: converted }]
+stages:
+  - { stage: failed, transitions: [{ to: told, after: 1h }] }
+  - { stage: told, enter: [{ email: { to: "{{ customer.email }}", subject: Unpaid, text: Please pay } }], end: lost }
+  - { stage: closed, end: neutral }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_run_that_only_blocks_a_later_entry_counts_in_no_day_or_week() -> Result<()> {
+    let mut shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, DUNNING_JOURNEY).await?;
+    let events = [("paid", 1), ("failed", 1), ("paid", 2), ("failed", 3), ("paid", 3)];
+    for (kind, invoice) in events {
+        let event =
+            signal(&format!("invoice.{kind}"), &customer("ann"), &format!("{kind}{invoice}"));
+        send(&shop.client, event.data(&json!({ "invoice": invoice }))?).await?;
+    }
+    shop.server.kill()?;
+    shop.server.restart().await?;
+
+    let client = shop.server.client()?;
+    ensure!(totals(&client).await? == [1, 1, 1, 0]);
+    let weeks = client.count_by_week(Default::default()).await?.weeks;
+    let entered: u64 = weeks.iter().map(|week| week.total.unwrap_or_default().entered).sum();
+    ensure!(entered == 1, "{weeks:?}");
+    Ok(())
+}

@@ -66,7 +66,7 @@ const CorrectionSteps = ({ faults }: Pick<ReadyCorrection, "faults">) => (
           <details>
             <summary>{problem}</summary>
             <p>{remedy}</p>
-            {example && <pre>{example}</pre>}
+            <pre>{example}</pre>
           </details>
         </li>
       ))}

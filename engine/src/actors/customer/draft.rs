@@ -16,8 +16,10 @@ use crate::{bugs, event_stream};
 use sojourn_journey::customers::audience::Memberships;
 use sojourn_journey::customers::broadcast::{ENROLLED_SIGNAL_TYPE, broadcast_of_journey};
 use sojourn_journey::customers::notice::is_internal;
+use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::customers::results::ResultsChange;
 use sojourn_journey::customers::turn::{Changes, DecisionPart};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -213,6 +215,8 @@ impl AwakeCustomer {
         let manual_skips = matches!(draft.cause, Cause::Command(_));
         let hourly_untracked =
             matches!(&draft.cause, Cause::Action(cause) if is_untracked_email(&cause.delivery));
+        let blocked_journeys =
+            blocked_journeys(&changes.parts, workspace, self.state.context.level());
         let mut decision = Decision {
             id,
             previous,
@@ -242,6 +246,7 @@ impl AwakeCustomer {
                 subscribed,
                 hourly_untracked,
                 link_click: draft.link_click,
+                blocked_journeys,
             }),
             outcome: Some(outcome),
         };
@@ -300,4 +305,17 @@ pub(super) fn add_origins(known: &CustomerState, changes: &mut Changes) {
             all.clone().find(|&(journey, instance, run, _)| (journey, instance, run) == wanted);
         part.origin = found.and_then(|(.., origin)| origin.clone());
     }
+}
+
+/// The journeys in which these parts start a run only to block a later entry.
+fn blocked_journeys(parts: &[DecisionPart], workspace: &WorkspaceView, level: u32) -> Vec<String> {
+    let is_blocking = |part: &&DecisionPart| {
+        part.start().is_some_and(|(version, stage)| {
+            Feature::UncountedBlockingRuns.is_available_at(level)
+                && workspace
+                    .version(&part.journey, version)
+                    .is_some_and(|one| one.is_blocking_stage(stage))
+        })
+    };
+    parts.iter().filter(is_blocking).map(|part| part.journey.clone()).collect()
 }

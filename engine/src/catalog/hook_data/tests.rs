@@ -245,6 +245,16 @@ fn a_followed_record_remembers_its_end_however_many_events_follow() {
 }
 
 #[test]
+fn a_checkouts_updates_do_not_make_its_record_grow() {
+    let mut store = Store::default();
+    let start = 1_800_000_000_000_000;
+    for time in start..start + 100 {
+        store.apply(follow(1, "ann.green@example.org", stored::FollowEffect::Take, time), time);
+    }
+    assert!(store.data.stored_bytes() < 128, "{}", store.data.stored_bytes());
+}
+
+#[test]
 fn followed_records_expire_sooner_and_displace_no_links() {
     let mut store = Store::default();
     store.apply(link(1, "=ann", 0), 0);

@@ -153,6 +153,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         subscribed,
         hourly_untracked,
         link_click,
+        blocked_journeys,
     } = counted;
     if let Some(engagement) = engagement {
         out.message(1, &engagement_to_proto(engagement));
@@ -171,6 +172,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
     if let Some(click) = link_click {
         out.message(82, &**click);
     }
+    prost::encoding::string::encode_repeated(83, blocked_journeys, out.buffer());
 }
 
 #[cfg(test)]
@@ -247,6 +249,7 @@ mod tests {
                 manual_skips: true,
                 subscribed: Some(false),
                 hourly_untracked: true,
+                blocked_journeys: vec!["dunning".into()],
                 link_click: Some(stored::LinkClick { broadcast: "may".into(), link: "/".into() }),
             }),
         }

@@ -417,12 +417,16 @@ fn count_execution_events(
             Cause::Action(cause) if counted.hourly_untracked => Some(cause.action),
             _ => None,
         };
-        notes.occurrences.extend(HourlyEvent::from_events(
-            before,
-            &part.events,
-            counted.by_event_time,
-            untracked_email,
-        ));
+        let is_blocking =
+            counted.blocked_journeys.contains(&part.journey) && part.start().is_some();
+        if !is_blocking {
+            notes.occurrences.extend(HourlyEvent::from_events(
+                before,
+                &part.events,
+                counted.by_event_time,
+                untracked_email,
+            ));
+        }
     }
 }
 

@@ -5,27 +5,20 @@ use crate::ready::{Error, Plan};
 use serde_json::Value as Json;
 use sojourn_proto::v1;
 
-/// How a fault shows in a definition: a top-level key, and a text in its value.
-#[derive(Clone, Copy)]
-enum Sign {
-    /// The corrected version has the text, and the faulty one does not.
-    Lacks(&'static str, &'static str),
-    Has(&'static str, &'static str),
-}
-
 struct Fault {
     recipe: &'static str,
-    sign: Sign,
+    /// A top-level key, and a text that its value has only once the fault is corrected.
+    sign: (&'static str, &'static str),
     problem: &'static str,
     remedy: &'static str,
     /// Filled in like the recipe's own files.
     example: &'static str,
 }
 
-const FAULTS: [Fault; 11] = [
+const FAULTS: [Fault; 10] = [
     Fault {
         recipe: "abandoned_checkout",
-        sign: Sign::Lacks("exit", ".released"),
+        sign: ("exit", ".released"),
         problem: "It reminds people of a checkout that was paid under another address.",
         remedy: "Add this variable and this exit rule.",
         example: "\
@@ -38,14 +31,14 @@ exit:
     },
     Fault {
         recipe: "abandoned_checkout",
-        sign: Sign::Lacks("entry", "source_name"),
+        sign: ("entry", "source_name"),
         problem: "It treats checkouts from the till and from draft orders as abandoned.",
         remedy: "Give the entry rule this filter.",
         example: "where: ${checkout.where?}",
     },
     Fault {
         recipe: "abandoned_checkout",
-        sign: Sign::Lacks("stages", "email.sent"),
+        sign: ("stages", "email.sent"),
         problem: "A reminder that is skipped still blocks the customer’s reminders for a week.",
         remedy: "Remove the action that sets the last checkout reminder. Then add this transition to each stage that sends a reminder.",
         example: "\
@@ -56,7 +49,7 @@ exit:
     },
     Fault {
         recipe: "review_request",
-        sign: Sign::Lacks("entry", "products_asked_about"),
+        sign: ("entry", "products_asked_about"),
         problem: "It asks for a review of every renewal of the same product.",
         remedy: "Add this variable, give the first entry rule this condition, and give the first stage this action.",
         example: "\
@@ -68,7 +61,7 @@ enter:
     },
     Fault {
         recipe: "trial_ending",
-        sign: Sign::Lacks("entry", "cancel_at >"),
+        sign: ("entry", "cancel_at >"),
         problem: "A trial gets no notice of its first charge if its subscription has a later cancellation date.",
         remedy: "Replace the variables, and the filters of the entry rule and of the exit rule for cancellations.",
         example: "\
@@ -85,7 +78,7 @@ exit:
     },
     Fault {
         recipe: "failed_payment",
-        sign: Sign::Lacks("exit", "vars.subscription"),
+        sign: ("exit", "vars.subscription"),
         problem: "It keeps demanding payment after the subscription has ended.",
         remedy: "Add this variable and these exit rules.",
         example: "\
@@ -106,28 +99,21 @@ exit:
     },
     Fault {
         recipe: "failed_payment",
-        sign: Sign::Lacks("exit", "trial.released"),
+        sign: ("exit", "trial.released"),
         problem: "It demands payment from people whose trial lapsed without a payment method.",
         remedy: "Add this exit rule.",
         example: "exit:\n  - { on: ${lapse.on}, outcome: lapsed }",
     },
     Fault {
         recipe: "failed_payment",
-        sign: Sign::Lacks("exit", "invoice.released"),
+        sign: ("exit", "invoice.released"),
         problem: "It keeps demanding payment of an invoice that was paid under another address.",
         remedy: "Replace the instance key, and add this exit rule.",
         example: "instance_key: ${instance_key}\nexit:\n  - { on: ${release.on}, outcome: closed }",
     },
     Fault {
-        recipe: "failed_payment",
-        sign: Sign::Has("entry", "\"stage\":\"closed\""),
-        problem: "Its figures count every paid invoice, even if its payment never failed.",
-        remedy: "Remove the stage “Already closed”, and the entry rules that lead to it.",
-        example: "",
-    },
-    Fault {
         recipe: "receipt",
-        sign: Sign::Lacks("entry", "checkout.session"),
+        sign: ("entry", "checkout.session"),
         problem: "A one-time payment in Stripe Checkout gets no receipt. Stripe must also send checkout.session.completed and checkout.session.async_payment_succeeded.",
         remedy: "Replace the instance key, these variables and the entry rule.",
         example: "\
@@ -143,20 +129,17 @@ entry:
     },
     Fault {
         recipe: "appointment_reminder",
-        sign: Sign::Lacks("exit", ".released"),
+        sign: ("exit", ".released"),
         problem: "It reminds people of a booking that was cancelled under another address.",
         remedy: "Replace the instance key, and add this exit rule.",
         example: "instance_key: ${instance_key}\nexit:\n  - { on: ${release.on}, outcome: cancelled }",
     },
 ];
 
-impl Sign {
-    fn shows_in(self, definition: &Json, corrected: &Json) -> bool {
-        let has = |json: &Json, key: &str, text: &str| json[key].to_string().contains(text);
-        match self {
-            Sign::Lacks(key, text) => has(corrected, key, text) && !has(definition, key, text),
-            Sign::Has(key, text) => has(definition, key, text),
-        }
+impl Fault {
+    fn is_corrected_in(&self, definition: &Json) -> bool {
+        let (key, text) = self.sign;
+        definition[key].to_string().contains(text)
     }
 }
 
@@ -167,7 +150,8 @@ pub(super) fn find(
     versions: [&Json; 2],
 ) -> Result<Vec<v1::ReadyFault>, Error> {
     let own = FAULTS.iter().filter(|fault| fault.recipe == plan.recipe.name);
-    let found = own.filter(|fault| versions.iter().all(|one| fault.sign.shows_in(one, corrected)));
+    let applicable = own.filter(|fault| fault.is_corrected_in(corrected));
+    let found = applicable.filter(|fault| !versions.iter().any(|one| fault.is_corrected_in(one)));
     let describe = |fault: &Fault| {
         Ok(v1::ReadyFault {
             problem: fault.problem.to_owned(),

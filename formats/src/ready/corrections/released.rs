@@ -71,11 +71,6 @@ pub(in crate::ready) fn workspace(current: &Workspace) -> Workspace {
 }
 
 /// The definition that 0.6.0 wrote for a plan in such a [`workspace`].
-pub(in crate::ready) fn write(mut plan: Plan<'_>) -> Option<String> {
-    // A payment had its own entry rule, unless that of a closed invoice covered it.
-    let closure = plan.events.get("closure").filter(|closure| closure.condition.is_empty());
-    let is_covered = |kind: &String| closure.is_some_and(|closure| closure.on.contains(kind));
-    let has_own_rule = plan.events.get("payment").is_some_and(|one| !one.on.iter().all(is_covered));
-    plan.set_if("early_payment", has_own_rule);
+pub(in crate::ready) fn write(plan: &Plan<'_>) -> Option<String> {
     fill(journey(plan.recipe)?, &plan.values).ok()
 }

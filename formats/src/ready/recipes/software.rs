@@ -71,6 +71,16 @@ pub(super) fn failed_payment(plan: &mut Plan<'_>) -> Result<(), Error> {
     let events = std::iter::once(&failure).chain(stops.iter().copied()).chain(&release);
     plan.run_once_per_record(&Vec::from_iter(events.map(|event| (event, key_of(event)))));
 
+    // A hook that sends releases stops a failure that follows the invoice's end. Otherwise the
+    // journey has to remember every invoice that closes.
+    plan.set_if("needs_blocking", release.is_none() || plan.workspace.awaits_upgrade);
+    let is_closure = |payment: &BusinessEvent| {
+        closure.as_ref().is_some_and(|closure| {
+            closure.condition.is_empty() && payment.on.iter().all(|one| closure.on.contains(one))
+        })
+    };
+    plan.set_if("early_payment", payment.as_ref().is_some_and(|payment| !is_closure(payment)));
+
     let subscription = (&failure, "subscription");
     let ending = plan.stop_for_variable("ending", "subscription.ended", subscription);
     let earlier_ending =

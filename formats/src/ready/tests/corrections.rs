@@ -72,7 +72,7 @@ fn released_text(workspace: &Workspace, name: &str, given: &[(&str, &str)]) -> S
     for (role, _) in plan.recipe.emails {
         plan.set(&format!("email.{role}"), format!("{name}_{role}"));
     }
-    released::write(plan).unwrap()
+    released::write(&plan).unwrap()
 }
 
 #[test]
@@ -83,8 +83,8 @@ fn an_unedited_copy_gets_todays_journey_with_the_same_answers() {
         ("abandoned_checkout", &[("checkout_source", "shopify"), ("recipients", "everyone")], 3),
         ("review_request", &[("order_source", "woocommerce"), ("days", "12")], 1),
         ("trial_ending", &[("send_to", "administrators"), ("role", "owner")], 1),
-        ("failed_payment", &[], 4),
-        ("failed_payment", &[("send_to", "administrators")], 4),
+        ("failed_payment", &[], 3),
+        ("failed_payment", &[("send_to", "administrators")], 3),
         ("receipt", &[], 1),
         ("appointment_reminder", &[], 1),
     ];
@@ -93,7 +93,7 @@ fn an_unedited_copy_gets_todays_journey_with_the_same_answers() {
         let copy = released_text(&workspace, name, given);
         let correction = correct(&workspace, name, &copy, &copy).expect(name);
         assert_eq!((correction.edited, correction.faults.len()), (false, fault_count), "{name}");
-        for fault in correction.faults.iter().filter(|fault| !fault.example.is_empty()) {
+        for fault in &correction.faults {
             assert!(document::to_json(&fault.example).is_some(), "{}", fault.example);
         }
 

@@ -406,6 +406,21 @@ fn a_failed_payment_is_followed_up_once_until_its_own_invoice_closes() {
     scenario.assert_sends(&[invoice(0, FAILED, "in_1", 0, "subscription_create")], &[]);
 }
 
+#[test]
+fn an_own_invoice_that_is_paid_is_never_chased_even_if_its_failure_has_a_later_time() {
+    let own =
+        "signals: [{ type: app.failed, means: { payment.failed: { invoice: signal.data.id } } },
+        { type: app.paid, means: { payment.received: { invoice: signal.data.id } } }]";
+    let scenario = Scenario::in_workspace(&workspace(&[], own), "failed_payment");
+    let event = |minute, kind| (minute, kind, json!({ "id": 1 }));
+    let events = [event(0, "app.failed"), event(10, "app.paid"), event(20, "app.failed")];
+    scenario.assert_sends_in_any_order(&events, &[]);
+    assert!(
+        scenario.journey.is_blocking_stage("closed")
+            && !scenario.journey.is_blocking_stage("unpaid")
+    );
+}
+
 fn booking(minute: i64, event: &'static str, invitee: &str, start: i64) -> Event {
     let meeting = json!({
         "name": "Kick-off", "start_time": at(start).to_string(),

@@ -197,6 +197,14 @@ pub enum EventlessFate {
 }
 
 impl DecisionPart {
+    /// The version and stage in which the part starts its execution, if it does.
+    pub fn start(&self) -> Option<(u32, &str)> {
+        match &self.events.first()?.what {
+            EventKind::Started { version, stage, .. } => Some((*version, stage)),
+            _ => None,
+        }
+    }
+
     pub fn new(key: ExecutionKey, events: Vec<Event>) -> DecisionPart {
         DecisionPart {
             journey: key.journey,

@@ -9,6 +9,7 @@ use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::queries::read::ReadError;
+use sojourn_journey::customers::plan::Catalog;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -45,7 +46,11 @@ impl ExecutionsService {
         let here = |shard: Arc<Shard>, until| {
             let filter = filter.clone();
             let counts = all.clone();
-            run_blocking_read(move || select(&shard, &filter, until, |found| count(counts, found)))
+            let view = api.catalog.newest_view();
+            run_blocking_read(move || {
+                let workspace = view.workspace_or_empty(&filter.workspace);
+                select(&shard, &filter, until, |found| count(counts, found, workspace))
+            })
         };
         let method = rpc::executions::CountByWeek;
         let (parts, missing_shards) = every_shard(api, &call, &request, here, method).await?;
@@ -71,6 +76,7 @@ fn period_counts_mut(all: &mut CountByWeekResponse) -> impl Iterator<Item = &mut
 fn count(
     mut all: CountByWeekResponse,
     found: &Selection<'_>,
+    catalog: &dyn Catalog,
 ) -> Result<CountByWeekResponse, ReadError> {
     // The periods overlap, so count in the slices between their boundaries.
     let mut bounds: Vec<i64> = period_counts_mut(&mut all).flat_map(|p| [p.from, p.to]).collect();
@@ -79,19 +85,24 @@ fn count(
     let slice = |at: i64| bounds.partition_point(|bound| *bound <= at);
 
     let mut journeys = BTreeMap::new();
-    let standings: Vec<(usize, bool)> = found
+    let standings: Vec<(usize, bool, bool)> = found
         .distinct_states()
         .iter()
         .map(|standing| {
             let next = journeys.len();
             let journey = *journeys.entry(standing.journey.as_str()).or_insert(next);
-            (journey, standing.outcome == "converted")
+            let version = catalog.version(&standing.journey, standing.version);
+            let is_blocking = version.is_some_and(|one| one.is_blocking_stage(&standing.stage));
+            (journey, standing.outcome == "converted", is_blocking)
         })
         .collect();
 
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
     let is_complete = found.count(&bounds, |state, times, count| {
-        let (journey, is_converted) = standings[state];
+        let (journey, is_converted, is_blocking) = standings[state];
+        if is_blocking {
+            return;
+        }
         let counts = &mut counts[journey];
         counts[slice(times.started)].entered += count;
         if let Some(ended) = times.end_time(true) {

@@ -16,6 +16,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::member_of::ACCOUNT_IDENTIFIER;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::value::Value;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::{CompiledJourney, FactPath};
 use sojourn_journey::language::expr::Scope;
 use sojourn_journey::reports::goal::is_customer_message;
@@ -54,6 +55,7 @@ pub(super) fn read(api: &ApiContext, space: &str) -> Workspace {
         links_account_ids: view
             .identity(space)
             .is_some_and(|identity| identity.rank(ACCOUNT_IDENTIFIER).is_some()),
+        awaits_upgrade: !api.catalog.level().has(Feature::FollowedRecords),
         welcomes: welcomes(api, space),
         templates: templates
             .in_workspace(space)
