@@ -110,10 +110,17 @@ fn importing_orders_that_webhooks_have_brought_changes_nothing() {
         for decision in &timeline {
             record.decide(&facts(decision));
         }
-        let (ledger, sums) = expected(&shop, &timeline.concat());
+        let timeline = timeline.concat();
+        let (ledger, sums) = expected(&shop, &timeline);
         let runs = record.results().map(|results| results.runs.clone());
 
-        let rows = ledger.iter().filter_map(|(id, line)| model::exported(id, line, 100 * DAY));
+        let was_brought = |id: &str| {
+            timeline.iter().any(|(_, event)| {
+                matches!(event, Event::Report(one) if one.verb == "placed" && one.order == id)
+            })
+        };
+        let brought = ledger.iter().filter(|(id, _)| was_brought(id));
+        let rows = brought.filter_map(|(id, line)| model::exported(id, line, 100 * DAY));
         let rows: Vec<(_, Event)> = rows.collect();
         for mut fact in facts(&rows) {
             if let ResultFact::Signal { signal, .. } = &mut fact {

@@ -168,20 +168,29 @@ impl GoalCount<'_> {
         let keys = keys.flat_map(|(index, order)| order.keys().map(move |key| (key, index)));
         let mut indexes = None;
 
+        let own = signals(self.facts).filter(|(signal, _)| self.goal.is_on(&signal.kind));
+        let mut by_arrival = Vec::from_iter(own);
+        by_arrival.sort_by_key(|(signal, at)| (at.arrival, signal.history));
+
         let mut found = GoalSignals::default();
         let mut accepted = Vec::new();
-        for (signal, at) in signals(self.facts).filter(|(one, _)| self.goal.is_on(&one.kind)) {
+        let mut live_orders = BTreeSet::new();
+        for (signal, at) in by_arrival {
+            let order = purchase_of(self.definitions, signal, at).and_then(|purchase| {
+                let indexes = indexes.get_or_insert_with(|| BTreeMap::from_iter(keys.clone()));
+                purchase.keys().find_map(|key| indexes.get(&key).copied())
+            });
+            live_orders.extend(order.filter(|_| !signal.history));
+
             let Some(read) = self.goal.read_signal(signal, at) else {
                 found.failing.insert(at.arrival);
                 continue;
             };
             found.last_at = found.last_at.max(Some(at.time));
 
-            let order = purchase_of(self.definitions, signal, at).and_then(|purchase| {
-                let indexes = indexes.get_or_insert_with(|| BTreeMap::from_iter(keys.clone()));
-                purchase.keys().find_map(|key| indexes.get(&key).copied())
-            });
-            if order.is_none_or(|index| self.goal.accepts(&orders[index])) {
+            // An export dates an order by its creation, and has fewer fields than its webhook had.
+            let is_imported_again = |index| signal.history && live_orders.contains(&index);
+            if order.is_none_or(|one| self.goal.accepts(&orders[one]) && !is_imported_again(one)) {
                 accepted.push((read, order));
             }
         }

@@ -112,6 +112,14 @@ fn a_recovered_renewal_counts_for_the_last_email_that_asked_for_it() {
     let credit = record.orders()[0].credit.as_ref().expect("credit");
     assert_eq!((credit.rule, credit.at, credit.execution), (CreditRule::Goal, time(DAY), Some(id)));
     assert_eq!(credit.email, shop.step(RECOVERY, true));
+
+    // An export dates the invoice before its payment failed.
+    let mut row = signal("shop.placed", late(-HOUR, 9 * DAY), r#""id": "in_1", "total": 25"#);
+    if let ResultFact::Signal { signal, .. } = &mut row {
+        signal.history = true;
+    }
+    record.add([row]);
+    assert_eq!((earned(&record, RECOVERY), record.sums.goals[RECOVERY]), (25_000_000, [1, 1, 0]));
 }
 
 #[test]
@@ -249,7 +257,8 @@ fn an_order_that_a_wrong_clock_dated_can_be_cancelled_after_the_repair() {
     let shop = Shop::open();
     let mut record = shop.customer("a");
     let entry = started(REMINDER, execution(REMINDER, None, 1), at(901 * DAY));
-    record.add([order("1", "11", 900 * DAY, ""), entry]);
+    let in_store = signal("shop.placed", at(900 * DAY), r#""id": "1", "channel": "pos""#);
+    record.add([in_store, entry]);
 
     let repair = CustomerChange { rewind_to: Some(time(DAY)), ..CustomerChange::default() };
     Arc::make_mut(&mut record.customer).apply(&repair);

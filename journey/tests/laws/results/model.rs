@@ -282,7 +282,7 @@ pub fn exported(order: &str, line: &Line, arrival: i64) -> Option<(Occurrence, E
         refunded_total: line.earns.map(|net| total - net / MILLIONTHS_PER_CENT),
         is_recurring: line.is_recurring,
         is_test: line.is_test,
-        is_in_store: true,
+        is_in_store: false,
     };
     Some((Occurrence { time: line.placed_at?, arrival: time(arrival).0 }, Event::Report(report)))
 }
