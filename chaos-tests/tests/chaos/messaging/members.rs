@@ -320,7 +320,9 @@ async fn only_an_account_whose_members_were_emailed_converts() -> Result<()> {
 
     let found = shop.client.goal("trial", None).await?;
     ensure!((found.executions, found.reached) == (2, 1), "{found:?}");
-    assert_eq!(Vec::from_iter(found.revenue.iter().map(|sum| sum.amount)), [49.0]);
+    ensure!(found.revenue.is_empty(), "only a goal about the same record earns it: {found:?}");
+    let conversions = shop.run(&["journey", "report", "trial", "--conversions"]).await?;
+    ensure!(conversions.contains("49.00") && !conversions.contains("900.00"), "{conversions}");
     let report = shop.run(&["journey", "report", "trial"]).await?;
     ensure_contains(&report, "1 reached the goal before the first message")
 }
