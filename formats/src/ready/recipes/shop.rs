@@ -144,7 +144,7 @@ fn latest_products() -> String {
     let or_empty = |list: &str| format!("(has({list}) ? {list} : [])");
     let all = format!("({} + {})", or_empty("vars.products"), or_empty(ASKED_PRODUCTS));
     let positions = Vec::from_iter(0..MAX_ASKED_PRODUCTS);
-    format!("{{{{ {positions:?}.map(n, n < size{all}, {all}[n]) }}}}")
+    format!("{{{{ {positions:?}.map(n, n < size{all}, {all}[n]) | json }}}}")
 }
 
 fn confirm_without_refunds(plan: &mut Plan<'_>) -> Result<(), Error> {
