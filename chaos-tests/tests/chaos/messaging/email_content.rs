@@ -205,7 +205,7 @@ async fn a_layout_reaches_the_relay_and_its_button_is_tracked() -> Result<()> {
 }
 
 /// Visits the first link of a kind in a message, and returns the response's header.
-async fn visit(
+pub(super) async fn visit(
     server: &Server,
     mail: &Mail,
     method: &str,

@@ -1,17 +1,17 @@
 //! The UTM tags that a workspace adds to its marketing emails.
 
+use super::email_content::visit;
 use crate::compatibility::upgrade::start_on_fixture;
 use crate::journeys::batches::words;
 use crate::support::mailing::{Shop, eventually, waive_consent};
 use crate::support::{customer, ensure_contains, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::mail::Mail;
 use sojourn_chaos_tests::process::Setup;
 
-const TEMPLATE: &str = r#"Subject: Cart
-Layout: @brand
+const TEMPLATE: &str = r#"Layout: @brand
+Subject: Cart
 
 [Sale](https://shop.example/sale?a=1#top), [hat](https://shop.example/p/{{ vars.item | default: "hat" }}),
 [pay]({{ vars.link | default: "https://pay.example/" }}), [blog](https://shop.example/blog?utm_source=own),
@@ -78,11 +78,8 @@ async fn one_setting_tags_the_own_links_of_journeys_and_broadcasts() -> Result<(
     ensure!(plain.trim_end().ends_with(&format!("utm_campaign=cart or {SIGNED_LINK}")), "{plain}");
 
     // The reader arrives with the tags, and the journey sees the link without them.
-    let html = marketing.part("text/html");
-    let start = html.find("/mail/c/").context("a tracked link")?;
-    let path = html[start..].split('"').next().unwrap_or_default();
-    let response = http::get(shop.server.http_address(), path).await?;
-    ensure_contains(&format!("{response:?}"), "utm_campaign=cart#top")?;
+    let response = visit(&shop.server, &marketing, "GET", "c", "Browser").await?;
+    ensure_contains(&response, "utm_campaign=cart#top")?;
     until_execution(&shop.client, &customer("ann"), "cart", "has clicked", |e| {
         e.stage == "clicked"
     })

@@ -70,7 +70,7 @@ async fn audiences_journeys_and_emails_read_the_same_orders() -> Result<()> {
     report(&client, "shop.order", "ann", "a3", 0).await?;
     report(&client, "shop.cancelled", "bob", "b1", 0).await?;
     wait_for_members(&cli, "big", &["id=ann"]).await?;
-    shop.server.restart().await?;
+    shop.server.kill_and_restart().await?;
     wait_for_members(&shop.server.commands(), "big", &["id=ann"]).await
 }
 
