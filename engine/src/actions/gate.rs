@@ -39,7 +39,9 @@ use sojourn_journey::executions::event::Action;
 use sojourn_journey::executions::execution::{Execution, PendingAction};
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled;
-use sojourn_proto::v1::{AddSuppressionsRequest, ConsentListing, Suppression, SuppressionReason};
+use sojourn_proto::v1::{
+    AddSuppressionsRequest, ConsentListing, ConsentState, Suppression, SuppressionReason,
+};
 
 /// How long a message waits when the check cannot be completed.
 const RECHECK_DELAY: Span = Span::from_seconds(1);
@@ -497,7 +499,7 @@ fn refusal_result(objection: &ConsentObjection, audience: RecipientKind) -> Atte
         ConsentObjection::Unsubscribed => "the customer has unsubscribed".to_owned(),
         ConsentObjection::Missing(missing) => missing.skip_reason().to_owned(),
         ConsentObjection::Topic(choice) => {
-            skip_reason(&choice.topic, choice.unsubscribed_at.is_some())
+            skip_reason(&choice.topic, choice.state() == ConsentState::OptedOut)
         }
         ConsentObjection::Listed(entry) => {
             let why = match entry.reason() {

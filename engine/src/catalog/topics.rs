@@ -12,6 +12,7 @@ use crate::convert::value::identifier_to_proto;
 use crate::record_id::RecordId;
 use sojourn_journey::customers::address::ADDRESS_NAMES;
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{ConsentState, GetTopicsRequest, Suppression, TopicChoice};
@@ -27,6 +28,11 @@ pub const REASON_JOINED: i32 = 101;
 /// Whether entries with this reason belong to a customer rather than to an address.
 pub fn is_customer_choice(reason: i32) -> bool {
     matches!(reason, REASON_LEFT | REASON_JOINED)
+}
+
+/// Whether a topic's entry is an opt-out, rather than a subscription or a list's missing answer.
+pub(super) fn overrides_subscription(entry: &Suppression) -> bool {
+    entry.reason != REASON_JOINED && entry.at != UNCLEAR_ENTRY_TIME.0
 }
 
 /// The hash that takes the place of an address in the suppression list entries for a customer
@@ -109,11 +115,11 @@ impl CatalogState {
     ) -> Vec<TopicChoice> {
         let mut entries = self.suppression_entries_for(workspace, who);
 
-        // The last entry of a topic decides, and an opt-out overrides a subscription. Of an entry
-        // and the copy that an erasure makes, only the first has an actor.
+        // The last entry of a topic decides, and only a real opt-out overrides a subscription. Of
+        // an entry and the copy that an erasure makes, only the first has an actor.
         entries.retain(|entry| !entry.topic.is_empty());
         entries.sort_by_key(|entry| {
-            (entry.reason != REASON_JOINED, entry.at, !entry.actor.is_empty())
+            (overrides_subscription(entry), entry.at, !entry.actor.is_empty())
         });
         let mut deciding: BTreeMap<&str, &Suppression> =
             entries.iter().map(|entry| (entry.topic.as_str(), entry)).collect();
@@ -141,9 +147,11 @@ fn topic_choice_from_entry(topic: &str, opt_in: bool, entry: Option<&Suppression
     let (state, subscribed) = match entry {
         None => (ConsentState::NotAsked, !opt_in),
         Some(entry) if entry.reason == REASON_JOINED => (ConsentState::Subscribed, true),
-        Some(_) => (ConsentState::OptedOut, false),
+        Some(entry) if overrides_subscription(entry) => (ConsentState::OptedOut, false),
+        Some(_) => (ConsentState::NoConsent, false),
     };
-    let evidence = entry.map(|entry| evidence_from_suppression(state, entry));
+    let dated = entry.filter(|entry| entry.at != UNCLEAR_ENTRY_TIME.0);
+    let evidence = dated.map(|entry| evidence_from_suppression(state, entry));
     TopicChoice {
         topic: topic.to_owned(),
         subscribed,

@@ -20,7 +20,10 @@ fn describe(row: AudienceRow) -> String {
     let customer = row.customer.unwrap_or_default();
     let mut words = vec![String::from_utf8_lossy(&customer.attributes).into_owned()];
     words.extend(customer.lists.iter().map(|l| format!("{}+{}", l.attribute, l.items.join("+"))));
-    words.extend(customer.topics.iter().map(|t| format!("{}={:?}", t.topic, t.answer())));
+    words.extend(customer.topics.iter().map(|t| match t.answer() {
+        sojourn_proto::v1::ImportedAnswer::Blank if t.unclear => format!("{}=Unclear", t.topic),
+        answer => format!("{}={answer:?}", t.topic),
+    }));
     words.extend(customer.opt_outs.iter().map(|one| match (one.only_if_new, one.pending) {
         _ if one.unclear => "Unclear".to_owned(),
         (true, true) => "Pending".to_owned(),
@@ -125,8 +128,8 @@ fn a_blank_cell_clears_a_list_only_in_replace_mode_and_import_tags_apply_to_ever
 #[test]
 fn a_persons_tags_from_several_rows_and_columns_are_combined_and_an_opt_out_wins() {
     let file = "Email,Name,Tag 1,Tag 2,Newsletter\n\
-                a@x.org,Ann,a,b,yes\nA@x.org,Ann,c,,no\na@x.org,Anna,d,a,\n\
-                b@x.org,,,,yes\nb@x.org,,['e,,no";
+                a@x.org,Ann,a,b,yes\nA@x.org,Ann,c,,unsubscribed\na@x.org,Anna,d,a,\n\
+                b@x.org,,,,yes\nb@x.org,,['e,,unsubscribed";
     let (rows, _) = read(file, console_options());
     assert_eq!(rows[..2], [r#"{"name":"Ann"} tags+a+b+c+d newsletter=No"#, "combined"]);
     assert!(rows[2].starts_with("duplicate of line 2"), "{rows:?}");
@@ -147,7 +150,7 @@ fn consent_cells_distinguish_yes_no_blank_and_pending() {
         topic,
         [
             "beta=Yes",
-            "beta=No",
+            "beta=Unclear",
             "beta=Blank",
             "beta=Pending",
             "HardBounce",

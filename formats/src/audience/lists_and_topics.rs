@@ -61,6 +61,7 @@ impl ListsAndTopics {
         known.answer = known.answer.max(given.answer);
         known.withdrawn |= given.withdrawn;
         known.dated |= given.dated;
+        known.unclear |= given.unclear;
     }
 
     pub fn merge(&mut self, other: ListsAndTopics) {

@@ -359,7 +359,7 @@ impl<'a> RowConverter<'a> {
     fn refused_topics(&self, row: &Row) -> Vec<v1::ImportedTopic> {
         self.topic_fields()
             .filter_map(|field| field.topic_answer(row))
-            .filter(|given| given.answer() == ImportedAnswer::No)
+            .filter(|given| given.answer() == ImportedAnswer::No || given.unclear)
             .collect()
     }
 

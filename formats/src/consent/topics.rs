@@ -31,7 +31,10 @@ impl ConsentReader {
         use ConsentStatement::*;
         let statement = self.columns[column].interpret_cell(cell).unwrap_or(Unanswered);
         let withdrawn = matches!(statement, Flagged(_) | Named(_));
+        // Only in Sojourn's own export does a plain no mean that the person has left the topic.
+        let unclear = statement == NoConsent && !self.columns[column].name.ends_with(" (topic)");
         let answer = match statement {
+            _ if unclear => ImportedAnswer::Blank,
             Nothing | NoRefusal | Named(SuppressionReason::HardBounce) => return None,
             Unanswered | NeverAsked => ImportedAnswer::Blank,
             Consent => ImportedAnswer::Yes,
@@ -41,7 +44,8 @@ impl ConsentReader {
 
         let dated =
             answer == ImportedAnswer::No && matches!(Meaning::classify(cell), Meaning::Date);
-        Some(ImportedTopic { topic: topic.to_owned(), answer: answer.into(), withdrawn, dated })
+        let topic = topic.to_owned();
+        Some(ImportedTopic { topic, answer: answer.into(), withdrawn, dated, unclear })
     }
 
     /// Warns if topics are all that the file says about consent.

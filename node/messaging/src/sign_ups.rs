@@ -145,7 +145,8 @@ impl SingleOptIn<'_> {
         let is_listed = entries.any(|entry| {
             entry.address == address && !is_unclear(entry) && suppression_applies(entry, customer)
         });
-        let mut left = listing.topics.iter().filter(|choice| choice.unsubscribed_at.is_some());
+        let mut left =
+            listing.topics.iter().filter(|choice| choice.state() == ConsentState::OptedOut);
         let has_left_topic = left.any(|choice| self.topics.contains(&choice.topic));
         Ok(is_listed || has_left_topic || refused_all_messages_at(customer, &listing).is_some())
     }

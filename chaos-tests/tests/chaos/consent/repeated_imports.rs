@@ -73,7 +73,7 @@ async fn a_repeated_no_to_a_topic_does_not_undo_a_later_confirmation() -> Result
     import(&publisher, "News", "same,no turned,yes harder,no left,unsubscribed", &as_topic).await?;
     sign_up_and_confirm(&publisher, &names).await?;
 
-    let later = "same,no turned,no harder,unsubscribed left,unsubscribed";
+    let later = "same,no turned,unsubscribed harder,unsubscribed left,unsubscribed";
     let summary = import(&publisher, "News", later, &as_topic).await?;
     let topic = &summary["topics"]["news"];
     ensure!(topic["stay_subscribed"] == 2 && topic["overridden"] == 2, "{summary}");

@@ -328,17 +328,17 @@ async fn a_second_import_through_another_node_keeps_topic_opt_outs_and_reports_r
     cluster.client()?.put_contact_policy(TOPICS_POLICY, "test").await?;
     let import = "customer import --yes --column news=topic:news --column offers=topic:offers --column tags=attribute:tags";
 
-    let first =
-        "email,news,offers,tags\nann@x.org,yes,yes,vip\nbo@x.org,no,yes,vip\ncy@x.org,,,vip";
+    let first = "email,news,offers,tags\nann@x.org,yes,yes,vip\nbo@x.org,unsubscribed,yes,vip\ncy@x.org,,,vip\n\
+                 di@x.org,no,no,";
     let out = run_on_file(cluster.node(0), &format!("{import}:list --tag fair"), first).await?;
-    ensure!(out["new"] == 3 && out["losing_items"] == json!({}), "{out}");
+    ensure!(out["new"] == 4 && out["losing_items"] == json!({}), "{out}");
 
-    let second =
-        "email,news,offers,tags\nann@x.org,,,\"VIP,fair\"\nbo@x.org,yes,no,vip\ncy@x.org,yes,,new";
+    let second = "email,news,offers,tags\nann@x.org,no,,\"VIP,fair\"\nbo@x.org,yes,unsubscribed,vip\ncy@x.org,yes,,new\n\
+                  di@x.org,no,yes,";
     let out = run_on_file(cluster.node(1), &format!("{import}:list-replace"), second).await?;
-    ensure!(out["losing_items"] == json!({ "tags": 2 }), "{out}");
+    ensure!(out["losing_items"] == json!({ "tags": 3 }), "{out}");
 
-    for (name, expected) in [("ann", "news offers"), ("bo", ""), ("cy", "news")] {
+    for (name, expected) in [("ann", "news offers"), ("bo", ""), ("cy", "news"), ("di", "offers")] {
         let topics = subscribed_topics(cluster.node(0), name).await?;
         ensure!(topics == expected, "{name}: {topics}");
     }

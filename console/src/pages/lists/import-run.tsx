@@ -178,8 +178,8 @@ function ImportEffects({
         {topicChanges("subscribed", `${willBe}subscribed to`)}
         {topicChanges("unsubscribed", `${willBe}unsubscribed from`)}
         {topicChanges("overridden", "among them had confirmed or subscribed to")}
-        {topicChanges("staySubscribed", "whose consent is newer than the file’s refusal will stay subscribed to")}
-        {topicChanges("withoutConsent", "with a blank or pending cell will not get")}
+        {topicChanges("staySubscribed", "whose consent outweighs the file’s “no” will stay subscribed to")}
+        {topicChanges("withoutConsent", "without a yes will not get")}
         {topicChanges("stayUnsubscribed", "listed as subscribed will stay unsubscribed from")}
         {combined > 0 && (
           <li>

@@ -14,6 +14,7 @@ use crate::catalog::topics::{
 };
 use crate::record_id::RecordId;
 use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 
@@ -26,7 +27,8 @@ pub fn outlasts_erasure(entry: &Suppression) -> bool {
 /// The time of the latest inherited opt-out, unless the customer has consented since.
 pub(super) fn latest_opt_out_time(entries: &[Suppression], customer: &Customer) -> Option<i64> {
     let latest = entries.iter().map(|entry| entry.at).max();
-    latest.filter(|at| !has_consented_since(customer, *at))
+    let is_answered = |at: i64| at == UNCLEAR_ENTRY_TIME.0 && customer.has_said_yes();
+    latest.filter(|at| !has_consented_since(customer, *at) && !is_answered(*at))
 }
 
 /// The opt-outs of a person's erased records, as they are stored.
@@ -94,9 +96,11 @@ impl CatalogState {
         // Leave out opt-outs that are listed under an address. A copy under the identifier would
         // keep blocking the person after the address was removed from the list.
         lasting.retain(outlasts_erasure);
-        consent::unsubscribed_at(customer)
-            .map(|at| at.0)
-            .max(latest_opt_out_time(&lasting, customer))
+        let own = match customer.awaits_any_yes() {
+            true => Some(UNCLEAR_ENTRY_TIME),
+            false => consent::unsubscribed_at(customer),
+        };
+        own.map(|at| at.0).max(latest_opt_out_time(&lasting, customer))
     }
 
     /// The opt-outs that a person inherits from erased records. Each identifier is checked

@@ -4,12 +4,13 @@
 //! [`ConsentQuery::objection`] judges it. The steps are separate because the check before sending
 //! gets its listing from the catalog's owner.
 
-use super::{addresses_of, explicit_topic_choices, inherited, is_unclear, suppression_applies};
+use super::{addresses_of, explicit_topic_choices, inherited, suppression_applies};
 use crate::catalog::CatalogState;
 use crate::catalog::topics::Subscriber;
 use crate::convert::consent::state_to_proto;
 use sojourn_journey::customers::contact::permission::{ConsentRules, MissingConsent};
 use sojourn_journey::customers::contact::screen::RecipientKind;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, consent};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_proto::v1::{
@@ -71,10 +72,10 @@ fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
 pub fn refused_all_messages_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
     let listed = listing.entries.iter().filter(|entry| is_full_opt_out(entry, customer));
     listed
-        .filter(|entry| !is_unclear(entry))
         .map(|entry| entry.at)
         .chain(customer.opted_out_at().map(|at| at.0))
         .chain(inherited::latest_opt_out_time(&listing.inherited, customer))
+        .filter(|at| *at != UNCLEAR_ENTRY_TIME.0)
         .max()
 }
 
@@ -211,10 +212,10 @@ impl CatalogState {
         let listing = self.consent_listing(workspace, &any_message.subscriber(), None);
         let is_stopped = any_message.objection(&listing).is_some();
         let own = opted_out_at(customer, &listing);
-        let is_listed = listing.entries.iter().any(|entry| is_full_opt_out(entry, customer));
+        let is_stopped_by_list = is_stopped && consent::unsubscribed_at(customer).is_none();
         let state = match refused_all_messages_at(customer, &listing) {
             Some(_) => ConsentState::OptedOut,
-            None if is_listed && own.is_none() => ConsentState::NoConsent,
+            None if is_stopped_by_list => ConsentState::NoConsent,
             None => state_to_proto(customer.consent_state()),
         };
         let (opt_outs, blocks): (Vec<_>, Vec<_>) = (listing.entries.into_iter())

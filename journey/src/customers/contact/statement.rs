@@ -211,15 +211,19 @@ impl ConsentUpdate<'_> {
 
     /// Lets a yes win over a list's missing answer, whichever of them arrives first. Returns the
     /// answer unless it is void.
-    fn prefer_yes(&mut self, answer: ConsentState) -> Option<ConsentState> {
+    fn prefer_yes(&mut self, answers: &ConsentAnswers) -> Option<ConsentState> {
         let customer = self.customer;
+        let answer = answers.overall;
+        let joins_topic = answers.topics.values().any(|state| *state == ConsentState::Subscribed);
+        let is_yes =
+            answer == ConsentState::Subscribed || (answer == ConsentState::NotAsked && joins_topic);
         match answer {
             // The yes arrived after the row was compared with the record.
             ConsentState::NoConsent if customer.has_said_yes() => {
                 self.change.attributes.remove(UNSUBSCRIBED);
                 return None;
             }
-            ConsentState::Subscribed if customer.awaits_any_yes() && !opts_out(self.signal) => {
+            _ if is_yes && customer.awaits_any_yes() && !opts_out(self.signal) => {
                 let flag = single_opt_in::answered_flag(customer, self.occurred);
                 self.change.attributes.extend(flag);
             }
@@ -237,7 +241,7 @@ impl ConsentUpdate<'_> {
             ..ConsentEvidence::default()
         };
 
-        let overall = self.prefer_yes(answers.overall);
+        let overall = self.prefer_yes(answers);
         if let Some(state) = overall.and_then(|answer| self.new_overall_state(answer)) {
             let flag = self.change.attributes.get(UNSUBSCRIBED);
             let at = flag.map_or(self.occurred, |flag| flag.occurred);

@@ -10,6 +10,7 @@ use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
+use std::sync::Arc;
 
 /// The value of the attribute `unsubscribed` with which a signal gives this answer.
 pub const UNCLEAR_FLAG: &str = "unclear";
@@ -43,6 +44,16 @@ impl Customer {
     /// Whether an unclear answer would stop the customer's messages.
     pub fn has_no_answer(&self) -> bool {
         unsubscribed_at(self).is_none() && !self.has_said_yes()
+    }
+
+    /// Keeps an unlinked identifier's copy of `unsubscribed` from turning the missing answer of its
+    /// `former` customer into an opt-out.
+    pub fn inherit_missing_answer(&mut self, former: &Customer) {
+        if let Some(evidence) = former.consent_record().overall.as_ref()
+            && former.awaits_any_yes()
+        {
+            Arc::make_mut(self.consent.get_or_insert_default()).overall = Some(evidence.clone());
+        }
     }
 
     /// Whether only a blank or unclear answer stops the customer's messages.

@@ -84,6 +84,7 @@ impl Simulation<'_> {
         let links = customer.unlink(identifier)?;
         let mut detached =
             Customer::from_unlinked(identifier.clone(), links, customer.consent_attributes());
+        detached.inherit_missing_answer(&customer);
         detached.forgotten = self.record(identifier).highest_run();
         self.audiences().initialize_record(&mut detached);
 

@@ -103,6 +103,16 @@ fn any_yes_outweighs_a_blank_or_unclear_answer_and_a_refusal_outweighs_both_in_a
 }
 
 #[test]
+fn an_unlinked_identifier_keeps_a_missing_answer_or_an_opt_out_as_what_it_is() {
+    for (step, state) in [("blank", NoConsent), ("email.unsubscribed", OptedOut)] {
+        let former = customer_after(&[step], &[0]);
+        let mut detached = Customer::from_unlinked(key(), Vec::new(), former.consent_attributes());
+        detached.inherit_missing_answer(&former);
+        assert_eq!(detached.consent_state(), state, "{step}");
+    }
+}
+
+#[test]
 fn old_consent_that_follows_a_blank_answer_keeps_its_own_time() {
     let evidence = customer_after(&["yes", "blank"], &[1, 0]).consent_evidence().expect("evidence");
     assert_eq!((evidence.state, evidence.at), (Subscribed, at("1h")));

@@ -294,8 +294,8 @@ pub(super) fn assess(
     } else {
         assess_opt_outs(api, workspace, row, record.customer.as_deref(), false)
     };
-    result.topics = record.predict_topic_opt_outs(api, &row.topics);
     reject(&mut result, reason);
+    result.topics = record.predict_topic_opt_outs(api, &row.topics);
     Ok(result)
 }
 

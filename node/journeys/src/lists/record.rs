@@ -77,8 +77,10 @@ impl<'a> RowTargetRecord<'a> {
     ) -> Option<ImportedTopicChanges> {
         let blank = Customer::new(self.key.key.clone());
         let customer = self.customer.as_deref().unwrap_or(&blank);
-        topics::predict_changes(api, &self.key.workspace, given, customer, false)
-            .map(topics::keep_only_opt_outs)
+        let changes = topics::predict_changes(api, &self.key.workspace, given, customer, false)?;
+        // The row is not treated as a new customer's, so these come from unclear answers only.
+        let without_consent = changes.without_consent.clone();
+        Some(ImportedTopicChanges { without_consent, ..topics::keep_only_opt_outs(changes) })
     }
 
     /// Whether a row's signal would bring back someone who was erased on request.

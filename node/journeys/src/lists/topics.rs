@@ -1,5 +1,6 @@
 //! The topic columns of a list. They only add entries to the suppression list, where an opt-out
-//! overrides a subscription, so a list never lifts an opt-out.
+//! overrides a subscription, so a list never lifts an opt-out. A subscription overrides only the entry
+//! of a missing answer.
 
 use super::IMPORT_ACTOR;
 use super::values::parse_json_object;
@@ -8,6 +9,7 @@ use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::topics::{REASON_JOINED, REASON_LEFT, choice_key};
 use sojourn_engine::record_id::RecordId;
 use sojourn_journey::customers::contact::list_answers::ListAnswer;
+use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -49,7 +51,8 @@ fn is_repeated_refusal(given: &[ImportedTopic], topic: &str, customer: &Customer
 }
 
 /// What a row's answers would change. A blank or pending answer counts only for a new customer, and
-/// a repeated no does not undo a later subscription.
+/// an unclear one only for those who have made no choice. A repeated refusal does not undo a later
+/// subscription.
 pub fn predict_changes(
     api: &ApiContext,
     workspace: &str,
@@ -67,8 +70,10 @@ pub fn predict_changes(
     for (topic, answer) in answers_by_topic(given) {
         let choice = choices.iter().find(|choice| choice.topic == topic);
         let state = choice.map_or(ConsentState::NotAsked, v1::TopicChoice::state);
-        let has_left = choice.is_some_and(|choice| choice.unsubscribed_at.is_some());
+        let left_at = choice.and_then(|choice| choice.unsubscribed_at);
+        let has_left = left_at.is_some_and(|at| at != UNCLEAR_ENTRY_TIME.0);
         let has_no_choice = !has_left && state != ConsentState::Subscribed;
+        let is_unclear = given.iter().any(|one| one.topic == topic && one.unclear);
         let is_subscribed = state == ConsentState::Subscribed;
         let is_repeated = is_repeated_refusal(given, topic, customer);
         let source = choice.and_then(|choice| choice.evidence.as_deref()).map(|e| e.source());
@@ -79,9 +84,15 @@ pub fn predict_changes(
                 changes.overridden.push(topic.to_owned());
                 &mut changes.unsubscribed
             }
-            ImportedAnswer::No if state != ConsentState::OptedOut => &mut changes.unsubscribed,
+            ImportedAnswer::No if state != ConsentState::OptedOut || !has_left => {
+                &mut changes.unsubscribed
+            }
             ImportedAnswer::Yes if has_left => &mut changes.stay_unsubscribed,
             ImportedAnswer::Yes if has_no_choice => &mut changes.subscribed,
+            ImportedAnswer::Blank if is_unclear && is_subscribed => &mut changes.stay_subscribed,
+            ImportedAnswer::Blank if is_unclear && state == ConsentState::NotAsked => {
+                &mut changes.without_consent
+            }
             ImportedAnswer::Blank | ImportedAnswer::Pending if is_new && has_no_choice => {
                 &mut changes.without_consent
             }
@@ -181,7 +192,13 @@ impl<'a> TopicChoiceWriter<'a> {
         }
         for topic in &changes.without_consent {
             if self.policy.topic(topic).is_none_or(|defined| !defined.is_opt_in()) {
-                self.add_suppression_entry(&own_key, REASON_LEFT, topic);
+                self.entries.push(v1::Suppression {
+                    address: own_key.clone(),
+                    reason: REASON_LEFT,
+                    at: UNCLEAR_ENTRY_TIME.0,
+                    topic: topic.clone(),
+                    ..v1::Suppression::default()
+                });
             }
         }
         for topic in &changes.unsubscribed {

@@ -164,7 +164,9 @@ impl Consent {
             Step::ImportTopic if self.is_erased => {}
             Step::ImportTopic => {
                 self.become_customer();
-                self.wants_topic.get_or_insert(true);
+                if *self.wants_topic.get_or_insert(true) && self.state == State::NoConsent {
+                    self.state = State::NotAsked;
+                }
             }
             Step::Order => self.become_customer(),
             Step::OptOut => self.opt_out(),
@@ -271,7 +273,8 @@ impl Consent {
 
     fn erase(&mut self) {
         self.state = match self.state {
-            State::OptedOut | State::NoConsent | State::PendingFromList => State::OptedOut,
+            State::OptedOut | State::PendingFromList => State::OptedOut,
+            State::NoConsent => State::NoConsent,
             _ => State::Unknown,
         };
         self.record = Record::Absent;

@@ -19,7 +19,7 @@ const MAX_ROWS_IN_TEXT: usize = 20;
 const MAX_ROWS_IN_JSON: usize = 1_000;
 
 const STAY_SUBSCRIBED_LABEL: &str =
-    "still subscribed, because their consent is newer than the file's refusal";
+    "still subscribed, because the file's no is unclear or older than their consent";
 
 #[derive(Default)]
 pub(super) struct CustomerImportSummary {
@@ -77,7 +77,7 @@ impl TopicCounts {
             (self.unsubscribed, unsubscribed),
             (self.overridden, "of them after confirming or subscribing"),
             (self.stay_subscribed, STAY_SUBSCRIBED_LABEL),
-            (self.without_consent, "blank or pending"),
+            (self.without_consent, "no, blank or pending"),
             (
                 self.stay_unsubscribed,
                 "still unsubscribed, because an import never lifts an opt-out",
@@ -254,10 +254,7 @@ impl CustomerImportSummary {
             ("customers without consent, because it is no, blank or pending", self.without_consent),
             (unsubscribed, self.unsubscribed),
             ("of those, had confirmed or subscribed before the file said no", self.overridden),
-            (
-                "still subscribed, because the file's no is unclear or older than their consent",
-                self.stay_subscribed,
-            ),
+            (STAY_SUBSCRIBED_LABEL, self.stay_subscribed),
             (suppressed, self.suppressed),
             (
                 "still unsubscribed, because an import never lifts an opt-out",

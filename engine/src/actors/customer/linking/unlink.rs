@@ -44,6 +44,7 @@ impl Linker<'_> {
         let members = self.record.clone().split_off_members(&links);
         let mut detached =
             Customer::from_unlinked(identifier, links, self.record.customer.consent_attributes());
+        detached.inherit_missing_answer(&self.record.customer);
         detached.members = members;
 
         let mut leaving = PastSignalScan::for_types(&detached);
