@@ -6,6 +6,7 @@ mod broadcasts;
 use crate::helper::{World, at, parse_span, signal};
 use sojourn_journey::customers::audience::Audience;
 use sojourn_journey::customers::contact::ContactPolicy;
+use sojourn_journey::customers::contact::state::ConsentSource;
 use sojourn_journey::customers::contact::state::ConsentState::{
     self, NoConsent, NotAsked, OptedOut, Pending, Subscribed,
 };
@@ -125,7 +126,9 @@ impl History {
         let is_new = self.world.simulation.customer(&ann()).is_none_or(is_unconfirmed);
         let stops = overall == OptedOut || (is_new && overall.is_blank_or_pending());
         let attributes = if stops { r#"{"unsubscribed":true}"# } else { "{}" };
-        let answers = ConsentStatement::Answers(ConsentAnswers { overall, ..Default::default() });
+        let source = ConsentSource::Import;
+        let answers =
+            ConsentStatement::Answers(ConsentAnswers { overall, source, ..Default::default() });
         self.send(&format!("customer.imported attributes={attributes}"), Some(&answers));
     }
 
@@ -276,8 +279,9 @@ fn a_merge_keeps_the_stricter_consent_state_unless_the_address_was_confirmed() {
         ("no", "wait join", OptedOut),
     ] {
         for sides in [[one, other], [other, one]] {
+            let journeys = [CONFIRMATION_JOURNEY, THANK_YOU_JOURNEY];
             let [mut into, from] =
-                sides.map(|steps| History::from_steps(&[CONFIRMATION_JOURNEY], steps).customer());
+                sides.map(|steps| History::from_steps(&journeys, steps).customer());
             let cause = LinkCause::Backfill;
             into.absorb(
                 &from,

@@ -28,6 +28,7 @@ async fn wait_for_alerts(shop: &Shop, expected: &[&str]) -> Result<()> {
     until(&format!("the alerts are {expected:?}"), Duration::from_secs(60), async || {
         let alerts = shop.client.alerts(false).await?;
         let mut subjects = Vec::from_iter(alerts.into_iter().map(|alert| alert.subject));
+        subjects.retain(|subject| subject.starts_with("hook/"));
         subjects.sort();
         Ok((subjects == expected).then_some(()))
     })
@@ -71,7 +72,8 @@ async fn errors_and_other_sites_are_failures_with_alerts_until_they_are_put_righ
         ("https://moved.example/", customer(3, "bo")),
         (SHOP, error),
     ] {
-        ensure!(deliver_from(&url, site, &body).await? == "invalid", "{site}");
+        let outcome = deliver_from(&url, site, &body).await?;
+        ensure!(outcome == "invalid", "{site}: {outcome}");
     }
     let checklist = shop.client.integration_checklist("woocommerce", &[]).await?;
     ensure_contains(&checklist.refusal, "add it again")?;

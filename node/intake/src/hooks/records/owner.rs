@@ -67,7 +67,8 @@ async fn apply(
     let (workspace, hook) = (change.workspace.clone(), change.hook.clone());
     let keys = Vec::from_iter(change.followed.iter().map(|record| record.key.clone()));
     let has_links = !(change.links.is_empty() && change.followed.is_empty());
-    if has_links || !change.wait.is_empty() || !change.drop.is_empty() && change.site.is_empty() {
+    let has_events = !(change.wait.is_empty() && change.drop.is_empty());
+    if has_links || has_events || !change.site.is_empty() {
         api.catalog.change_hook_data(change, call.until).await.map_err(catalog_change_status)?;
         api.deliveries.data_changed.notify_one();
     }
