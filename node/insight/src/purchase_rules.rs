@@ -84,12 +84,14 @@ async fn update(
 async fn follow_main_currency(api: &ApiContext, workspace: &str, watched: &mut Watched) {
     let Some(rules) = &mut watched.derived.rules else { return };
     let is_due = Instant::now() >= watched.next_count;
-    if !is_due || !rules.has_received || watched.derived.is_currency_chosen {
+    if !is_due || rules.is_provisional || watched.derived.is_currency_chosen {
         return;
     }
 
     let counted = orders_by_currency(api, &CallContext::internal(), workspace).await;
     if let Ok(Some(orders)) = counted {
+        // The signal catalogue may have forgotten them, or lost them in a crash.
+        rules.has_received |= !orders.is_empty();
         rules.main_currency = main_currency_for(&rules.main_currency, &orders).to_owned();
     }
     watched.next_count = Instant::now() + watched.pause;

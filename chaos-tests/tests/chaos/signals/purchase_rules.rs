@@ -56,5 +56,5 @@ async fn a_shops_first_order_counts_and_sets_the_main_currency() -> Result<()> {
     expect_revenue(&client, "EUR: ").await?;
     run(&server, "signal meaning purchases shopify").await?;
     run(&server, "signal meaning currency auto").await?;
-    expect_revenue(&client, "JPY: 4000 JPY").await
+    expect_revenue(&client, "JPY: 4000 JPY").await.context("after clearing the choice")
 }
