@@ -45,23 +45,26 @@ export function PurchaseFields({ row, field, hasPeriods, timeless, change }: Pur
   const operators = new Set([...operatorsOf(field.value), row.operator]);
   return (
     <>
-      <Select
-        aria-label="Orders"
-        value={field.value}
-        options={valueOptions}
-        choose={(value) => update({}, { ...field, value: value as PurchaseValue })}
-      />
-      {canHavePeriod(field.value) && (hasPeriods || field.within !== "") && (
-        <>
-          {field.within !== "" && <span className={style.word}>in the last</span>}
-          <DurationInput
-            control={{ "aria-label": "In the last", placeholder: "Ever" }}
-            label="In the last"
-            text={field.within}
-            commit={(within, join) => update({}, { ...field, within }, join)}
-          />
-        </>
-      )}
+      <div className={`${style.line} ${style.whole}`}>
+        <Select
+          aria-label="Orders"
+          className={`${controlClass} ${style.lead}`}
+          value={field.value}
+          options={valueOptions}
+          choose={(value) => update({}, { ...field, value: value as PurchaseValue })}
+        />
+        {canHavePeriod(field.value) && (hasPeriods || field.within !== "") && (
+          <>
+            {field.within !== "" && <span className={style.word}>in the last</span>}
+            <DurationInput
+              control={{ "aria-label": "In the last", placeholder: "Ever" }}
+              label="In the last"
+              text={field.within}
+              commit={(within, join) => update({}, { ...field, within }, join)}
+            />
+          </>
+        )}
+      </div>
       <Select
         aria-label="Operator"
         className={`${controlClass} ${style.lead}`}
