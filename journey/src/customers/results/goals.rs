@@ -3,7 +3,8 @@
 
 use super::ResultDefinitions;
 use super::facts::ResultFact;
-use super::order::{Order, OrderState};
+use super::order::{Order, OrderReport, OrderState};
+use super::rules::PurchaseRules;
 use crate::customers::customer::Customer;
 use crate::data::identifier::{ExecutionId, hash_of, slot_hash};
 use crate::data::signal::Signal;
@@ -122,13 +123,16 @@ pub(super) fn purchase_of(
 ) -> Option<Order> {
     let rules = definitions.purchases();
     let report = rules.read(signal, at.time)?;
-    let places_or_pays = match report.state {
+    places_or_pays(rules, signal, &report).then(|| report.into())
+}
+
+pub(super) fn places_or_pays(rules: &PurchaseRules, signal: &Signal, report: &OrderReport) -> bool {
+    match report.state {
         Some(OrderState::Paid) => true,
         // A cancellation can be a goal of its own, even if its type also places orders.
         Some(OrderState::Cancelled) => report.is_purchase,
         Some(OrderState::Unpaid) | None => rules.is_purchase_type(&signal.kind),
-    };
-    places_or_pays.then(|| report.into())
+    }
 }
 
 /// How an execution has done.

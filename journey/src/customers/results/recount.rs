@@ -3,14 +3,15 @@
 use super::credit::{Claims, Credit, CreditRule};
 use super::facts::{ResultFact, signals};
 use super::goals::{
-    JourneyGoal, RunOutcome, RunRecord, progressing_execution, purchase_of, with_progress,
+    JourneyGoal, RunOutcome, RunRecord, places_or_pays, progressing_execution, with_progress,
 };
 use super::order::{Order, OrderReport};
 use super::{CustomerResults, ResultDefinitions, ledger};
 use crate::customers::plan::Catalog;
 use crate::data::identifier::ExecutionId;
+use crate::data::signal::Signal;
 use crate::data::time::Time;
-use crate::reports::goal::{GoalResult, GoalRun, GoalSignal, RunResult, surviving_run};
+use crate::reports::goal::{GoalResult, GoalRun, GoalSignal, Occurrence, RunResult, surviving_run};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -32,10 +33,10 @@ pub fn recount(
     }
 
     let rules = definitions.purchases();
-    let reports = Vec::from_iter(signals(facts).filter_map(|(one, at)| rules.read(one, at.time)));
+    let reports = Vec::from_iter(signals(facts).map(|(one, at)| rules.read(one, at.time)));
     let mut kept = std::mem::take(&mut results.orders);
     forget_reproducible_values(&mut kept, &reports);
-    let reported = reports.into_iter().map(Order::from);
+    let reported = reports.iter().flatten().cloned().map(Order::from);
     results.orders = ledger::join_all(kept.into_iter().chain(reported));
     results.orders.retain(|order| !order.is_among(&results.folded_keys));
     if !results.orders.is_empty() {
@@ -43,8 +44,9 @@ pub fn recount(
     }
 
     add_runs(definitions, &mut results, facts);
+    let signals = match_signals_to_orders(definitions, facts, reports, &results.orders);
     for goal in definitions.goals() {
-        GoalCount { definitions, goal, facts, expired_before }.apply(&mut results);
+        GoalCount { goal, facts, signals: &signals, expired_before }.apply(&mut results);
     }
 
     results.fold_excess();
@@ -78,12 +80,12 @@ fn keep_expired(
 /// Reduces a kept order to its credit, if the signals that placed it and gave it its state and
 /// total remain. That is so for an old order that was imported lately, whose values must follow the
 /// present rules.
-fn forget_reproducible_values(kept: &mut [Order], reports: &[OrderReport]) {
+fn forget_reproducible_values(kept: &mut [Order], reports: &[Option<OrderReport>]) {
     if kept.is_empty() {
         return;
     }
-    let times = BTreeSet::from_iter(reports.iter().map(|report| report.at));
-    let placing = reports.iter().filter(|report| report.is_purchase);
+    let times = BTreeSet::from_iter(reports.iter().flatten().map(|report| report.at));
+    let placing = reports.iter().flatten().filter(|report| report.is_purchase);
     let placed = BTreeMap::from_iter(placing.map(|report| {
         let order = Order::from(report.clone());
         (order.id, order.placed_at)
@@ -119,11 +121,37 @@ fn add_runs(definitions: &ResultDefinitions, results: &mut CustomerResults, fact
     results.runs.sort_by_key(RunRecord::position);
 }
 
+/// A signal, and the ledger's index of the order that it places or pays.
+type MatchedSignal<'a> = (&'a Signal, Occurrence, Option<usize>);
+
+/// The signals in order of arrival. `reports` has an entry for each signal among the facts.
+fn match_signals_to_orders<'a>(
+    definitions: &ResultDefinitions,
+    facts: &'a [ResultFact],
+    reports: Vec<Option<OrderReport>>,
+    orders: &[Order],
+) -> Vec<MatchedSignal<'a>> {
+    let mut indexes: BTreeMap<u64, usize> = BTreeMap::new();
+    for (index, order) in orders.iter().enumerate() {
+        indexes.extend(order.keys().map(|key| (key, index)));
+    }
+
+    let mut matched = Vec::new();
+    for ((signal, at), report) in signals(facts).zip(reports) {
+        let purchase = report.filter(|one| places_or_pays(definitions.purchases(), signal, one));
+        let keys = purchase.map(|report| Vec::from_iter(Order::from(report).keys()));
+        let order = keys.into_iter().flatten().find_map(|key| indexes.get(&key).copied());
+        matched.push((signal, at, order));
+    }
+    matched.sort_by_key(|(signal, at, _)| (at.arrival, signal.history));
+    matched
+}
+
 /// Counts one journey's runs.
 struct GoalCount<'a> {
-    definitions: &'a ResultDefinitions,
     goal: &'a JourneyGoal,
     facts: &'a [ResultFact],
+    signals: &'a [MatchedSignal<'a>],
     expired_before: Option<Time>,
 }
 
@@ -164,22 +192,10 @@ impl GoalCount<'_> {
     }
 
     fn read_signals(&self, orders: &[Order]) -> GoalSignals {
-        let keys = orders.iter().enumerate();
-        let keys = keys.flat_map(|(index, order)| order.keys().map(move |key| (key, index)));
-        let mut indexes = None;
-
-        let own = signals(self.facts).filter(|(signal, _)| self.goal.is_on(&signal.kind));
-        let mut by_arrival = Vec::from_iter(own);
-        by_arrival.sort_by_key(|(signal, at)| (at.arrival, signal.history));
-
         let mut found = GoalSignals::default();
         let mut accepted = Vec::new();
-        let mut live_orders = BTreeSet::new();
-        for (signal, at) in by_arrival {
-            let order = purchase_of(self.definitions, signal, at).and_then(|purchase| {
-                let indexes = indexes.get_or_insert_with(|| BTreeMap::from_iter(keys.clone()));
-                purchase.keys().find_map(|key| indexes.get(&key).copied())
-            });
+        let mut live_orders: BTreeSet<usize> = BTreeSet::new();
+        for &(signal, at, order) in self.signals.iter().filter(|one| self.goal.is_on(&one.0.kind)) {
             live_orders.extend(order.filter(|_| !signal.history));
 
             let Some(read) = self.goal.read_signal(signal, at) else {
@@ -189,7 +205,7 @@ impl GoalCount<'_> {
             found.last_at = found.last_at.max(Some(at.time));
 
             // An export dates an order by its creation, and has fewer fields than its webhook had.
-            let is_imported_again = |index| signal.history && live_orders.contains(&index);
+            let is_imported_again = |index: usize| signal.history && live_orders.contains(&index);
             if order.is_none_or(|one| self.goal.accepts(&orders[one]) && !is_imported_again(one)) {
                 accepted.push((read, order));
             }
