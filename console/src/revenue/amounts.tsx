@@ -41,7 +41,7 @@ export interface RevenueProps {
 }
 
 /** Says how much of the credited revenue rests only on an email having been sent. */
-function SentOnlyNote({ revenue, selection, what }: RevenueProps) {
+export function SentOnlyNote({ revenue, selection, what }: RevenueProps) {
   const sentOnly = amountsOf(revenue, "sentOnly");
   if (sentOnly.length === 0) return null;
 
@@ -83,7 +83,7 @@ interface ComparisonProps {
 }
 
 /** Compares an amount with the earlier one in the same currency. */
-function RevenueComparison({ now, earlier: { revenue, selection, when }, what }: ComparisonProps) {
+export function RevenueComparison({ now, earlier: { revenue, selection, when }, what }: ComparisonProps) {
   const { currency } = now;
   const before = amountsOf(revenue, "credited").find((amount) => amount.currency === currency);
   return (

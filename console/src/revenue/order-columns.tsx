@@ -1,5 +1,5 @@
 // The columns of a list of orders.
-import { useRead } from "../api";
+import { Customers, useRead } from "../api";
 import type { Order } from "../api/analytics/results";
 import { useTitleLookup } from "../api/journeys/titles";
 import { type OrderCredit, OrderStatus } from "../api/generated/sojourn/v1/results_pb";
@@ -8,7 +8,7 @@ import { type Column, Tag, Time } from "../components";
 import { fillWithSamples } from "../document/samples";
 import { formatMoney } from "../format/money";
 import { journeyTitle, toSentence } from "../format/states";
-import { Link, useRoute } from "../routing";
+import { type Identifier, Link, useRoute } from "../routing";
 import style from "./revenue.module.css";
 
 function tagsOf({ status, renewal, test }: Order): string[] {
@@ -73,12 +73,21 @@ function CreditedEmail({ credit: { journey, broadcast, email } }: { credit: Orde
   );
 }
 
+/** Names the customer by their email address, because their key may be an application's ID. */
+function CustomerCell({ customer: { name, value } }: { customer: Identifier }) {
+  const request = { workspace: useRoute().workspace, customer: { name, value } };
+  const record = useRead(Customers.method.get, request, { every: false, when: name !== "email" }).data;
+  const attribute = record?.attributes["email"]?.value?.kind;
+  const linked = record?.identifiers.find((identifier) => identifier.name === "email")?.value;
+  const address = attribute?.case === "string" ? attribute.value : linked;
+  return <Link to={{ page: "customer", customer: { name, value } }}>{address || value}</Link>;
+}
+
 export const customerColumn: Column<Order> = {
   key: "customer",
   title: "Customer",
   main: true,
-  render: ({ customer: key }) =>
-    key && <Link to={{ page: "customer", customer: { name: key.name, value: key.value } }}>{key.value}</Link>,
+  render: ({ customer }) => customer && <CustomerCell customer={customer} />,
 };
 
 export const orderColumns: Column<Order>[] = [

@@ -120,7 +120,7 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
 
   await user.open("/");
   const headline = page.getByText("Revenue from emails").locator("..");
-  await expectTexts(headline, matching(/€90\.00 €50\.00 of it after sending only .*and £7\.00$/));
+  await expectTexts(headline, matching(/€90\.00 and £7\.00 €50\.00 and £7\.00 of it after sending only vs €0\.00/));
   await expectTexts(revenue.locator("tbody tr"), [
     "Welcome 3 – €50.00 and £7.00 €50.00 and £7.00",
     "Broadcast “Sale” 1 €40.00 – €40.00",
@@ -140,7 +140,7 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
 
   await user.link("Welcome").click();
   const onStep = stepsCanvas(page).getByRole("button", { name: /^€50\.00 and £7\.00 after sending only/ });
-  await expectTexts(revenue.locator("tbody tr"), ["Hello there Greeted 4 3 €50.00 and £7.00 €50.00 and £7.00"]);
+  await expectTexts(revenue.locator("tbody tr"), ["Email: Hello there Greeted 4 3 €50.00 and £7.00 €50.00 and £7.00"]);
   await checkAppearance(user, "results-journey");
   await expectOrders(
     onStep,
@@ -160,7 +160,7 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
       /^£7\.00 revenue all after sending only vs £0\.00 in the previous 7 days$/,
     ),
   );
-  await expectTexts(revenue.locator("tbody tr"), ["Hello there Greeted 2 €30.00 and £7.00 €30.00 and £7.00"]);
+  await expectTexts(revenue.locator("tbody tr"), ["Email: Hello there Greeted 2 €30.00 and £7.00 €30.00 and £7.00"]);
   await checkAppearance(user, "results-period");
   await expectOrders(user.button("€20.00 revenue in the previous 7 days"), "results-previous", /^ann@\S+ A1 /);
 
@@ -213,8 +213,11 @@ test("Home asks what a purchase is if goals disagree, and then counts past order
   const withGoal = (name: string, type: string) =>
     `${welcome.replace("welcome", name)}goal: { on: ${type}, amount: signal.data.total, once_per: signal.data.id }\n`;
   await waiveConsent(server.api, workspace);
+  // A goal that counts keeps doing so. Once it is removed, the other two have an equal claim, as after an upgrade.
+  await publish(server.api, withGoal("welcome", "shop.quoted"), "Kim", workspace);
   await publish(server.api, withGoal("ordering", "shop.ordered"), "Kim", workspace);
   await publish(server.api, withGoal("paying", "shop.paid"), "Kim", workspace);
+  await publish(server.api, welcome, "Kim", workspace);
   await signal("ann", "joined");
   await calendar.advanceBy(HOUR);
   await signal("ann", "ordered", { id: "A1", total: 20, currency: "EUR" });

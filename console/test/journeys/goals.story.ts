@@ -78,7 +78,10 @@ test("a goal that is added later counts orders after the last email, with their 
   for (const [name, expected] of lists) {
     await page.getByRole("button", { name }).click();
     const rows = async () =>
-      (await page.getByRole("dialog").locator("tbody tr").allTextContents()).toSorted().toReversed();
+      (await page.getByRole("dialog").locator("tbody tr").allTextContents())
+        .map((row) => row.trim())
+        .toSorted()
+        .toReversed();
     await expect.poll(rows).toEqual(expected.map((row) => expect.stringMatching(row)));
     await saveScreenshot(user, "goal-conversions");
     await button(page, "Done").click();

@@ -31,6 +31,8 @@ test("a signal goal replaces the outcome's rate, and leaves out those who reache
   });
   expect(successRateOf(journey, reportWith(2n), undefined)).toBeUndefined();
   expect(successRateOf(journey, reportWith(2n), { ...results, counting: true })).toBeUndefined();
+  const withoutPurchases = { ...results, warnings: ["no signal type counts as a purchase, so there is no revenue"] };
+  expect(successRateOf(journey, reportWith(2n), withoutPurchases)).toMatchObject({ mayBeLow: false });
   expect(successRateOf(journey, reportWith(2n), results)).toEqual({
     measure: "goal",
     successes: 4n,

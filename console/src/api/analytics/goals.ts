@@ -22,6 +22,10 @@ export interface SuccessRate {
   mayBeLow: boolean;
 }
 
+/** The server also warns if nothing counts as a purchase, which does not affect the rate. */
+export const rateWarnings = ({ warnings }: GetGoalResponse) =>
+  warnings.filter((warning) => !warning.startsWith("no signal type counts as a purchase"));
+
 /** A signal goal takes precedence over the outcome. Undefined while loading, and if the journey measures neither. */
 export function successRateOf(
   live: Journey | undefined,
@@ -30,7 +34,7 @@ export function successRateOf(
 ): SuccessRate | undefined {
   if (live?.goalSignals) {
     if (!results?.goal || results.counting) return undefined;
-    const mayBeLow = results.warnings.length > 0;
+    const mayBeLow = rateWarnings(results).length > 0;
     return { measure: "goal", successes: results.reached, entries: results.executions, mayBeLow };
   }
 

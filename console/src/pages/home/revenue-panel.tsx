@@ -55,13 +55,12 @@ export default function RevenuePanel({ workspace, revenue }: { workspace: string
         {uncredited.length > 0 && (
           <>
             {" "}
-            No email earned{" "}
             <AmountLink
               amounts={uncredited}
               selection={{ period, part: "uncredited" }}
               what="that no email earned"
             />{" "}
-            of that.
+            of that is not credited to an email.
           </>
         )}
         {withoutAmount > 0n && ` ${pluralise(withoutAmount, "order")} had no numeric total.`}

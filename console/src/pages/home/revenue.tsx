@@ -8,7 +8,14 @@ import type { JourneyInfo } from "../../api";
 import type { GoalSummary } from "../../api/analytics/goal-periods";
 import { amountsOf, hasRevenue, ifComplete, type ResultsPeriod, spanOf, useResults } from "../../api/analytics/results";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
-import { AmountLink, CurrencyAmount, CurrencyNotes, type EarlierRevenue, RevenueCell } from "../../revenue/amounts";
+import {
+  AmountLink,
+  CurrencyAmount,
+  type EarlierRevenue,
+  RevenueCell,
+  RevenueComparison,
+  SentOnlyNote,
+} from "../../revenue/amounts";
 import style from "./home.module.css";
 
 /** The most characters that fit in a headline at its usual size. */
@@ -49,7 +56,7 @@ export function useHomeRevenue(workspace: string, days: number | undefined, week
 export function RevenueMetric({ revenue }: { revenue: HomeRevenue | undefined }) {
   if (!revenue) return null;
   const { current, earlier, mainCurrency } = revenue;
-  const [first = { amount: 0, currency: mainCurrency }, ...others] = amountsOf(current.revenue, "credited");
+  const [first = { amount: 0, currency: mainCurrency, orders: 0n }, ...others] = amountsOf(current.revenue, "credited");
   const selection = { period: spanOf(current) };
   const headline = { revenue: current.revenue, selection, what: "from emails", currency: first.currency };
   return (
@@ -60,7 +67,6 @@ export function RevenueMetric({ revenue }: { revenue: HomeRevenue | undefined })
           <CurrencyAmount {...headline} />
         </strong>
       </div>
-      <CurrencyNotes {...headline} earlier={earlier} />
       {others.map((other) => (
         <small key={other.currency}>
           and{" "}
@@ -71,6 +77,8 @@ export function RevenueMetric({ revenue }: { revenue: HomeRevenue | undefined })
           />
         </small>
       ))}
+      <SentOnlyNote {...headline} />
+      {earlier && <RevenueComparison now={first} earlier={earlier} what={headline.what} />}
     </div>
   );
 }

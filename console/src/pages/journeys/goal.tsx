@@ -1,6 +1,6 @@
 // A journey's goal, and how many executions reached it.
 import type { ReportResponse } from "../../api";
-import type { GetGoalResponse } from "../../api/analytics/goals";
+import { type GetGoalResponse, rateWarnings } from "../../api/analytics/goals";
 import type { ReadState } from "../../api/core/read";
 import type { GoalCounts } from "../../api/generated/sojourn/v1/results_pb";
 import { stageTitle } from "../../api/journeys/journey";
@@ -35,7 +35,7 @@ interface SignalGoalProps {
 
 function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
   const wording = useWording(workspace, undefined);
-  const { goal, warnings } = results;
+  const { goal } = results;
   if (!goal) return null;
   return (
     <div className={style.stack}>
@@ -43,7 +43,7 @@ function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
         {signalGoalLabel(goal, "the entry", wording)}.
         {goal.sameInstance && " It must concern the same order, invoice or other record as the entry."}
       </p>
-      {warnings.map((warning) => (
+      {rateWarnings(results).map((warning) => (
         <Notice key={warning} tone="warn">
           {toSentence(warning)}
         </Notice>

@@ -261,10 +261,10 @@ function AllTypes({ workspace }: { workspace: string }) {
       }
     >
       <SignalTabs current="catalogue" />
-      <RevenuePanel workspace={workspace} />
       <ReadResult read={read} lines={8}>
         {(catalogue) => <SignalTypeList workspace={workspace} catalogue={catalogue} />}
       </ReadResult>
+      <RevenuePanel workspace={workspace} />
       <CliEquivalent>sojourn signal types</CliEquivalent>
     </Page>
   );
