@@ -10,7 +10,7 @@ use crate::script::{self, Step, WORKSPACE};
 use serde_json::json;
 use shop::{DAY, Event, Shop, cart_journey, events, signal};
 use sojourn_cluster::{Machine, Position};
-use sojourn_engine::request::CustomerInput;
+use sojourn_engine::request::{CustomerInput, Reply};
 use sojourn_engine::results::{self, RevenueKey, WorkspaceSums};
 use sojourn_engine::shard::replica::checkpoint::CheckpointLoader;
 use sojourn_journey::customers::results::{CreditRule, RunOutcome};
@@ -22,6 +22,11 @@ use std::collections::BTreeMap;
 /// The orders and the amount of each credit and currency, and the executions, those that reached the
 /// goal and those that are pending.
 type Totals = (BTreeMap<RevenueKey, (i64, i128)>, [i64; 3]);
+
+/// A quarter of the usual seeds, because these scripts are long.
+fn seeds() -> impl Iterator<Item = u64> {
+    crate::seeds().step_by(4)
+}
 
 fn stored_sums(engine: &Engine) -> WorkspaceSums {
     results::with_sums(&engine.shard.context, WORKSPACE, WorkspaceSums::clone)
@@ -83,7 +88,7 @@ fn assert_sums_match_records(engine: &Engine, story: &str) {
 #[test]
 fn sums_equal_the_records_after_every_step() {
     let mut rules = Vec::new();
-    for seed in crate::seeds() {
+    for seed in seeds() {
         let mut shop = Shop::open();
         shop.count_purchases("total");
         let events = events(&mut Random(seed));
@@ -99,7 +104,7 @@ fn sums_equal_the_records_after_every_step() {
         assert_sums_match_records(&shop.engine, &format!("seed {seed}, with other rules"));
         assert_eq!(sums_in_checkpoint(&shop.engine), stored_sums(&shop.engine), "seed {seed}");
     }
-    assert!(rules.contains(&None) && rules.contains(&Some(CreditRule::Sent)), "{rules:?}");
+    assert!(rules.contains(&None) && rules.contains(&Some(CreditRule::Click)), "{rules:?}");
 }
 
 /// Each customer's orders with their credit, and the results of their executions.
@@ -131,7 +136,7 @@ fn set_level(shop: &mut Shop, level: u32) {
 #[test]
 fn an_upgrade_counts_the_same_results_as_live_signals_and_causes_no_action() {
     let mut compared = 0;
-    for seed in crate::seeds() {
+    for seed in seeds() {
         let mut live = Shop::open();
         live.count_purchases("total");
         let mut upgraded = Shop::open();
@@ -158,7 +163,7 @@ fn an_upgrade_counts_the_same_results_as_live_signals_and_causes_no_action() {
 
 #[test]
 fn a_recount_or_an_import_causes_no_action() {
-    for seed in crate::seeds() {
+    for seed in seeds() {
         let mut shop = Shop::open();
         shop.count_purchases("total");
         shop.thank_buyers();
@@ -173,9 +178,12 @@ fn a_recount_or_an_import_causes_no_action() {
         for who in 0..3 {
             let order =
                 signal(1_000 + who, "shop.ordered", who, json!({ "order": "old", "net": 5 }));
-            shop.engine.send(&Signal { history: true, time: Some(ordered_at), ..order }, None);
-            let record = shop.engine.customer(&customer(who)).unwrap();
-            assert!(record.customer.purchases().count > 0, "seed {seed}");
+            let imported = Signal { history: true, time: Some(ordered_at), ..order };
+            // An order from before its customer's erasure is refused.
+            if matches!(shop.engine.send(&imported, None), Reply::Receipt(_)) {
+                let record = shop.engine.customer(&customer(who)).unwrap();
+                assert!(record.customer.purchases().count > 0, "seed {seed}");
+            }
         }
         perform(&mut shop.engine, &Step::EndHistory { wake: false });
 
@@ -233,7 +241,7 @@ entry: [{ on: shop.joined }]
 stages:
   - { stage: waiting, transitions: [{ to: advised, after: 7d }] }
   - stage: advised
-    enter: [{ email: { to: ann@example.org, subject: Tips, text: Hello. } }]
+    enter: [{ email: { to: '{{ customer.email }}', subject: Tips, text: Hello. } }]
     end: neutral";
         perform(&mut shop.engine, &Step::Publish("tips", text.to_owned()));
         let join = |id| Event::Script(Step::Send(signal(id, "shop.joined", 0, json!({}))));

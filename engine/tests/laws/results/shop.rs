@@ -31,7 +31,7 @@ goal: {{ on: shop.ordered, within: {within} }}
 entry: [{{ on: shop.cart }}]
 stages:
   - stage: reminded
-    enter: [{{ email: {{ to: ann@example.org, subject: Cart, text: Hello. }} }}]
+    enter: [{{ email: {{ to: '{{{{ customer.email }}}}', subject: Cart, text: Hello. }} }}]
     transitions: [{{ to: done, on: shop.ordered }}, {{ to: done, after: 2d }}]
   - {{ stage: done, end: neutral }}"
     );
@@ -43,7 +43,7 @@ const THANKS_JOURNEY: &str = "journey: thanks
 entry: [{ joins: buyers }]
 stages:
   - stage: thanked
-    enter: [{ email: { to: ann@example.org, subject: Thanks, text: Hello. } }]
+    enter: [{ email: { to: '{{ customer.email }}', subject: Thanks, text: Hello. } }]
     end: neutral";
 
 /// Something that happens to the shop. Customers are numbered from 0 to 2.
@@ -190,7 +190,7 @@ impl Shop {
 pub fn signal(id: usize, kind: &str, who: usize, data: serde_json::Value) -> Signal {
     Signal {
         data: object(data),
-        attributes: object(json!({ "known": true })),
+        attributes: object(json!({ "email": format!("{who}@example.org") })),
         ..script::signal(&id.to_string(), kind, &customer(who))
     }
 }
@@ -198,7 +198,12 @@ pub fn signal(id: usize, kind: &str, who: usize, data: serde_json::Value) -> Sig
 /// Carts, emails, clicks, orders, refunds and cancellations, some of them late, and now and then a
 /// merge, an unlink, an erasure or a restart.
 pub fn events(random: &mut Random) -> Vec<Event> {
-    let mut events = Vec::new();
+    // Begin with a click, which chance alone would rarely bring about.
+    let mut events = vec![
+        Event::Script(Step::Send(signal(100, "shop.cart", 0, json!({})))),
+        Event::Deliver { is_tracked: true },
+        Event::Click { who: 0, delay: 0 },
+    ];
     let mut now = script::start();
     for id in 0..15 + random.below(20) {
         now = now.plus(Span::from_seconds(random.pick(&[2, 2, 60, HOUR, HOUR, 3 * DAY])));
