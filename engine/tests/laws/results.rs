@@ -10,11 +10,11 @@ use crate::script::{self, Step, WORKSPACE};
 use serde_json::json;
 use shop::{DAY, Event, Shop, cart_journey, events, signal};
 use sojourn_cluster::{Machine, Position};
-use sojourn_engine::request::{CustomerInput, Reply};
+use sojourn_engine::request::CustomerInput;
 use sojourn_engine::results::{self, RevenueKey, WorkspaceSums};
 use sojourn_engine::shard::replica::checkpoint::CheckpointLoader;
 use sojourn_journey::customers::results::{CreditRule, RunOutcome};
-use sojourn_journey::data::signal::Signal;
+use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::feature::{NEWEST_LEVEL, OLDEST_LEVEL};
 use std::collections::BTreeMap;
@@ -157,6 +157,12 @@ fn an_upgrade_counts_the_same_results_as_live_signals_and_causes_no_action() {
         assert_eq!(event_count(&upgraded.engine), events_before, "seed {seed}");
         assert_sums_match_records(&upgraded.engine, &format!("seed {seed}"));
         compared += expected.len();
+
+        // A live first order does start the journey.
+        let newcomer = vec![Identifier::new("user", "zoe").unwrap()];
+        let order = signal(1_000, "shop.ordered", 0, json!({ "order": "new", "total": 5 }));
+        perform(&mut upgraded.engine, &Step::Send(Signal { identifiers: newcomer, ..order }));
+        assert!(event_count(&upgraded.engine) > events_before, "seed {seed}");
     }
     assert!(compared > 0);
 }
@@ -179,11 +185,9 @@ fn a_recount_or_an_import_causes_no_action() {
             let order =
                 signal(1_000 + who, "shop.ordered", who, json!({ "order": "old", "net": 5 }));
             let imported = Signal { history: true, time: Some(ordered_at), ..order };
-            // An order from before its customer's erasure is refused.
-            if matches!(shop.engine.send(&imported, None), Reply::Receipt(_)) {
-                let record = shop.engine.customer(&customer(who)).unwrap();
-                assert!(record.customer.purchases().count > 0, "seed {seed}");
-            }
+            perform(&mut shop.engine, &Step::Send(imported));
+            let record = shop.engine.customer(&customer(who)).unwrap();
+            assert!(record.customer.purchases().count > 0, "seed {seed}");
         }
         perform(&mut shop.engine, &Step::EndHistory { wake: false });
 

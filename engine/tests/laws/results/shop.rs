@@ -40,7 +40,7 @@ stages:
 
 /// Writes to whoever becomes a buyer.
 const THANKS_JOURNEY: &str = "journey: thanks
-entry: [{ joins: buyers }]
+entry: [{ joins: buyers, per_day: 100 }]
 stages:
   - stage: thanked
     enter: [{ email: { to: '{{ customer.email }}', subject: Thanks, text: Hello. } }]
@@ -124,8 +124,11 @@ impl Shop {
 
     pub fn perform(&mut self, event: &Event) {
         match event {
-            // An erased customer's late signals are refused, so the reply may be an error.
-            Event::Script(step) => _ = self.engine.perform(step),
+            Event::Script(step) => match self.engine.perform(step) {
+                None | Some(Reply::Receipt(_)) => {}
+                Some(Reply::Error(error)) if error.cause == "erased" => {}
+                Some(reply) => panic!("{step} got {reply:?}"),
+            },
             Event::Deliver { is_tracked } => self.deliver_emails(*is_tracked),
             Event::Click { who, delay } => self.click_latest_email(*who, *delay),
             Event::Erase(who) => self.erase(*who),
