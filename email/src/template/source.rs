@@ -98,8 +98,10 @@ impl Source {
 
     /// Warnings about the attributes that the text reads, but no signal has set.
     pub fn unset_attribute_warnings(&self, seen: &SeenNames) -> Vec<String> {
-        let found =
-            seen.unset_attributes(self.parts().into_iter().flat_map(|part| part.expressions()));
+        let expressions = self.parts().into_iter().flat_map(|part| {
+            part.expressions().filter(move |one| !seen.is_awaited_name(one, &part.source))
+        });
+        let found = seen.unset_attributes(expressions);
         found.into_iter().map(|(message, help)| format!("{message}: {help}")).collect()
     }
 

@@ -132,6 +132,21 @@ impl SeenNames {
         found
     }
 
+    /// Whether an expression only greets by name, in a workspace whose customers have no names yet.
+    /// That is no misspelling, so `text` needs only a default wherever it reads the name.
+    pub fn is_awaited_name(&self, expression: &Expression, text: &str) -> bool {
+        let is_name = |attribute: &str| {
+            let letters = attribute.to_ascii_lowercase().replace('_', "");
+            ["firstname", "name", "fullname"].contains(&letters.as_str())
+        };
+        let source = expression.source.trim();
+        let mut lines = text.lines().filter(|line| line.contains(source));
+
+        source.strip_prefix("customer.").is_some_and(is_name)
+            && !self.customer.paths.iter().any(|path| is_name(path))
+            && lines.all(|line| line.contains("default:"))
+    }
+
     fn check_attribute(&self, path: &[String]) -> Option<Finding> {
         let name = path.first()?.as_str();
         if self.incomplete

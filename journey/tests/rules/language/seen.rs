@@ -207,3 +207,19 @@ fn lint_checks_only_attribute_names_in_a_workspace_with_only_imports() {
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].contains("did you mean `customer.name`?"));
 }
+
+#[test]
+fn a_greeting_with_a_default_is_no_misspelling_while_nobody_has_a_name() {
+    let is_awaited = |attribute: &str, source: &str, filter: &str| {
+        let mut seen = SeenNames::default();
+        seen.customer.paths.extend(["email".to_owned(), attribute.to_owned()]);
+        let expression = sojourn_journey::language::expr::Expression::parse(source).unwrap();
+        seen.is_awaited_name(&expression, &format!("Hi {{{{ {source}{filter} }}}},"))
+    };
+    let default = r#" | default: "there""#;
+
+    assert!(is_awaited("plan", "customer.first_name", default));
+    assert!(!is_awaited("plan", "customer.first_name", ""));
+    assert!(!is_awaited("plan", "customer.frist_name", default));
+    assert!(!is_awaited("firstName", "customer.first_name", default));
+}
