@@ -57,6 +57,8 @@ const helpersChunk = sharedChunk("helpers", [
 
 const modelChunk = sharedChunk("model", ["document/model.ts", "api/signals/wording.ts"]);
 
+const revenueChunk = sharedChunk("revenue", ["api/analytics/results.ts", "revenue/amounts.tsx", "revenue/status.tsx"]);
+
 const pickersChunk = sharedChunk("pickers", [
   "api/signals/meanings.ts",
   "api/signals/signal-choices.ts",
@@ -81,7 +83,9 @@ export default defineConfig({
     chunkSizeWarningLimit: 2000,
     modulePreload: { polyfill: false },
     rolldownOptions: {
-      output: { codeSplitting: { groups: [initialChunk, helpersChunk, modelChunk, pickersChunk, workbenchChunk] } },
+      output: {
+        codeSplitting: { groups: [initialChunk, helpersChunk, modelChunk, pickersChunk, revenueChunk, workbenchChunk] },
+      },
     },
   },
   worker: { format: "es" },
