@@ -1,6 +1,6 @@
 // Says why results are missing or incomplete.
 import type { GetResultsResponse } from "../api/analytics/results";
-import { Notice } from "../components";
+import { Notice } from "../components/notice";
 import { formatPercent, pluralise } from "../format/numbers";
 import { Link } from "../routing";
 import style from "./revenue.module.css";
