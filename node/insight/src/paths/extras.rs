@@ -4,6 +4,7 @@
 
 use super::table::{Column, EMAIL_FIELDS, TableRequirements};
 use crate::limits;
+use sojourn_journey::reports::marks::USUAL_CURRENCY_FIELDS;
 use sojourn_paths::{PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD};
 use sojourn_proto::v1::{ListSignalTypesResponse, SignalField};
 use std::cmp::Reverse;
@@ -21,12 +22,16 @@ pub(super) fn add_extra_columns(
 
 /// Adds all fields of emails and of purchases, if the table is used for them. The catalogue does
 /// not list these, but each needs a column, because a signal may have a field of the same name.
-/// Few signals do, so the columns take little memory and may exceed the limit for extra ones.
+/// Any sum of money also looks for a currency under each of its usual names.
+/// Few signals have these, so the columns take little memory and may exceed the limit for extra ones.
 fn add_built_in_fields(needs: &mut TableRequirements) {
     let column = |name: &str| Column::Field(name.to_owned());
     let mut widened = needs.clone();
     if needs.messages {
         widened.columns.extend(EMAIL_FIELDS.map(column));
+    }
+    if needs.reads_history() {
+        widened.columns.extend(USUAL_CURRENCY_FIELDS.map(column));
     }
     let purchase_columns = [PURCHASE_AMOUNT_FIELD, PURCHASE_CURRENCY_FIELD].map(column);
     if purchase_columns.iter().any(|one| needs.columns.contains(one)) {
@@ -128,7 +133,8 @@ mod tests {
             field("items", "list", "[]"),
             field("note", "text", "Dear…"),
         ];
-        let all = ["total", "device", "Due date", "cart.size"];
+        let catalogued = ["total", "device", "Due date", "cart.size"];
+        let all = [&catalogued[..], &USUAL_CURRENCY_FIELDS[..]].concat();
         for (asked, expected) in [
             (needs(&[], &[]), needs(&[], &[])),
             (needs(&[], &["plan"]), needs(&[], &["plan", "city"])),
@@ -145,7 +151,8 @@ mod tests {
             .chain([field("device", "text", "phone")])
             .collect();
         let found = with_extras(needs(&["total"], &[]), data);
-        assert_eq!(found.columns.len(), limits::MAX_TABLE_COLUMNS_WITH_EXTRAS);
+        let built_in = USUAL_CURRENCY_FIELDS.len();
+        assert_eq!(found.columns.len(), limits::MAX_TABLE_COLUMNS_WITH_EXTRAS + built_in);
         assert!(found.covers(&needs(&["total", "device"], &["city"])));
     }
 

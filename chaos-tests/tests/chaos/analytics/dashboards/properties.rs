@@ -174,8 +174,9 @@ pub(super) async fn check_per_event_properties(shop: &Shop) -> Result<()> {
     let result = run(client, STORE_DASHBOARD, &[]).await?;
     let cards = &result.cards;
 
+    // Yen and euros have no total.
     let expected: [&[&str]; 14] = [
-        &["JPY: 16,000", "EUR: 210", "All: 16,210"],
+        &["JPY: 16,000", "EUR: 210", "All: "],
         &["2021-02: 75", "2021-03: 40", "All: 95"],
         &["2021-01: 1", "2021-02: 2", "2021-03: 1", "All: 2"],
         &["All: 1"],
@@ -194,7 +195,7 @@ pub(super) async fn check_per_event_properties(shop: &Shop) -> Result<()> {
         &["open: 5, 100%, 1, 1, ", "bought: 3, 60%, , , "],
         &["All: 1"],
         &["All: 60%"],
-        &["JPY: 16,000", "EUR: 105", "All: 8,105"],
+        &["JPY: 16,000", "EUR: 105", "All: "],
     ];
     for (card, expected) in cards.iter().zip(expected) {
         let mut found = rows(card);
@@ -236,7 +237,7 @@ pub(super) async fn check_per_event_properties(shop: &Shop) -> Result<()> {
 
     client.put_dashboard(STORE_DASHBOARD, None, "test").await?;
     let printed = shop.run(&["dashboard", "run", "store", "--filter", "Country=NO"]);
-    ensure_contains(&printed.await?, "16,060")?;
+    ensure_contains(&printed.await?, "16,000")?;
     let unknown = ["dashboard", "run", "store", "--filter", "Plan=pro"];
     let printed = shop.server.commands().expect_exit(1, &unknown).await?;
     ensure_contains(&printed, "use one of Country, Source")?;
@@ -244,7 +245,7 @@ pub(super) async fn check_per_event_properties(shop: &Shop) -> Result<()> {
     let to = "store@example.org";
     shop.run(&["dashboard", "send", "store", "--to", to, "--filter", "Country=NO"]).await?;
     let body = shop.relay.received().last().context("no email")?.part("text/plain");
-    for words in ["Country: NO", "16,060", "Average", "1 h to 3 h", "present value"] {
+    for words in ["Country: NO", "16,000", "Average", "1 h to 3 h", "present value"] {
         ensure_contains(&body, words)?;
     }
     emails_get_the_revenue_that_followed(shop).await
