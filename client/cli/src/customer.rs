@@ -288,7 +288,9 @@ fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
     let status = match (consent.unsubscribed_at, consent.resubscribed_at) {
         _ if state == v1::ConsentState::NoConsent => "no consent given".to_owned(),
         _ if state == v1::ConsentState::Pending => "pending confirmation".to_owned(),
-        (Some(at), _) if at == UNCLEAR_ENTRY_TIME.0 => "no consent given to texts".to_owned(),
+        (Some(at), _) if consent.phone_only && at == UNCLEAR_ENTRY_TIME.0 => {
+            "no consent given to texts".to_owned()
+        }
         (at @ Some(_), _) if consent.phone_only => {
             format!("unsubscribed from texts since {}", show::time(at))
         }
