@@ -24,6 +24,15 @@
   signals: [{ signal: cart.updated, data: { items: [rug] } }, { after: 2h, signal: order.placed }]
   outcome: converted
 
+- file: docs/journeys/purchases.md
+  journey: second_order
+  setup: { purchases: { on: shop.order.placed, amount: signal.data.total, once_per: signal.data.id } }
+  signals:
+    - { signal: shop.order.placed, data: { id: 1, total: 100 } }
+    - { signal: shop.order.placed, data: { id: 2, total: 100 } }
+    - { signal: shop.order.placed, data: { id: 3, total: 350 } }
+  outcome: converted
+
 - file: docs/journeys/signal-data.md
   journey: review
   signals:
