@@ -9,6 +9,7 @@ use sojourn_formats::meanings::{
 };
 use sojourn_journey::customers::results::rules::RulesDefinition;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::reports::goal::SignalGoal;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_proto::saved_text::SavedText;
@@ -25,16 +26,17 @@ pub const OWN_MEANINGS_NAME: &str = "meanings";
 /// The name under which the catalog stores a workspace's purchase rules.
 pub const PURCHASE_RULES_NAME: &str = "purchases";
 
-/// The definitions that decide a workspace's meanings. Collecting them parses no YAML.
+/// The definitions that decide a workspace's meanings. Collecting them parses no text.
 #[derive(Clone, Debug, PartialEq)]
 struct Inputs {
     workspace: String,
     own: Option<Arc<SavedText>>,
     /// The integrations that have a hook, each with the hook's document.
     integrations: Vec<(Arc<SavedText>, String)>,
-    context: PurchaseContext,
-    /// The revision of the saved purchase rules, or 0.
-    rules_revision: u64,
+    /// The goals that have an amount, by journey.
+    goals: BTreeMap<String, SignalGoal>,
+    segment_prefixes: Vec<String>,
+    rules: Option<Arc<SavedText>>,
 }
 
 impl Inputs {
@@ -59,15 +61,18 @@ impl Inputs {
             goal.amount.is_some().then(|| (journey.name.clone(), goal.clone()))
         });
 
-        let rules = state.purchase_rules.get(workspace, PURCHASE_RULES_NAME);
-        let saved = rules.and_then(|rules| RulesDefinition::from_json(&rules.text).ok());
         Inputs {
             workspace: workspace.to_owned(),
             own: state.meanings.get(workspace, OWN_MEANINGS_NAME).cloned(),
             integrations,
-            context: PurchaseContext { goals: goals.collect(), segment_prefixes, saved },
-            rules_revision: rules.map_or(0, |rules| rules.revision),
+            goals: goals.collect(),
+            segment_prefixes,
+            rules: state.purchase_rules.get(workspace, PURCHASE_RULES_NAME).cloned(),
         }
+    }
+
+    fn saved_rules(&self) -> Option<RulesDefinition> {
+        RulesDefinition::from_json(&self.rules.as_ref()?.text).ok()
     }
 
     fn own_text(&self) -> &str {
@@ -85,8 +90,14 @@ impl Inputs {
             Vec::from_iter(self.integrations.iter().filter_map(|(saved, document)| {
                 InstalledPreset::from_record(&saved.text)?.to_source(&saved.name, document)
             }));
-        sources.extend(segment_source(&self.context.segment_prefixes, is_received));
-        resolve_workspace(sources, own, &self.context, is_received)
+        sources.extend(segment_source(&self.segment_prefixes, is_received));
+
+        let context = PurchaseContext {
+            goals: self.goals.clone(),
+            segment_prefixes: self.segment_prefixes.clone(),
+            saved: self.saved_rules(),
+        };
+        resolve_workspace(sources, own, &context, is_received)
     }
 }
 
@@ -113,6 +124,8 @@ pub struct DerivedRules {
     pub rules: Option<RulesDefinition>,
     pub is_currency_chosen: bool,
     inputs: Inputs,
+    /// The rules that the catalog had.
+    saved: Option<RulesDefinition>,
     /// The signal types that mattered, and whether each had been received.
     received: BTreeMap<String, bool>,
 }
@@ -131,7 +144,9 @@ impl DerivedRules {
             };
             let Resolved { listed, rules } = inputs.resolve(&inputs.own_meanings(), &is_received);
             let is_currency_chosen = listed.main_currency_chosen;
-            DerivedRules { rules, is_currency_chosen, inputs, received: received.into_inner() }
+            let saved = inputs.saved_rules();
+            let received = received.into_inner();
+            DerivedRules { rules, is_currency_chosen, inputs, saved, received }
         };
         let derived = tokio::task::spawn_blocking(derive).await;
         derived.map_err(|error| Status::internal(error.to_string()))
@@ -150,17 +165,18 @@ impl DerivedRules {
     /// # Errors
     /// The saved rules have changed in the meantime, or the catalog cannot be changed now.
     pub async fn save(&self, api: &ApiContext) -> Result<(), Status> {
-        if self.rules == self.inputs.context.saved {
+        if self.rules == self.saved {
             return Ok(());
         }
-        let Inputs { workspace, rules_revision, .. } = &self.inputs;
+        let workspace = &self.inputs.workspace;
+        let revision = self.inputs.rules.as_ref().map_or(0, |saved| saved.revision);
         let text = self.rules.as_ref().map(RulesDefinition::to_json);
         let save = text.map(|text| SavedText { text, ..SavedText::default() });
-        let change = DraftChange::new(workspace, PURCHASE_RULES_NAME, *rules_revision, save);
+        let change = DraftChange::new(workspace, PURCHASE_RULES_NAME, revision, save);
 
         let prepare = |state: &CatalogState| {
             let saved = state.purchase_rules.get(workspace, PURCHASE_RULES_NAME);
-            if saved.map_or(0, |saved| saved.revision) != *rules_revision {
+            if saved.map_or(0, |saved| saved.revision) != revision {
                 return Err("the purchase rules have changed in the meantime".to_owned());
             }
             Ok(Some(Change::PurchaseRules(change)))
