@@ -14,13 +14,29 @@ function isInWorkbench(id: string, context: Rolldown.ChunkingContext, seen = new
   return id.endsWith("/workbench.tsx") || importers.some((one) => isInWorkbench(one, context, seen.add(id)));
 }
 
+const customerModules = [
+  "/customers_pb.ts",
+  "/message_events_pb.ts",
+  "/suppressions_pb.ts",
+  "/api/customers/service.ts",
+  "/api/customers/tags.ts",
+];
+
+const isCustomerModule = (id: string) => customerModules.some((path) => id.endsWith(path));
+
+const customersChunk: Rolldown.CodeSplittingGroup = {
+  name: "customer-service",
+  test: isCustomerModule,
+  includeDependenciesRecursively: false,
+};
+
 // With any group defined, the code that every page needs stays in one file only if it is a group too.
 const initialChunk: Rolldown.CodeSplittingGroup = {
   name: "index",
   tags: ["$initial"],
-  // api/index.ts re-exports this service, but only some pages use it. If a schema in this group imported it, they would
-  // form a cycle and the page would stay blank.
-  test: (id) => !id.endsWith("/signals_pb.ts"),
+  // api/index.ts re-exports these services, but only some pages use them. If a schema in this group imported one, they
+  // would form a cycle and the page would stay blank.
+  test: (id) => !id.endsWith("/signals_pb.ts") && !isCustomerModule(id),
   includeDependenciesRecursively: false,
 };
 
@@ -40,7 +56,6 @@ const helpersChunk = sharedChunk("helpers", [
   "api/core/legacy.ts",
   "api/customers/customer-fields.ts",
   "api/customers/start-download.ts",
-  "api/customers/tags.ts",
   "api/journeys/journey-ids.ts",
   "api/journeys/titles.ts",
   "api/messaging/tracking.ts",
@@ -84,7 +99,9 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     rolldownOptions: {
       output: {
-        codeSplitting: { groups: [initialChunk, helpersChunk, modelChunk, pickersChunk, revenueChunk, workbenchChunk] },
+        codeSplitting: {
+          groups: [initialChunk, customersChunk, helpersChunk, modelChunk, pickersChunk, revenueChunk, workbenchChunk],
+        },
       },
     },
   },

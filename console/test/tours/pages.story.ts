@@ -205,7 +205,7 @@ test("Home, the diagram and the builder stay within their download budgets", asy
     return files.reduce((sum, file) => sum + gzipSync(file).length, 0);
   };
   // Set each limit 10% above the measured size, so that only a real regression fails.
-  expect(await load([...first, ...page("home")])).toBeLessThan(228_000);
+  expect(await load([...first, ...page("home")])).toBeLessThan(220_000);
   // React Flow accounts for most of this page's size. The rest is the canvas of steps, the model and its sentences.
   expect(await load(page("journey"))).toBeLessThan(152_000);
   expect(await load(page("paths"))).toBeLessThan(35_000);

@@ -3,13 +3,11 @@ import { useEffect, useState } from "react";
 import type { Identifier } from "../../routing";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
-import {
-  Customers,
-  type FindCustomersResponse,
-  type FoundCustomer,
-  type GetCustomerResponse,
-} from "../generated/sojourn/v1/customers_pb";
-import { type ReadState, useRead } from "../core/read";
+import type { FindCustomersResponse, FoundCustomer, GetCustomerResponse } from "../generated/sojourn/v1/customers_pb";
+import { type ReadState, useApiQuery } from "../core/read";
+
+/** The search box is on every page, and the service's schema is large. */
+const loadMethods = async () => (await import("./service")).Customers.method;
 
 const cacheKeyOf = ({ name, value }: Identifier) => `${name}=${value}`.toLowerCase();
 
@@ -30,13 +28,13 @@ export async function getCustomer(
 ): Promise<GetCustomerResponse> {
   const wanted = cacheKeyOf(customer);
   const place = `${workspace} ${wanted}`;
-  const get = ({ name, value }: Identifier) =>
-    call(Customers.method.get, { workspace, customer: { name, value } }, signal);
+  const methods = await loadMethods();
+  const get = ({ name, value }: Identifier) => call(methods.get, { workspace, customer: { name, value } }, signal);
   try {
     return await get(primaryIdentifiers.get(place) ?? customer);
   } catch (error) {
     if (!toApiError(error).missing) throw error;
-    const { customers } = await call(Customers.method.find, { workspace, prefix: wanted, limit: 100 }, signal);
+    const { customers } = await call(methods.find, { workspace, prefix: wanted, limit: 100 }, signal);
     const key = customers.find(({ identifiers }) => identifiers.some((one) => cacheKeyOf(one) === wanted))
       ?.identifiers[0];
     if (!key) throw error;
@@ -58,7 +56,11 @@ export function useDebounced(text: string, delay = 150): string {
 /** Finds customers with an identifier that starts with `text`, which may have the form `name=value`. */
 export function useCustomerSearch(workspace: string, text: string, limit = 8): ReadState<FindCustomersResponse> {
   const prefix = useDebounced(text.trim());
-  return useRead(Customers.method.find, { workspace, prefix, limit }, { when: prefix !== "", every: false, keep: 2 });
+  return useApiQuery(
+    ["customer search", workspace, prefix, limit],
+    async (signal) => call((await loadMethods()).find, { workspace, prefix, limit }, signal),
+    { when: prefix !== "", every: false, keep: 2 },
+  );
 }
 
 /** The customer's identifier that starts with `text`, or else their first one. */
