@@ -101,9 +101,13 @@ export interface ContactRow {
 
 export const isPending = ({ row, result }: ContactRow) =>
   row.customer !== undefined && (result?.status ?? ImportStatus.RETRY) === ImportStatus.RETRY;
-export const optsOut = ({ result }: ContactRow) =>
-  result !== undefined &&
-  (result.unsubscribed || result.suppressed.length > 0 || (result.topics?.unsubscribed.length ?? 0) > 0);
+
+/** Whether the row stops any messages. A plain no to a topic does so without unsubscribing. */
+export function optsOut({ result }: ContactRow): boolean {
+  if (!result) return false;
+  const { unsubscribed = [], withoutConsent = [] } = result.topics ?? {};
+  return result.unsubscribed || [result.suppressed, unsubscribed, withoutConsent].some((list) => list.length > 0);
+}
 
 /** Imports the pending rows of a batch, and retries while the server is busy. Some may still be pending afterwards. */
 export async function importBatch(
