@@ -123,7 +123,8 @@ test(
     await choose("Metric", "Lifetime value");
     await choose("Amount", "amount (event)");
     await choose("Start event", "paid");
-    await dialog.getByText("3,060").first().waitFor();
+    await dialog.getByText("€60.00").first().waitFor();
+    await dialog.getByText("they add up to 9000 JPY").waitFor();
     await checkAppearance(user, "questions-lifetime-value");
   },
 );

@@ -133,12 +133,13 @@ test("a card of revenue by currency is built with the mouse, and a filter applie
   await choose(dialog, "Property", "amount (event)");
   await choose(dialog, "Count only", "paid");
   await choose(dialog, "Rows", "currency (event)");
-  await expectRows(dialog, ["EUR 200", "JPY 16,000", "USD 7", "All 16,207"]);
+  // Several currencies have no total.
+  await expectRows(dialog, ["EUR 200", "JPY 16,000", "USD 7", "All"]);
   await choose(dialog, "Where", "amount (event)");
   await user.sees("Required: a value for each condition.");
   await choose(dialog, "amount (event)", "is a number");
   await dialog.getByLabel("At least").fill("20");
-  await expectRows(dialog, ["EUR 200", "JPY 16,000", "All 16,200"]);
+  await expectRows(dialog, ["EUR 200", "JPY 16,000", "All"]);
   await checkLayoutAndAccessibility(user, "revenue-editor");
   await confirm("Add card");
 
@@ -166,10 +167,10 @@ test("a card of revenue by currency is built with the mouse, and a filter applie
   await checkLayoutAndAccessibility(user, "revenue-settings");
   await confirm("Save settings");
   await user.pick("Country: All", "NL");
-  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All"]);
   await user.page.reload();
   await user.button("Country: NL").waitFor();
-  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All"]);
   await checkLayoutAndAccessibility(user, "revenue-dashboard");
   await expectLinkOpens(user, card(user, "Revenue").getByRole("link", { name: "50", exact: true }), ["ann", "cy"]);
   await user.click(user.button("Clear filters"));
@@ -202,9 +203,10 @@ test("a card of revenue by currency is built with the mouse, and a filter applie
   const main = user.page.getByRole("main");
   await choose(main, "Value", "EUR");
   await choose(main, "Value", "USD");
-  await expectRows(main, ["DE 150", "NL 57", "All 207"]);
+  await user.sees(/currencies other than EUR are left out; they add up to 7 USD\./);
+  await expectRows(main, ["DE €150.00", "NL €50.00", "All €200.00"]);
   await checkLayoutAndAccessibility(user, "revenue-explore");
-  await expectLinkOpens(user, user.link(/^57$/), ["ann", "cy"]);
+  await expectLinkOpens(user, user.link(/^€50\.00$/), ["ann", "cy"]);
 
   await user.open(`${basePath}/paths#view=funnel&step=shop.visit&step=shop.paid`);
   await user.pick("Add filter", "Property");

@@ -344,7 +344,7 @@ test("a contact import in French says that it found no consent column, and lets 
   await user.sees("No consent column was found, and broadcasts need consent, so nobody in the file can get them.");
   await user.click(user.button("Choose a consent column"));
   await user.page.getByLabel("Consent column").selectOption("Gazette=opt-in");
-  await row(user, /bfaure@example.com .*Unsubscribed/).waitFor();
+  await row(user, /bfaure@example.com .*No consent unless subscribed/).waitFor();
   await user.click(user.button("Review"));
   await user.click(user.button("Import"));
   await user.sees("Import finished");
