@@ -143,8 +143,10 @@ fn confirm(to_enrolled: bool, output: &mut Output) -> Result<(), CliError> {
 }
 
 fn records_opt_out(result: &v1::ImportResult) -> bool {
-    let leaves_topic = result.topics.iter().any(|topics| !topics.unsubscribed.is_empty());
-    result.unsubscribed || !result.suppressed.is_empty() || leaves_topic
+    let stops_topic = result.topics.as_ref().is_some_and(|topics| {
+        !topics.unsubscribed.is_empty() || !topics.without_consent.is_empty()
+    });
+    result.unsubscribed || !result.suppressed.is_empty() || stops_topic
 }
 
 /// Returns the number of rows with opt-outs that were not recorded before.

@@ -233,7 +233,7 @@ impl CustomerImportSummary {
 
     pub fn has_changes(&self) -> bool {
         self.new + self.changed + self.unsubscribed + self.suppressed > 0
-            || self.topics.values().any(|topic| topic.unsubscribed > 0)
+            || self.topics.values().any(|topic| topic.unsubscribed + topic.without_consent > 0)
     }
 
     pub fn text(&self, is_preview: bool) -> String {
