@@ -25,6 +25,7 @@ pub(super) enum Correction {
     PassedStages,
     RequiredEmail,
     IntegrationDefaults,
+    GoalResults,
     MemberValues,
     EmailSignals,
     VisitorText,
@@ -72,6 +73,11 @@ impl Correction {
                  without them. Set them to false if the application owns the addresses, or \
                  if names must stay."
             }
+            Self::GoalResults => {
+                "A goal's rate and revenue are unavailable from the restart until you finish. Then \
+                 revenue is that of the paid orders that the journey's emails earned, after \
+                 refunds, so expect lower figures. See `sojourn docs measure/revenue`."
+            }
             Self::MemberValues => {
                 "An email to members carries only the account's values that it reads, and members' \
                  timelines and exports show none."
@@ -110,6 +116,7 @@ pub(super) fn for_version_in_use(journey: &CompiledJourney, has_relay: bool) -> 
         (Correction::CatchingUp, !has_window && waits_for_customer(journey)),
         (Correction::PassedStages, has_window && sends_messages),
         (Correction::RequiredEmail, sends_required_email && !has_relay),
+        (Correction::GoalResults, journey.signal_goal.is_some()),
         (Correction::MemberValues, journey.member_journey.is_some()),
     ])
 }
@@ -190,6 +197,7 @@ mod tests {
             ("", DELAY, RECEIPT, &[RequiredEmail]),
             ("", DELAY, TEXT, &[WebhookMessages]),
             ("", DELAY, UPDATE, &[]),
+            ("goal: { on: order.paid }", DELAY, EMAIL, &[Correction::GoalResults]),
             ("", TIMEOUT, EMAIL, &[AnsweredMessages, CatchingUp]),
             ("reorder_within: 3d", TIMEOUT, EMAIL, &[AnsweredMessages, PassedStages]),
         ] {
