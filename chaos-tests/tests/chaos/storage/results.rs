@@ -3,10 +3,10 @@
 use crate::consent::restores::backup;
 use crate::customers::merges::{link_identifiers, signal};
 use crate::journeys::batches::words;
-use crate::privacy::erasure::erase;
+use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::mailing::{Shop, eventually};
 use crate::support::{ensure_contains, publish, send};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restore_server;
@@ -103,19 +103,21 @@ async fn revenue_is_exact_after_a_kill_a_merge_an_erasure_and_a_restore() -> Res
     server.wait_for_eviction(0).await?;
     let place = server.scratch().join("backups").display().to_string();
     backup(&server, &place).await?;
-    erase(&cli, "crm=ann").await?;
-    expect_results(&server, "20 credited, 3 not; 1 of 1 reached").await?;
+    let receipt = erase(&cli, "crm=ann").await?;
+    expect_results(&server, "20 credited, 3 not; 1 of 1 reached").await.context("the erasure")?;
+    // The backup's location learns of the erasure in the background.
+    until_receipt(&cli, &receipt, is_complete).await?;
 
     server.stop().await?;
     std::fs::remove_dir_all(server.data().join("checkpoints"))?;
     server.restart().await?;
-    expect_results(&server, "20 credited, 3 not; 1 of 1 reached").await?;
+    expect_results(&server, "20 credited, 3 not; 1 of 1 reached").await.context("the rebuild")?;
     server.kill()?;
 
     let (restored, _) = restore_server(&place, setup()).await?;
     let client = restored.client()?;
     client.cluster_begin_restored("test").await?;
-    expect_results(&restored, "20 credited, 3 not; 1 of 1 reached").await?;
+    expect_results(&restored, "20 credited, 3 not; 1 of 1 reached").await.context("the restore")?;
     order(&client, "crm=cy", "4", 4).await?;
     expect_results(&restored, "20 credited, 7 not; 1 of 1 reached").await?;
     ensure!(relay.received().len() == 2);
