@@ -3,8 +3,10 @@
 use super::revenue::{add_revenue, sort_revenue};
 use super::scope::Scope;
 use super::{counts_purchases, shard};
+use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
+use sojourn_node_journeys::meanings;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -21,6 +23,8 @@ use tonic::Status;
 /// its pages never show the progress.
 const MAX_COUNTING_WAIT: Duration = Duration::from_secs(1);
 const COUNTING_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long after an upgrade the job that saves a workspace's first purchase rules is waited for.
+const FIRST_RULES_WAIT_MICROS: i64 = 60_000_000;
 
 /// Returns the figures of all time as `current`, and those of the request's `periods`. It ignores
 /// `days`. Every journey whose live goal is a signal is listed, and lacks `goal` only while that
@@ -44,7 +48,12 @@ pub(crate) async fn read_sums(
         std::future::ready(Ok(shard::read(api, &shard, space, &scope, &request.periods)))
     };
     let (parts, missing_shards) = loop {
-        let (parts, missing) = every_shard(api, call, request, here, rpc::results::Get).await?;
+        let (parts, missing) = if are_definitions_pending(api, space) {
+            let progress = Some(v1::ResultsProgress { share: 0.0, awaits_upgrade: false });
+            (vec![v1::GetResultsResponse { progress, ..Default::default() }], Vec::new())
+        } else {
+            every_shard(api, call, request, here, rpc::results::Get).await?
+        };
         let is_counted = parts.iter().all(|part| part.progress.is_none());
         if is_counted || call.shard.is_some() || Instant::now() >= give_up_at {
             break (parts, missing);
@@ -65,6 +74,25 @@ pub(crate) async fn read_sums(
         missing_shards,
         ..all
     })
+}
+
+/// Whether this node's view has yet to get the workspace's goals or purchase rules. Every record
+/// follows empty definitions, so their sums would look complete.
+fn are_definitions_pending(api: &ApiContext, space: &str) -> bool {
+    let view = api.catalog.newest_view();
+    let state = api.catalog.state();
+    let saved_at = state.purchase_rules.in_workspace(space).next().map(|rules| rules.revision);
+
+    let lacks_upgrade = view.upgraded_at != state.upgraded_at;
+    let lacks_rules = saved_at.is_some_and(|revision| revision > view.position);
+    if view.position < state.position && (lacks_upgrade || lacks_rules) {
+        return true;
+    }
+
+    let now = clock::wall().0;
+    let has_just_upgraded =
+        state.upgraded_at.is_some_and(|at| now.saturating_sub(at) < FIRST_RULES_WAIT_MICROS);
+    saved_at.is_none() && has_just_upgraded && meanings::list(api, space).purchase.is_some()
 }
 
 fn add_parts(parts: Vec<v1::GetResultsResponse>) -> v1::GetResultsResponse {
