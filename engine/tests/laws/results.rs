@@ -129,6 +129,11 @@ fn event_count(engine: &Engine) -> usize {
     engine.timelines().values().map(Vec::len).sum()
 }
 
+/// Lets three days pass, in which the cart journey ends and every change of membership settles.
+fn settle(shop: &Shop) {
+    shop.engine.advance(shop.engine.now().plus(Span::from_seconds(3 * DAY)));
+}
+
 fn set_level(shop: &mut Shop, level: u32) {
     shop.engine.change_catalog(|catalog| catalog.cluster.level = level);
 }
@@ -147,10 +152,13 @@ fn an_upgrade_counts_the_same_results_as_live_signals_and_causes_no_action() {
         }
         assert_eq!(describe_results(&upgraded.engine), [""; 0], "seed {seed}");
 
+        settle(&live);
+        settle(&upgraded);
         let events_before = event_count(&upgraded.engine);
         set_level(&mut upgraded, NEWEST_LEVEL);
         upgraded.thank_buyers();
         upgraded.count_purchases("total");
+        settle(&upgraded);
 
         let expected = describe_results(&live.engine);
         assert_eq!(describe_results(&upgraded.engine), expected, "seed {seed}");
@@ -162,6 +170,7 @@ fn an_upgrade_counts_the_same_results_as_live_signals_and_causes_no_action() {
         let newcomer = vec![Identifier::new("user", "zoe").unwrap()];
         let order = signal(1_000, "shop.ordered", 0, json!({ "order": "new", "total": 5 }));
         perform(&mut upgraded.engine, &Step::Send(Signal { identifiers: newcomer, ..order }));
+        settle(&upgraded);
         assert!(event_count(&upgraded.engine) > events_before, "seed {seed}");
     }
     assert!(compared > 0);
@@ -174,8 +183,7 @@ fn a_recount_or_an_import_causes_no_action() {
         shop.count_purchases("total");
         shop.thank_buyers();
         events(&mut Random(seed)).iter().for_each(|event| shop.perform(event));
-        // Let the cart journey end, so that the import concerns no execution.
-        shop.engine.advance(shop.engine.now().plus(Span::from_seconds(3 * DAY)));
+        settle(&shop);
         let events_before = event_count(&shop.engine);
 
         shop.count_purchases("net");
@@ -190,6 +198,7 @@ fn a_recount_or_an_import_causes_no_action() {
             assert!(record.customer.purchases().count > 0, "seed {seed}");
         }
         perform(&mut shop.engine, &Step::EndHistory { wake: false });
+        settle(&shop);
 
         assert_eq!(event_count(&shop.engine), events_before, "seed {seed}");
         assert_sums_match_records(&shop.engine, &format!("seed {seed}"));
