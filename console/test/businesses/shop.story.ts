@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { saveScreenshot } from "../support/screens";
 import { openBusiness } from "./support/business";
-import { HOUR } from "./support/calendar";
+import { HOUR, MINUTE } from "./support/calendar";
 import { connectShopify } from "./support/connection";
 import { openGallery } from "./support/gallery";
 import { emailsTo, expectLedger, expectRevenue, fern, switchOnFourJourneys } from "./support/shop";
@@ -26,6 +26,8 @@ test("a shop connects Shopify and switches on four journeys in at most 30 steps,
   expectLedger(shop, { eve: [[0, "checkout1"]] });
   expect(emailsTo(shop, "eve")[0]?.text).toMatch(/Hi Eve,.*2 × Boston fern.*Large.*£25\.00.*checkouts\/ceve\/recover/s);
 
+  // Shopify's times are whole seconds, so an order at once could be dated before the email.
+  await calendar.advanceBy(MINUTE);
   await send("orders/create", orderBody({ number: 1001, buyer, lines, placedAt: calendar.now() }, calendar.now()));
   await expectRevenue(shop, "£25.00", { "Abandoned checkout": "£25.00" });
   expect(user.errors).toEqual([]);
