@@ -11,7 +11,7 @@ use crate::data::signal::Signal;
 use crate::data::time::{Span, Time};
 use crate::executions::decide::{JourneyGate, Moment, may_change_customer, result_origin};
 use crate::executions::execution::{EventTimes, Execution, Status};
-use crate::language::compiled::CompiledJourney;
+use crate::language::compiled::{CompiledJourney, Variable};
 use crate::limits;
 
 /// The time from a restored backup to the end of the restore's hold. Applications resend their
@@ -39,8 +39,19 @@ impl ResendPeriod {
 fn may_affect_execution(compiled: &CompiledJourney, signal: &Signal) -> bool {
     compiled.uses_signal_type(&signal.kind)
         || may_change_customer(compiled, signal)
-        || compiled.variables.iter().any(|variable| variable.accepts(Some(signal)))
+        || compiled.variables.iter().any(|variable| may_set_variable(variable, signal))
         || compiled.exit.iter().any(|exit| exit.tests_every_signal())
+}
+
+/// A variable without `on` accepts every signal, but one that copies a field cannot be set by a
+/// signal that lacks it. Otherwise each late page view would read history for every execution.
+fn may_set_variable(variable: &Variable, signal: &Signal) -> bool {
+    let is_name = |text: &&str| text.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+    let source = variable.from.as_ref().map_or("", |from| from.source.trim());
+    let copied = source.strip_prefix("signal.data.").filter(is_name);
+    let lacks_field =
+        variable.on.is_empty() && copied.is_some_and(|field| !signal.data.contains_key(field));
+    variable.accepts(Some(signal)) && !lacks_field
 }
 
 /// The event times that may tie with an input's. The range starts with the input's second.
