@@ -20,6 +20,7 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::EvalSettings;
 use sojourn_node_journeys::executions::{
     LookupTarget, find, find_customer, parse_target, run_blocking_read,
@@ -338,7 +339,9 @@ impl Preview {
         }
         let stored = self.api.catalog.state().workspaces.get(&self.workspace).cloned();
         let settings = stored.unwrap_or_else(|| with_defaults(&self.workspace));
-        EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale)
+        let base = EvalSettings::default().in_workspace(&settings.time_zone, &settings.locale);
+        let has_ledger = self.api.catalog.level().has(Feature::PurchaseLedger);
+        if has_ledger { base } else { base.without_purchases() }
     }
 }
 
