@@ -33,7 +33,14 @@ pub fn recount(
     }
 
     let rules = definitions.purchases();
-    let reports = Vec::from_iter(signals(facts).map(|(one, at)| rules.read(one, at.time)));
+    let mut reports = Vec::from_iter(signals(facts).map(|(one, at)| rules.read(one, at.time)));
+    if let Some(previous) = previous
+        && previous.fingerprint == results.fingerprint
+        && !previous.needs_recount
+    {
+        previous.rewind_reports(&mut reports);
+    }
+
     let mut kept = std::mem::take(&mut results.orders);
     forget_reproducible_values(&mut kept, &reports);
     let reported = reports.iter().flatten().cloned().map(Order::from);

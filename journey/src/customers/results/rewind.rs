@@ -1,7 +1,8 @@
 //! Moves the times that a wrong clock left in a customer's results back to the present.
 
-use super::{CustomerResults, RunOutcome, RunRecord};
+use super::{CustomerResults, Order, OrderReport, RunOutcome, RunRecord};
 use crate::data::time::Time;
+use std::collections::BTreeMap;
 
 impl CustomerResults {
     /// Caps the times at `now`, so that the next signal about an order is not taken for an old one.
@@ -36,5 +37,25 @@ impl CustomerResults {
             }
         }
         self.runs.sort_by_key(RunRecord::position);
+    }
+
+    /// Repeats a repair on the reports that a recount has read from history, which keeps the wrong
+    /// times. These results have seen every report, so one that is later than all of its order's
+    /// values must have been rewound.
+    pub(super) fn rewind_reports(&self, reports: &mut [Option<OrderReport>]) {
+        let by_id: BTreeMap<&str, &Order> =
+            self.orders.iter().map(|order| (order.id.as_str(), order)).collect();
+        for report in reports.iter_mut().flatten() {
+            let Some(order) = by_id.get(report.key.as_str()) else { continue };
+            let state_at = order.reported_state.as_ref().map(|state| state.at);
+            let total_at = order.reported_total.as_ref().map(|total| total.at);
+            let Some(latest) = state_at.max(total_at) else { continue };
+
+            let has_value = report.state.is_some() || report.total.is_some();
+            if has_value && report.at > latest {
+                report.at = latest;
+                report.placed_at = report.placed_at.map(|time| time.min(order.placed_at));
+            }
+        }
     }
 }

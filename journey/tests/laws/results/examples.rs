@@ -257,8 +257,7 @@ fn an_order_that_a_wrong_clock_dated_can_be_cancelled_after_the_repair() {
     let shop = Shop::open();
     let mut record = shop.customer("a");
     let entry = started(REMINDER, execution(REMINDER, None, 1), at(901 * DAY));
-    let in_store = signal("shop.placed", at(900 * DAY), r#""id": "1", "channel": "pos""#);
-    record.add([in_store, entry]);
+    record.add([order("1", "11", 900 * DAY, ""), entry]);
 
     let repair = CustomerChange { rewind_to: Some(time(DAY)), ..CustomerChange::default() };
     Arc::make_mut(&mut record.customer).apply(&repair);
@@ -267,6 +266,10 @@ fn an_order_that_a_wrong_clock_dated_can_be_cancelled_after_the_repair() {
 
     record.add([signal("shop.cancelled", at(2 * DAY), r#""id": "1""#)]);
     assert_eq!(record.customer.purchases().count, 0);
+
+    // History still has the wrong time.
+    record.recount(None);
+    assert_eq!((record.customer.purchases().count, record.orders()[0].placed_at), (0, time(DAY)));
 }
 
 #[test]
