@@ -9,6 +9,7 @@ use super::source::Column;
 use super::writer::LogWriter;
 use sojourn_engine::table::rows::{Row, Values};
 use sojourn_journey::customers::results::PurchaseRules;
+use sojourn_journey::customers::results::rules::Role;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::reports::goal::{
     GoalSignal, Occurrence, SignalGoal, distinct_signals, parse_amount,
@@ -39,7 +40,7 @@ pub(crate) struct GoalSource {
 
 impl GoalSource {
     pub fn new(journey: &str, goal: &SignalGoal, rules: &PurchaseRules) -> GoalSource {
-        let purchase_types = goal.on.iter().filter(|kind| rules.is_purchase_type(kind));
+        let purchase_types = goal.on.iter().filter(|kind| places_or_pays(rules, kind));
         let purchase_types = Vec::from_iter(purchase_types.cloned());
         let purchase = rules.to_goal().filter(|_| !purchase_types.is_empty());
         GoalSource {
@@ -64,6 +65,16 @@ impl GoalSource {
     pub(in crate::paths) fn log_columns() -> BTreeSet<Column> {
         BTreeSet::from([FIRST_COLUMN, SECOND_COLUMN])
     }
+}
+
+/// Whether signals of this type can place or pay an order. A cancellation or a refund is a goal of
+/// its own, even if it also updates the order.
+fn places_or_pays(rules: &PurchaseRules, kind: &str) -> bool {
+    let meanings = &rules.definition().meanings;
+    let has_role =
+        |role: Role| meanings.iter().any(|one| one.signal_type == kind && one.role == role);
+    let undoes_orders = has_role(Role::Cancellation) || has_role(Role::Refund);
+    has_role(Role::Purchase) || (has_role(Role::Update) && !undoes_orders)
 }
 
 /// A customer's first assignment in a split.
