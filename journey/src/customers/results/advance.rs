@@ -290,7 +290,8 @@ impl Update<'_> {
         let changes_goal = |goal: &JourneyGoal, was: &Order| {
             let Some(is) = new.iter().find(|order| order.is_same_as(was)) else { return false };
             let is_joined = is.id != was.id;
-            (goal.accepts(was) != goal.accepts(is) || (is_joined && goal.accepts(was)))
+            let may_lose_credit = is_joined || was.is_recurring != is.is_recurring;
+            (goal.accepts(was) != goal.accepts(is) || (may_lose_credit && goal.accepts(was)))
                 && was.placed_at <= last_signal_at
                 && goal.goal.on.iter().any(|kind| purchases.concerns(kind))
                 && self.has_period_open_at(goal, was.placed_at)

@@ -261,9 +261,15 @@ impl GoalCount<'_> {
         signals: &GoalSignals,
         orders: &mut [Order],
     ) {
-        for earned in found.earned.iter().filter(|signal| signal.names_instance()) {
+        for (number, earned) in found.earned.iter().enumerate() {
             let index = signals.counted.iter().position(|one| std::ptr::eq(one, *earned));
             let Some(order) = index.and_then(|index| signals.orders[index]) else { continue };
+
+            // If the instance is a subscription, its later renewals owe nothing to the email.
+            let reaches_goal = number == 0 && found.result == GoalResult::InTime;
+            if !earned.names_instance() || (orders[order].is_recurring && !reaches_goal) {
+                continue;
+            }
 
             let executions = Vec::from_iter(executions.clone());
             let claims = self.facts.iter().filter_map(|fact| match fact {

@@ -123,6 +123,25 @@ fn a_recovered_renewal_counts_for_the_last_email_that_asked_for_it() {
 }
 
 #[test]
+fn only_the_renewal_that_reaches_a_subscriptions_goal_is_credited() {
+    let shop = Shop::open();
+    let id = execution(RECOVERY, Some("sub_1"), 1);
+    let mut record = shop.customer("a");
+    let renewal = r#", "recurring": true, "plan": "sub_1""#;
+    record.add([
+        started(RECOVERY, id, at(0)),
+        sent(id, untracked(&shop, RECOVERY, true), at(HOUR)),
+        order("in_1", "25", DAY, renewal),
+        order("in_2", "30", 2 * DAY, renewal),
+        order("in_3", "40", 3 * DAY, r#", "plan": "sub_1""#),
+    ]);
+    assert_eq!(earned(&record, RECOVERY), 65_000_000);
+
+    record.add([signal("shop.updated", at(4 * DAY), r#""id": "in_3", "recurring": true"#)]);
+    assert_eq!(earned(&record, RECOVERY), 25_000_000);
+}
+
+#[test]
 fn a_refund_finds_its_order_by_another_id_in_any_order() {
     let shop = Shop::open();
     let facts = [

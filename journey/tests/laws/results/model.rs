@@ -227,7 +227,7 @@ pub fn expected(shop: &Shop, timeline: &Timeline) -> (Ledger, Sums) {
             let is_new_business = !line.is_recurring || journey == RECOVERY;
             let counts = report.verb == "placed" && line.earns.is_some() && is_new_business;
             let read = goal.read_signal(journey, at, |expression| match expression {
-                "signal.data.id" => report.order.as_str(),
+                _ if expression.ends_with("signal.data.id") => report.order.as_str(),
                 _ if report.is_in_store => "false",
                 _ => "true",
             });

@@ -43,7 +43,7 @@ stages:
 
 const RECOVERY_JOURNEY: &str = r#"
 journey: recovery
-instance_key: signal.data.id
+instance_key: "has(signal.data.plan) ? signal.data.plan : signal.data.id"
 entry: [{ on: shop.failed }, { on: shop.cancelled, stage: done }]
 goal: { on: shop.placed, same_instance: true, within: 7d }
 stages:
