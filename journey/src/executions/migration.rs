@@ -131,8 +131,8 @@ impl<'a> MigrationVersions<'a> {
     /// Checks the parts of a migration that do not depend on an execution.
     ///
     /// # Errors
-    /// The stage map names a stage that does not exist, or the versions have different instance
-    /// keys.
+    /// The stage map names a stage that does not exist, or the versions key a signal type that the
+    /// old one uses differently.
     pub fn check(&self) -> Result<(), Refusal> {
         let Migration { from, to, .. } = *self.migration;
         if from == to {
@@ -141,10 +141,13 @@ impl<'a> MigrationVersions<'a> {
             )));
         }
 
-        let key = |compiled: &'a CompiledJourney| {
-            compiled.instance_key.as_ref().map(|key| key.source.trim())
+        let keeps_keys = match (&self.old.instance_key, &self.new.instance_key) {
+            (Some(old), Some(new)) => {
+                old.is_same_for_types(new, &|kind| self.old.uses_signal_type(kind))
+            }
+            (old, new) => old.is_none() && new.is_none(),
         };
-        if key(self.old) != key(self.new) {
+        if !keeps_keys {
             return Err(Refusal::new(format_args!(
                 "versions {from} and {to} differ in their `instance_key`, so signals might not reach the migrated \
                  executions: let them finish on version {from}"

@@ -42,6 +42,7 @@ pub mod allowance;
 mod audience;
 mod batch;
 mod bindings;
+mod by_type;
 mod compared;
 mod division;
 pub(crate) mod embedded;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::ready::corrections::released;
+use sojourn_journey::executions::migration::{Migration, MigrationVersions};
 use sojourn_journey::language::document;
 
 /// 0.6.0's receipt for Stripe, written out so that this does not rely on [`released`].
@@ -100,6 +101,12 @@ fn an_unedited_copy_gets_todays_journey_with_the_same_answers() {
         let today = draft(&workspace, name, given);
         assert_eq!((&correction.text, &correction.tests), (&today.text, &today.tests), "{name}");
         assert_eq!(correct(&workspace, name, &copy, &today.text), None, "{name}");
+
+        let old = Journey::compile(&copy, &CompileContext::default()).unwrap().compiled;
+        let migration = Migration { from: 1, to: 2, ..Migration::default() };
+        let new = compile(&today).0;
+        let checked = MigrationVersions { migration: &migration, old: &old, new: &new }.check();
+        assert_eq!(checked.err().map(|refusal| refusal.text), None, "{name}");
     }
 }
 

@@ -164,6 +164,26 @@ fn migration_is_refused_for_an_execution_that_cannot_continue_in_the_new_version
 }
 
 #[test]
+fn a_migration_may_extend_the_instance_key_to_further_signal_types() {
+    let unkeyed = journey_with_stage(WON_TRANSITION_LIST);
+    let keyed = |key: &str| format!("{unkeyed}instance_key: '{key}'");
+    for (key, is_accepted) in [
+        (r#"signal.type == "a.b.other" ? signal.data.m : signal.data.n"#, true),
+        (
+            r#"signal.type in ["a.b.other"] && has(signal.data.m) ? signal.data.m : signal.data.n"#,
+            true,
+        ),
+        (r#"signal.type != "a.b.other" ? signal.data.n : signal.data.m"#, true),
+        (r#"signal.type in ["a.b.other", "a.b.won"] ? signal.data.m : signal.data.n"#, false),
+        (r#"signal.type == "a.b.other" ? signal.data.n : signal.data.m"#, false),
+        ("has(signal.data.m) ? signal.data.m : signal.data.n", false),
+    ] {
+        let mut run = Run::start(&keyed("signal.data.n"), r#"{"n":"7"}"#);
+        assert_eq!(run.try_migrate(&keyed(key), "").is_ok(), is_accepted, "{key}");
+    }
+}
+
+#[test]
 fn a_migration_does_not_restart_an_elapsed_wait() {
     for trigger in ["after: TIME", "absent: a.b.x, within: TIME"] {
         let version = |time| {
