@@ -74,6 +74,8 @@ const modelChunk = sharedChunk("model", ["document/model.ts", "api/signals/wordi
 
 const revenueChunk = sharedChunk("revenue", ["api/analytics/results.ts", "revenue/amounts.tsx", "revenue/status.tsx"]);
 
+const correctionsChunk = sharedChunk("corrections", ["api/journeys/corrections.ts"]);
+
 const pickersChunk = sharedChunk("pickers", [
   "api/signals/meanings.ts",
   "api/signals/signal-choices.ts",
@@ -100,7 +102,16 @@ export default defineConfig({
     rolldownOptions: {
       output: {
         codeSplitting: {
-          groups: [initialChunk, customersChunk, helpersChunk, modelChunk, pickersChunk, revenueChunk, workbenchChunk],
+          groups: [
+            initialChunk,
+            customersChunk,
+            helpersChunk,
+            modelChunk,
+            pickersChunk,
+            revenueChunk,
+            correctionsChunk,
+            workbenchChunk,
+          ],
         },
       },
     },

@@ -15,10 +15,12 @@ const PurchaseQuestion = lazy(() => import("../../revenue/purchase-question"));
 
 const noPurchases = (
   <Panel title="Revenue">
-    <MutedText>
-      To see what this broadcast earned, connect your shop or <Link to={{ page: "catalogue" }}>say which signal</Link>{" "}
-      is an order.
-    </MutedText>
+    <div className={style.stack}>
+      <p>
+        To see what this broadcast earned, connect your shop or <Link to={{ page: "catalogue" }}>say which signal</Link>{" "}
+        is an order.
+      </p>
+    </div>
   </Panel>
 );
 

@@ -1,7 +1,6 @@
 // The faults of a journey that was created from an earlier version of a ready journey, and their correction.
 import { useRef } from "react";
 import { type JourneyInfo, Journeys, callWrite, refreshAll } from "../../api";
-import { useCorrections } from "../../api/journeys/corrections";
 import { useCanMigrate } from "../../api/journeys/migrations";
 import { startBatch } from "../../api/executions/batches";
 import type { ReadyCorrection } from "../../api/journeys/ready";
@@ -15,9 +14,10 @@ const REASON = "Corrected version of the ready journey";
 interface Props {
   workspace: string;
   journey: JourneyInfo;
+  correction: ReadyCorrection;
 }
 
-function CorrectionOffer({ workspace, journey, correction }: Props & { correction: ReadyCorrection }) {
+function CorrectionOffer({ workspace, journey, correction }: Props) {
   const { text, tests, version, faults } = correction;
   const migrates = useCanMigrate();
   // A second attempt continues where the first one failed.
@@ -74,9 +74,7 @@ const CorrectionSteps = ({ faults }: Pick<ReadyCorrection, "faults">) => (
   </Notice>
 );
 
-export default function CorrectionNotice({ workspace, journey }: Props) {
-  const [correction] = useCorrections(workspace, journey.name);
-  if (!correction) return null;
+export default function CorrectionNotice({ workspace, journey, correction }: Props) {
   if (correction.edited) return <CorrectionSteps faults={correction.faults} />;
   return <CorrectionOffer workspace={workspace} journey={journey} correction={correction} />;
 }

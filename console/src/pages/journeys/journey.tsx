@@ -1,5 +1,6 @@
 // A published journey, with the results of its steps.
 import { lazy, Suspense, useMemo, useState } from "react";
+import { useCorrections } from "../../api/journeys/corrections";
 import { navigate, Link, type JourneyPeriod } from "../../routing";
 import { journeyFromJson } from "../../document/model";
 import { isNudge } from "../../document/nudge";
@@ -85,6 +86,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const periodTitle = days === undefined ? "All time" : `Last ${days} days`;
   const title = journey?.title ?? info?.title ?? humaniseId(name);
   const shownVersion = read.data?.version ?? 0;
+  const [correction] = useCorrections(workspace, name);
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
   if (read.error && !read.data) {
     return (
@@ -150,7 +152,9 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       <Suspense>
         {info?.state === JourneyState.HELD && <PauseNotice journey={info} />}
         {info?.rollout && <RolloutNotice workspace={workspace} journey={info} rollout={info.rollout} />}
-        {info && !isOld && <CorrectionNotice key={name} workspace={workspace} journey={info} />}
+        {info && correction && !isOld && (
+          <CorrectionNotice key={name} workspace={workspace} journey={info} correction={correction} />
+        )}
       </Suspense>
       {read.data?.literalTags && (
         <Notice tone="warn">
