@@ -318,7 +318,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         );
         for entry in &page.suppressions {
             let is_unclear = entry.at == UNCLEAR_ENTRY_TIME.0;
-            let since = show::time(Some(entry.at).filter(|_| !is_unclear));
+            let since = show::time((!is_unclear).then_some(entry.at));
             let reason = match entry.topic.as_str() {
                 "" if is_unclear => "no consent given".to_owned(),
                 "" => show::suppression_reason(entry).to_owned(),

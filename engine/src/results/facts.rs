@@ -109,7 +109,7 @@ fn from_run_event(event: PastRunEvent) -> Result<ResultFact, Unreadable> {
         RunEventKind::MessageSent => {
             // An account cannot tell whether its members' emails are tracked, so such an email
             // earns only the orders that reach its execution's goal.
-            let email = (!event.place.is_empty()).then(|| SentEmail {
+            let email = (!event.place.is_empty()).then_some(SentEmail {
                 step: EmailStep {
                     journey: event.journey,
                     version: event.version,

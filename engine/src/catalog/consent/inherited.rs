@@ -96,9 +96,10 @@ impl CatalogState {
         // Leave out opt-outs that are listed under an address. A copy under the identifier would
         // keep blocking the person after the address was removed from the list.
         lasting.retain(outlasts_erasure);
-        let own = match customer.awaits_any_yes() {
-            true => Some(UNCLEAR_ENTRY_TIME),
-            false => consent::unsubscribed_at(customer),
+        let own = if customer.awaits_any_yes() {
+            Some(UNCLEAR_ENTRY_TIME)
+        } else {
+            consent::unsubscribed_at(customer)
         };
         own.map(|at| at.0).max(latest_opt_out_time(&lasting, customer))
     }

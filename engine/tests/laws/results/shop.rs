@@ -48,6 +48,7 @@ stages:
 
 /// Something that happens to the shop. Customers are numbered from 0 to 2.
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "most events are steps")]
 pub enum Event {
     Script(Step),
     /// The relay accepts every pending email.

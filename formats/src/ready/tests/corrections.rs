@@ -76,11 +76,13 @@ fn released_text(workspace: &Workspace, name: &str, given: &[(&str, &str)]) -> S
     released::write(&plan).unwrap()
 }
 
+type AnswerPairs<'a> = &'a [(&'a str, &'a str)];
+
 #[test]
 fn an_unedited_copy_gets_todays_journey_with_the_same_answers() {
     let applications = ["shopify", "woocommerce", "segment", "stripe", "calendly"];
     let workspace = workspace(&applications, "");
-    let cases: [(&str, &[(&str, &str)], usize); 7] = [
+    let cases: [(&str, AnswerPairs<'_>, usize); 7] = [
         ("abandoned_checkout", &[("checkout_source", "shopify"), ("recipients", "everyone")], 3),
         ("review_request", &[("order_source", "woocommerce"), ("days", "12")], 1),
         ("trial_ending", &[("send_to", "administrators"), ("role", "owner")], 1),

@@ -29,7 +29,7 @@ fn report(random: &mut Random, occurred: i64) -> Event {
             .filter(|_| has_values)
             .map(|age| time(occurred - age)),
         is_paid: sometimes(random, &[true, true, false]).filter(|_| has_values),
-        total: Some(random.pick(&[10, 1_100, 4_099])).filter(|_| has_values && !random.one_in(6)),
+        total: (has_values && !random.one_in(6)).then(|| random.pick(&[10, 1_100, 4_099])),
         currency: sometimes(random, &["EUR", "EUR", "USD"]).filter(|_| has_values),
         refund: (verb == "refunded").then(|| (refund, [20, 330, 1_000][refund])),
         refunded_total: sometimes(random, &[0, 350, 1_100]).filter(|_| verb == "updated"),
