@@ -1,5 +1,6 @@
 // A live journey's entries, goal and revenue, above its canvas.
 import type { ReactNode } from "react";
+import { Status } from "../api";
 import type { SuccessRate } from "../api/analytics/goals";
 import { type ResultsPeriod, spanOf } from "../api/analytics/results";
 import { useWording } from "../api/signals/wording";
@@ -19,21 +20,21 @@ import style from "./summary.module.css";
 /** Leaves out the runs that a second trigger ends at once, such as a refund that came before its order. */
 export function realEntries(results: JourneyResults, live: Journey | undefined): { count: bigint; filter: Filter } {
   const starts = live ? firstStages(live) : [];
-  const ends = starts.every(isEndWithoutActions) ? [] : starts.filter(isEndWithoutActions);
-  const { started, flows, stages, messages } = results.report;
+  const neutralEnds = starts.filter((stage) => isEndWithoutActions(stage) && stage.end === "neutral");
+  const ends = neutralEnds.length === starts.length ? [] : neutralEnds;
+  const { started, flows, stages, outcomes, messages } = results.report;
   // An earlier version may have had such a stage.
-  const formerEnds = stages.filter(
-    ({ stage, end }) =>
-      end &&
-      live?.stages.every(({ name }) => name !== stage) &&
-      messages.length > 0 &&
-      messages.every((message) => message.stage !== stage),
-  );
-  const endsAtOnce = (stage: string) =>
-    ends.some(({ name }) => name === stage) || formerEnds.some((former) => former.stage === stage);
-  const unused = flows
-    .filter(({ from, to }) => from === "" && endsAtOnce(to))
-    .reduce((sum, { count }) => sum + count, 0n);
+  const isFormerEnd = (stage: string) =>
+    live?.stages.every(({ name }) => name !== stage) &&
+    outcomes.some((one) => one.stage === stage && one.status === Status.COMPLETED && one.outcome === "neutral") &&
+    messages.length > 0 &&
+    messages.every((message) => message.stage !== stage);
+  const endsAtOnce = (stage: string) => ends.some(({ name }) => name === stage) || isFormerEnd(stage);
+
+  // Whoever entered a stage without moving there started in it.
+  const entered = stages.filter(({ stage }) => endsAtOnce(stage)).reduce((sum, stage) => sum + stage.entered, 0n);
+  const moved = flows.filter(({ to }) => endsAtOnce(to)).reduce((sum, { count }) => sum + count, 0n);
+  const unused = entered - moved;
 
   const visited = stages.map(({ stage }) => stage).filter((stage) => !endsAtOnce(stage));
   return { count: started - unused, filter: unused > 0n ? { visited } : {} };

@@ -92,6 +92,7 @@ test("an unedited journey is corrected in one step, with its customers", { tags:
   await send("stripe.invoice.paid", { ...invoice, id: "in_2" });
 
   await user.sees("It keeps demanding payment after the subscription has ended.");
+  await user.sees("1 entered");
   expect(await user.accessibilityViolations()).toEqual([]);
   await saveScreenshot(user, "journey-with-correction");
   await user.button("Use the corrected version").click();
@@ -104,7 +105,8 @@ test("an unedited journey is corrected in one step, with its customers", { tags:
   expect((await failed())?.outcome).toBe("cancelled");
 
   await user.open(`/w/${workspace}/journeys/failed_payment`);
-  await user.page.getByText("1 entered").waitFor();
+  await user.sees("1 entered");
+  await user.sees(/\(0 of 1\)/);
   expect(user.errors).toEqual([]);
 });
 

@@ -20,7 +20,8 @@ pub(super) fn add_to_view(view: &mut View, state: &CatalogState) {
         let goals = journeys.filter_map(|journey| {
             let live = journey.live()?.compiled.as_deref().ok()?;
             live.signal_goal.as_ref()?;
-            JourneyGoal::new(live, journey.sends_messages(state, name, workspace))
+            let versions = journey.versions.values().filter_map(|one| one.compiled.as_deref().ok());
+            JourneyGoal::new(live, versions, journey.sends_messages(state, name, workspace))
         });
         let definitions = ResultDefinitions::new(workspace.purchase_rules.clone(), goals);
         workspace.results = Arc::new(definitions);

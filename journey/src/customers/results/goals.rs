@@ -28,13 +28,18 @@ pub struct JourneyGoal {
 }
 
 impl JourneyGoal {
-    /// Returns `None` unless the goal is a signal. `sends_messages` is whether any version does.
-    pub fn new(live: &CompiledJourney, sends_messages: bool) -> Option<JourneyGoal> {
+    /// Returns `None` unless the goal is a signal. It also measures the runs of the journey's other
+    /// `versions`, and `sends_messages` is whether any of them does.
+    pub fn new<'a>(
+        live: &CompiledJourney,
+        mut versions: impl Iterator<Item = &'a CompiledJourney>,
+        sends_messages: bool,
+    ) -> Option<JourneyGoal> {
         let goal = SignalGoal { amount: None, currency: Vec::new(), ..live.signal_goal.clone()? };
         let named = goal.expressions().map(|text| ("goal", text.as_str()));
         // The journey's compiler has checked them.
         let sources = VariableSources::read(named).unwrap_or_default();
-        let has_blocking_entries = has_blocking_entries(live);
+        let has_blocking_entries = versions.any(has_blocking_entries);
 
         let period = goal.within.as_ref().map(|(span, _)| span.0.to_string());
         let flags = format!("{sends_messages} {has_blocking_entries}");
@@ -86,12 +91,12 @@ impl JourneyGoal {
 
 /// Whether an entry rule leads straight to an end without actions, besides the ordinary ones. Such
 /// a rule keeps a late failure from reopening a paid invoice.
-fn has_blocking_entries(live: &CompiledJourney) -> bool {
+fn has_blocking_entries(version: &CompiledJourney) -> bool {
     let is_blocking = |stage: usize| {
-        live.stages.get(stage).is_some_and(|stage| stage.end.is_some() && stage.enter.is_empty())
+        version.stages.get(stage).is_some_and(|stage| stage.end.is_some() && stage.enter.is_empty())
     };
-    live.entry.iter().any(|rule| is_blocking(rule.stage))
-        && !live.entry.iter().all(|rule| is_blocking(rule.stage))
+    version.entry.iter().any(|rule| is_blocking(rule.stage))
+        && !version.entry.iter().all(|rule| is_blocking(rule.stage))
 }
 
 impl Order {

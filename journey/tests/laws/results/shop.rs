@@ -123,7 +123,8 @@ impl Catalog for Shop {
 impl Shop {
     pub fn open() -> Shop {
         let journeys = [REMINDER_JOURNEY, RECOVERY_JOURNEY].map(compile);
-        let goals = journeys.iter().filter_map(|live| JourneyGoal::new(live, true));
+        let goals =
+            journeys.iter().filter_map(|live| JourneyGoal::new(live, [&**live].into_iter(), true));
         let definitions = ResultDefinitions::new(Arc::new(purchase_rules()), goals);
         Shop { journeys, definitions }
     }
