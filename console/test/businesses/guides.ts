@@ -57,6 +57,8 @@ async function followShopGuide(showPicture: ShowPicture, browser?: Browser) {
   const eve = { id: 7_100_000_000_002, email: "eve@example.com", firstName: "Eve" };
   await send("checkouts/create", checkoutBody(eve, lines, calendar.now()));
   await calendar.advanceBy(1.25 * HOUR);
+  // Shopify's times are whole seconds, so an order at once could be dated before the email.
+  await calendar.advanceBy(MINUTE);
   await send("orders/create", orderBody({ number: 1002, buyer: eve, lines, placedAt: calendar.now() }, calendar.now()));
   expectLedger(shop, { eve: [[0, "checkout1"]] });
   await expectRevenue(shop, "£25.00", {});

@@ -225,7 +225,12 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
                 }
             }
 
-            let checked = check_signals(bench, preset, list(&sequence["signals"])).await;
+            let mut expected = list(&sequence["signals"]).to_vec();
+            if order == "backwards" {
+                // Whoever opens a record after its closing has arrived is released at once.
+                expected.extend_from_slice(list(&sequence["released_backwards"]));
+            }
+            let checked = check_signals(bench, preset, &expected).await;
             checked.context(format!("{preset} {order}"))?;
         }
 

@@ -176,6 +176,8 @@ zoho_books:
     - zoho_books.payment.paid zoho_books_id=11 /payment_id=3
     - zoho_books.invoice.paid email=ann@example.org
     - zoho_books.creditnote.open zoho_books_id=11
+  released_backwards:
+    - zoho_books.invoice.released email=ann@example.org
 woocommerce:
   requests:
     - headers: { x-wc-webhook-topic: customer.created }
@@ -232,6 +234,8 @@ calendly:
     - calendly.invitee.canceled email=ann@example.org /rescheduled=true
     - calendly.invitee.created email=ann@example.org /old_invitee=invitees/A
     - calendly.invitee_no_show.created email=ann@example.org
+  released_backwards:
+    - calendly.invitee.released email=ann@example.org
 twilio:
   requests:
     - body: MessageSid=SM1&MessageStatus=sent&SmsStatus=sent&To=%2B15005550006&From=%2B15005550001
