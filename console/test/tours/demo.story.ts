@@ -62,7 +62,7 @@ test("the shop's pages open on revenue and designed emails, without a warning or
     "journeys/abandoned_checkout": /Revenue\s+£[\d,]+\.\d\d/,
     "journeys/welcome_series": /Revenue\s+£[\d,]+\.\d\d/,
     "journeys/review_request": /How was your order\?/,
-    // Its readers order after a minute, because earlier clicks are taken for scanners.
+    // The next test waits for its orders.
     "broadcasts/shop_news": /Revenue\s+(£[1-9][\d,]*\.\d\d|–\s+no orders)/,
     analytics: /Revenue in 30 days\s+£[1-9]/,
     "templates/abandoned_checkout_first": /Return to checkout/,
@@ -74,6 +74,14 @@ test("the shop's pages open on revenue and designed emails, without a warning or
     expect(await main.innerText(), address).not.toMatch(/\{[{%]|&\w+;|\b(?:vars|signal|item)\.\w|is a sample|^Note:/m);
     expect(await main.getByRole("alert").allInnerTexts(), address).toEqual([]);
   }
+  expect(user.errors).toEqual([]);
+});
+
+// Its readers order after a minute, because earlier clicks are taken for scanners.
+test("the newsletter's page shows what it has earned", { tags: ["slow"] }, async () => {
+  const user = await visit("broadcasts/shop_news");
+  const main = user.page.locator("main");
+  await expect.poll(() => main.innerText(), { timeout: 100_000 }).toMatch(/Revenue\s+£[1-9][\d,]*\.\d\d/);
   expect(user.errors).toEqual([]);
 });
 
