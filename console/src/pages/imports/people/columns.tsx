@@ -1,11 +1,11 @@
 // The mapping of a file's columns, a preview of its first rows, and the rows with problems.
-import { type Column, Panel, MutedText, Table, Tag } from "../../components";
-import { formatNumber } from "../../format/numbers";
-import { toSentence } from "../../format/states";
-import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../api";
-import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
-import { SuppressionReason } from "../../api/messaging/suppressions";
-import { TRACKING_ATTRIBUTE } from "../../api/messaging/tracking";
+import { type Column, Panel, MutedText, Table, Tag } from "../../../components";
+import { formatNumber } from "../../../format/numbers";
+import { toSentence } from "../../../format/states";
+import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../../api";
+import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../../api/audiences/audiences";
+import { SuppressionReason } from "../../../api/messaging/suppressions";
+import { TRACKING_ATTRIBUTE } from "../../../api/messaging/tracking";
 import style from "./lists.module.css";
 
 /** Offered like a role, but stands for one particular attribute. */

@@ -1,8 +1,8 @@
 // Says that a list has no consent column and what follows from that, and lets the user choose one.
-import { Button, Notice, SelectField } from "../../components";
-import { formatNumber } from "../../format/numbers";
-import type { ImportResult } from "../../api";
-import { type AudienceColumn, ColumnRole } from "../../api/audiences/audiences";
+import { Button, Notice, SelectField } from "../../../components";
+import { formatNumber } from "../../../format/numbers";
+import type { ImportResult } from "../../../api";
+import { type AudienceColumn, ColumnRole } from "../../../api/audiences/audiences";
 import style from "./lists.module.css";
 
 const describeAbsence = (columns: readonly { role?: ColumnRole }[]) =>

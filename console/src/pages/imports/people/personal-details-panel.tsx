@@ -1,6 +1,6 @@
 // Lets the user correct which columns are people's names and phone numbers.
-import { MutedText, Panel, SelectField } from "../../components";
-import { type AudienceColumn, ColumnRole } from "../../api/audiences/audiences";
+import { MutedText, Panel, SelectField } from "../../../components";
+import { type AudienceColumn, ColumnRole } from "../../../api/audiences/audiences";
 import style from "./lists.module.css";
 import { assignDetail, findDetailColumn, personalDetails } from "./personal-details";
 

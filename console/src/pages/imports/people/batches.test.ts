@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { AudienceRowSchema } from "../../api/audiences/audiences";
-import { ImportResultSchema, ImportStatus } from "../../api/generated/sojourn/v1/customers_pb";
+import { AudienceRowSchema } from "../../../api/audiences/audiences";
+import { ImportResultSchema, ImportStatus } from "../../../api/generated/sojourn/v1/customers_pb";
 import { isPending, optsOut, requireAllChecked } from "./batches";
 
 const contact = (status: ImportStatus) => ({

@@ -1,6 +1,6 @@
 // The form that says which columns of a file hold the customer, the activity and the time.
-import { Checkbox, ChoiceGroup, MutedText, SelectField, TextField } from "../../components";
-import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
+import { Checkbox, ChoiceGroup, MutedText, SelectField, TextField } from "../../../components";
+import type { EventLogMapping, EventLogPreview } from "../../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { TimeFields } from "./time-fields";
 

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { EventLogPreviewSchema } from "../../api/signals/event-logs";
+import { EventLogPreviewSchema } from "../../../api/signals/event-logs";
 import { planLog } from "./plan";
 
 const previewAfterOrders = (isContinued: boolean) =>

@@ -1,5 +1,5 @@
 // Decides which log a file goes into, and under which activity.
-import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
+import type { EventLogMapping, EventLogPreview } from "../../../api/signals/event-logs";
 import { definitionName } from "./messages";
 
 const MAX_NAME_LENGTH = 32;

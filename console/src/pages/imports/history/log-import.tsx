@@ -1,6 +1,6 @@
 // Imports an event log for Path Finder.
-import type { WorkspaceRoute } from "../../routing";
-import { Page } from "../../components";
+import type { WorkspaceRoute } from "../../../routing";
+import { Page } from "../../../components";
 import { EventImport } from "./event-import";
 
 export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute, { page: "log-import" }> }) {

@@ -1,7 +1,7 @@
 // Imports a file of events or orders. The server reads the file and proposes which columns to use.
 import { create } from "@bufbuild/protobuf";
 import { type ReactNode, useState } from "react";
-import { usePermissions } from "../../routing";
+import { usePermissions } from "../../../routing";
 import {
   CliEquivalent,
   Button,
@@ -11,13 +11,13 @@ import {
   TextField,
   ErrorBox,
   LoadingSkeleton,
-} from "../../components";
-import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { EncodingField } from "../../components/encoding-field";
-import { newIdempotencyId } from "../../format/ids";
-import { formatBytes, pluralise } from "../../format/numbers";
-import { call, useApiQuery, useDebounced } from "../../api";
-import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
+} from "../../../components";
+import { ConsentColumns, hasQuestions } from "../../../components/consent-columns";
+import { EncodingField } from "../../../components/encoding-field";
+import { newIdempotencyId } from "../../../format/ids";
+import { formatBytes, pluralise } from "../../../format/numbers";
+import { call, useApiQuery, useDebounced } from "../../../api";
+import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../../api/signals/event-logs";
 import { cliCommand } from "./command";
 import { LogFields } from "./log-choice";
 import style from "./log-import.module.css";

@@ -1,16 +1,16 @@
 // Checks every row, says what would happen, enrols on confirmation, and shows the result.
 import { useState } from "react";
-import { Link } from "../../routing";
-import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import { RunningJobGuard } from "../../components/running-job-guard";
-import { missingFieldsWarning } from "../../components/signal-data";
-import { LiveJourneyEmails } from "../../email/journey-emails";
-import { pluralise, formatNumber } from "../../format/numbers";
-import type { ApiError } from "../../format/api-error";
-import { refreshAll, toApiError } from "../../api";
-import { EnrolmentStatus } from "../../api/audiences/audiences";
-import { useTitleLookup } from "../../api/journeys/titles";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+import { Link } from "../../../routing";
+import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../../components";
+import { RunningJobGuard } from "../../../components/running-job-guard";
+import { missingFieldsWarning } from "../../../components/signal-data";
+import { LiveJourneyEmails } from "../../../email/journey-emails";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import type { ApiError } from "../../../format/api-error";
+import { refreshAll, toApiError } from "../../../api";
+import { EnrolmentStatus } from "../../../api/audiences/audiences";
+import { useTitleLookup } from "../../../api/journeys/titles";
+import { useSignalTitles } from "../../../api/signals/signal-titles";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,

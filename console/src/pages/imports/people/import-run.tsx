@@ -1,15 +1,15 @@
 // Previews an import, runs it on confirmation, and shows the result.
 import { useState } from "react";
-import { Link } from "../../routing";
-import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../components";
-import { RunningJobGuard } from "../../components/running-job-guard";
-import type { ApiError } from "../../format/api-error";
-import { pluralise, formatNumber } from "../../format/numbers";
-import { formatDateTime } from "../../format/times";
-import { ImportStatus, refreshAll, toApiError } from "../../api";
-import { ConsentState } from "../../api/generated/sojourn/v1/types_pb";
-import { useTitleLookup } from "../../api/journeys/titles";
-import { useTopics } from "../../api/messaging/topics";
+import { Link } from "../../../routing";
+import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../../components";
+import { RunningJobGuard } from "../../../components/running-job-guard";
+import type { ApiError } from "../../../format/api-error";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import { formatDateTime } from "../../../format/times";
+import { ImportStatus, refreshAll, toApiError } from "../../../api";
+import { ConsentState } from "../../../api/generated/sojourn/v1/types_pb";
+import { useTitleLookup } from "../../../api/journeys/titles";
+import { useTopics } from "../../../api/messaging/topics";
 import style from "./lists.module.css";
 import {
   splitIntoBatches,

@@ -1,5 +1,5 @@
 // The file reader's messages name command-line flags. On this page, they should name its fields.
-import { toSentence } from "../../format/states";
+import { toSentence } from "../../../format/states";
 
 const adviceRewrites: [RegExp, string][] = [
   [/use --date-order day or --date-order month/, "choose the date order"],

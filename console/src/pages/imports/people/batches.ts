@@ -1,7 +1,7 @@
 // Reads all rows of a file and enrols or imports them in batches. Every request is safe to repeat.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { call, Customers, type ImportResult, ImportStatus, toApiError } from "../../api";
+import { call, Customers, type ImportResult, ImportStatus, toApiError } from "../../../api";
 import {
   type AudienceRow,
   Audiences,
@@ -9,7 +9,7 @@ import {
   EnrolmentStatus,
   type EnrolRequestSchema,
   type ReadAudienceRequestSchema,
-} from "../../api/audiences/audiences";
+} from "../../../api/audiences/audiences";
 
 export type FileRequest = MessageInitShape<typeof ReadAudienceRequestSchema>;
 export type EnrolmentTarget = Pick<

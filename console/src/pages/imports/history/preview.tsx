@@ -1,7 +1,7 @@
 // The first events of a file, and the rows that cannot be imported.
-import { type Column, Panel, MutedText, Table } from "../../components";
-import { pluralise, formatNumber } from "../../format/numbers";
-import type { EventLogPreview, EventLogRejection } from "../../api/signals/event-logs";
+import { type Column, Panel, MutedText, Table } from "../../../components";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import type { EventLogPreview, EventLogRejection } from "../../../api/signals/event-logs";
 import { rewordForConsole } from "./messages";
 
 interface PreviewEvent {

@@ -1,7 +1,7 @@
 // The fields that say how to read a file's times.
-import { SelectField } from "../../components";
-import { TimeZoneField } from "../../components/time-zone-field";
-import type { EventLogMapping } from "../../api/signals/event-logs";
+import { SelectField } from "../../../components";
+import { TimeZoneField } from "../../../components/time-zone-field";
+import type { EventLogMapping } from "../../../api/signals/event-logs";
 
 interface Props {
   mapping: EventLogMapping;

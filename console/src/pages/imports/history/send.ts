@@ -1,18 +1,18 @@
 // Imports a file: the server converts it, and the browser saves the titles, publishes the definition and sends the signals.
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { currentUserName } from "../../format/me";
-import { call, type Signal, Signals, stream, toApiError } from "../../api";
+import { currentUserName } from "../../../format/me";
+import { call, type Signal, Signals, stream, toApiError } from "../../../api";
 import {
   ConvertEventLogResponseSchema,
   type EventLogPreview,
   type EventLogRequestSchema,
   EventLogs,
-} from "../../api/signals/event-logs";
-import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
-import { NoteCode_Code } from "../../api/generated/sojourn/v1/types_pb";
-import { History, type Receipt } from "../../api/generated/sojourn/v1/types_pb";
-import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
+} from "../../../api/signals/event-logs";
+import { Paths } from "../../../api/generated/sojourn/v1/paths_pb";
+import { NoteCode_Code } from "../../../api/generated/sojourn/v1/types_pb";
+import { History, type Receipt } from "../../../api/generated/sojourn/v1/types_pb";
+import { type Suppression, Suppressions } from "../../../api/messaging/suppressions";
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
 

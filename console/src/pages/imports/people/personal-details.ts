@@ -1,5 +1,5 @@
 // Which columns of a list hold people's names and phone numbers.
-import { type AudienceColumn, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
+import { type AudienceColumn, ColumnFormat, ColumnRole } from "../../../api/audiences/audiences";
 
 /** The attributes under which Sojourn looks for these details, with their labels. */
 export const personalDetails = [

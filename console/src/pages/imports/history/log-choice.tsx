@@ -1,6 +1,6 @@
 // The fields that put a file into a new log, or add it to an earlier one.
-import { Button, Notice, SelectField, TextField } from "../../components";
-import type { EventLogPreview } from "../../api/signals/event-logs";
+import { Button, Notice, SelectField, TextField } from "../../../components";
+import type { EventLogPreview } from "../../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { rewordForConsole } from "./messages";
 import type { LogChoices, LogPlan } from "./plan";

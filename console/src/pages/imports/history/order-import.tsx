@@ -1,8 +1,8 @@
 // Imports a shop's past orders, so that revenue and audiences do not start from nothing.
-import type { WorkspaceRoute } from "../../routing";
-import { Page } from "../../components";
-import { useRead } from "../../api";
-import { Audiences } from "../../api/audiences/audiences";
+import type { WorkspaceRoute } from "../../../routing";
+import { Page } from "../../../components";
+import { useRead } from "../../../api";
+import { Audiences } from "../../../api/audiences/audiences";
 import { EventImport } from "./event-import";
 
 export default function OrderImportPage({ place }: { place: Extract<WorkspaceRoute, { page: "order-import" }> }) {

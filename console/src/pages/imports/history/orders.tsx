@@ -1,8 +1,8 @@
 // The parts of an import that concern whole orders: a recognised export of a shop, and the preview of its orders.
-import { Button, type Column, MutedText, Notice, Panel, Table, TextField } from "../../components";
-import { formatMoney } from "../../format/money";
-import { formatList, formatNumber, pluralise } from "../../format/numbers";
-import type { EventLogMapping, EventLogOrder, EventLogOrders, EventLogPreview } from "../../api/signals/event-logs";
+import { Button, type Column, MutedText, Notice, Panel, Table, TextField } from "../../../components";
+import { formatMoney } from "../../../format/money";
+import { formatList, formatNumber, pluralise } from "../../../format/numbers";
+import type { EventLogMapping, EventLogOrder, EventLogOrders, EventLogPreview } from "../../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { previewTimeFormat } from "./preview";
 import { TimeFields } from "./time-fields";

@@ -1,11 +1,11 @@
 // Lets the user say which column has the IDs of each connected application.
-import { MutedText, Panel, SelectField } from "../../components";
+import { MutedText, Panel, SelectField } from "../../../components";
 import {
   type AudienceColumn,
   ColumnRole,
   type IdColumnQuestion,
   type ImportSource,
-} from "../../api/audiences/audiences";
+} from "../../../api/audiences/audiences";
 import style from "./lists.module.css";
 
 const NO_COLUMN = -1;

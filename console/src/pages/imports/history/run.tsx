@@ -1,12 +1,12 @@
 // Runs an import, and shows its progress and its result.
 import { useEffect, useEffectEvent, useRef, useState } from "react";
-import { Link } from "../../routing";
-import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import { RunningJobGuard } from "../../components/running-job-guard";
-import type { ApiError } from "../../format/api-error";
-import { pluralise, formatNumber } from "../../format/numbers";
-import { refreshAll, toApiError } from "../../api";
-import type { EventLogPreview } from "../../api/signals/event-logs";
+import { Link } from "../../../routing";
+import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../../components";
+import { RunningJobGuard } from "../../../components/running-job-guard";
+import type { ApiError } from "../../../format/api-error";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import { refreshAll, toApiError } from "../../../api";
+import type { EventLogPreview } from "../../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { RejectedRows } from "./preview";
 import {

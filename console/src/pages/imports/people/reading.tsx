@@ -1,18 +1,24 @@
 // The steps that importing and enrolling share: choosing a file, and checking how the server reads it.
 import { type ReactNode, useState } from "react";
-import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../components";
-import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { EncodingField } from "../../components/encoding-field";
-import { splitTags } from "../../components/tags";
-import { fieldErrors } from "../../format/api-error";
-import { encodingRefusal } from "../../components/encodings";
-import { newIdempotencyId } from "../../format/ids";
-import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
-import { shellQuote } from "../../format/shell";
-import { toSentence } from "../../format/states";
-import { call, useApiQuery, useDebounced } from "../../api";
-import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole, ListPurpose } from "../../api/audiences/audiences";
-import { useWorkspace } from "../../api/workspaces/workspaces";
+import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../../components";
+import { ConsentColumns, hasQuestions } from "../../../components/consent-columns";
+import { EncodingField } from "../../../components/encoding-field";
+import { splitTags } from "../../../components/tags";
+import { fieldErrors } from "../../../format/api-error";
+import { encodingRefusal } from "../../../components/encodings";
+import { newIdempotencyId } from "../../../format/ids";
+import { formatBytes, pluralise, formatNumber } from "../../../format/numbers";
+import { shellQuote } from "../../../format/shell";
+import { toSentence } from "../../../format/states";
+import { call, useApiQuery, useDebounced } from "../../../api";
+import {
+  type AudienceColumn,
+  Audiences,
+  ColumnFormat,
+  ColumnRole,
+  ListPurpose,
+} from "../../../api/audiences/audiences";
+import { useWorkspace } from "../../../api/workspaces/workspaces";
 import { ApplicationIdsPanel, linkColumn, openIdQuestions } from "./application-ids";
 import { TIMEOUT_MS } from "./batches";
 import { ColumnMapping, isTrackingColumn, PreviewTable } from "./columns";

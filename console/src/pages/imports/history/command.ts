@@ -1,6 +1,6 @@
 // The commands that do the same as an upload.
-import { shellQuote } from "../../format/shell";
-import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
+import { shellQuote } from "../../../format/shell";
+import type { EventLogMapping, EventLogPreview } from "../../../api/signals/event-logs";
 
 const formatFlags = (flags: readonly (readonly [string, string])[]) =>
   flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${shellQuote(value)}`);

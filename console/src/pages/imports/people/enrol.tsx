@@ -1,6 +1,6 @@
 // Enrols a list of people from a file in a journey. The server reads the file and proposes how to use its columns.
 import { useState } from "react";
-import { navigate, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../../routing";
 import {
   CliEquivalent,
   Button,
@@ -13,15 +13,15 @@ import {
   SelectField,
   ErrorBox,
   LoadingSkeleton,
-} from "../../components";
-import { useSignalData } from "../../components/signal-data";
-import { listTriggerSignals } from "../../document/model";
-import { shellQuote } from "../../format/shell";
-import { journeyTitle } from "../../format/states";
-import { type JourneyInfo, Journeys, useRead } from "../../api";
-import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
-import { useJourneys } from "../../api/journeys/journey";
-import { useSignalTitles } from "../../api/signals/signal-titles";
+} from "../../../components";
+import { useSignalData } from "../../../components/signal-data";
+import { listTriggerSignals } from "../../../document/model";
+import { shellQuote } from "../../../format/shell";
+import { journeyTitle } from "../../../format/states";
+import { type JourneyInfo, Journeys, useRead } from "../../../api";
+import { ColumnRole, ListPurpose } from "../../../api/audiences/audiences";
+import { useJourneys } from "../../../api/journeys/journey";
+import { useSignalTitles } from "../../../api/signals/signal-titles";
 import style from "./lists.module.css";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
 import { EnrolmentRun } from "./run";

@@ -1,9 +1,9 @@
 // Creates or updates customers from a contact list, without starting a journey.
 import { useState } from "react";
-import type { WorkspaceRoute } from "../../routing";
-import { CliEquivalent, Button, Page, Panel, MutedText } from "../../components";
-import { shellQuote } from "../../format/shell";
-import { ListPurpose } from "../../api/audiences/audiences";
+import type { WorkspaceRoute } from "../../../routing";
+import { CliEquivalent, Button, Page, Panel, MutedText } from "../../../components";
+import { shellQuote } from "../../../format/shell";
+import { ListPurpose } from "../../../api/audiences/audiences";
 import style from "./lists.module.css";
 import { ImportRun } from "./import-run";
 import { FileField, ParsedFileView, useParsedFile } from "./reading";
