@@ -55,6 +55,8 @@ const searchablePages: readonly SearchablePage[] = [
   ["Alerts", { page: "alerts" }, "bell", "notifications, monitoring"],
   ["Path Finder", { page: "paths" }, "paths", "paths, funnels, drop-offs, Sankey, process mining"],
   ["Path definitions", { page: "definitions" }, "paths"],
+  ["Imports", { page: "imports" }, "customers", "uploads, files, progress, rejected rows"],
+  ["Import a suppression list", { page: "suppression-import" }, "blocked", "upload unsubscribes, bounces, CSV"],
   ["Import past orders", { page: "order-import" }, "customers", "upload Shopify, WooCommerce, export, revenue, CSV"],
   ["Import an event log", { page: "log-import" }, "paths", "upload events, orders, purchases, CSV, Excel"],
   ["Records", { page: "executions", filter: {} }, "executions", "executions, runs, enrolments, enrollments"],

@@ -213,10 +213,12 @@ export type Route =
   | { page: "forms"; name?: string }
   | { page: "transactional"; template?: string }
   | { page: "customers"; search?: string }
-  | { page: "customer-import" }
-  | { page: "enrol"; journey?: string }
-  | { page: "log-import" }
-  | { page: "order-import" }
+  | { page: "imports" }
+  | { page: "customer-import"; import?: string }
+  | { page: "enrol"; journey?: string; import?: string }
+  | { page: "log-import"; import?: string }
+  | { page: "order-import"; import?: string }
+  | { page: "suppression-import"; import?: string }
   | { page: "customer"; customer: Identifier; kinds?: TimelineFilter; source?: string; journey?: string }
   // `mine` shows only the current user's tasks.
   | { page: "tasks"; queue?: string; mine?: boolean }
@@ -320,14 +322,18 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     }
     case "customers":
       return ["/customers", paramsToPairs({ [CUSTOMER_SEARCH_KEY]: place.search })];
+    case "imports":
+      return ["/imports", []];
+    case "suppression-import":
+      return ["/suppressions/import", paramsToPairs({ import: place.import })];
     case "log-import":
-      return ["/paths/import", []];
+      return ["/paths/import", paramsToPairs({ import: place.import })];
     case "order-import":
-      return ["/orders/import", []];
+      return ["/orders/import", paramsToPairs({ import: place.import })];
     case "customer-import":
-      return ["/customers/import", []];
+      return ["/customers/import", paramsToPairs({ import: place.import })];
     case "enrol":
-      return ["/customers/enrol", paramsToPairs({ journey: place.journey })];
+      return ["/customers/enrol", paramsToPairs({ journey: place.journey, import: place.import })];
     case "catalogue":
       return ["/signals/types", paramsToPairs({ type: place.type })];
     case "feed":
@@ -564,10 +570,15 @@ function matchRoute(path: string[], taker: ParamReader): Route | undefined {
       journey: taker.text("journey"),
     };
   }
-  if (first === "paths" && second === "import") return { page: "log-import" };
-  if (first === "orders" && second === "import") return { page: "order-import" };
-  if (first === "customers" && second === "import") return { page: "customer-import" };
-  if (first === "customers" && second === "enrol") return { page: "enrol", journey: taker.text("journey") };
+  if (first === "imports" && second === undefined) return { page: "imports" };
+  if (second === "import") {
+    if (first === "paths") return { page: "log-import", import: taker.text("import") };
+    if (first === "orders") return { page: "order-import", import: taker.text("import") };
+    if (first === "customers") return { page: "customer-import", import: taker.text("import") };
+    if (first === "suppressions") return { page: "suppression-import", import: taker.text("import") };
+  }
+  if (first === "customers" && second === "enrol")
+    return { page: "enrol", journey: taker.text("journey"), import: taker.text("import") };
   if (first === "signals" && second === "types") return { page: "catalogue", type: taker.text("type") };
   if (first === "signals" && second === "live")
     return { page: "feed", type: taker.text("type"), customer: taker.text("customer") };

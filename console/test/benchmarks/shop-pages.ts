@@ -133,6 +133,8 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
       { title: "Customers", route: { page: "customers" } },
       { title: "A customer search", route: { page: "customers", search: "Name12" } },
     ],
+    imports: [{ title: "Imports", route: { page: "imports" } }],
+    "suppression-import": [{ title: "Import a suppression list", route: { page: "suppression-import" } }],
     "customer-import": [{ title: "Import customers", route: { page: "customer-import" } }],
     enrol: [{ title: "Enrol from CSV", route: { page: "enrol" } }],
     "log-import": [{ title: "Import events", route: { page: "log-import" } }],
