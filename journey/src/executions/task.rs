@@ -112,11 +112,12 @@ impl<'a> Task<'a> {
         let opened = Time::parse(&self.keys.get("opened")?.to_text()).ok()?;
         let execution = execution.view_for_action(self.action);
         let Place { stage, part, .. } = Place::parse(&self.action.place);
-        // For `enter`, `repeat` and `remind` tasks, compare stages as well as times, because the
-        // customer may have moved on in the same instant that the task was opened.
+        // A journey often opens a task and continues in the same instant. That makes the task stale
+        // only if the journey was meant to wait for its result.
         let of_another_stage = matches!(part, Part::Enter | Part::Repeat(_) | Part::Remind(_))
             && stage != Some(&execution.visit.stage);
-        let left = of_another_stage || opened < execution.visit.began.at;
+        let was_passed_over = of_another_stage && self.action.awaited.is_some();
+        let left = was_passed_over || opened < execution.visit.began.at;
         let Some(ended) = execution.ended else {
             return left.then(|| "customer left the stage".to_owned());
         };

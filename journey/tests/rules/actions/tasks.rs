@@ -81,6 +81,22 @@ fn task_notes_appear_in_the_timeline_and_are_readable_by_the_journey() {
 }
 
 #[test]
+fn a_task_that_is_the_last_step_of_a_journey_is_not_stale() {
+    let mut world = World::new(&["journey: j
+entry: [{ on: a.start }]
+stages:
+  - { stage: call, enter: [task: { to: sales }], transitions: [{ to: done, otherwise: true }] }
+  - { stage: done, end: neutral }
+"]);
+    world.step("0s", "a.start");
+
+    let execution = world.execution();
+    let task = Task::from_action(&execution.owed[0].action).expect("a task");
+    assert_eq!(execution.visit.stage, "done");
+    assert_eq!(task.stale_reason(execution), None);
+}
+
+#[test]
 fn leaving_a_stage_marks_its_open_task_stale_or_cancels_it() {
     for (what, stale) in [
         ("a.note", None),

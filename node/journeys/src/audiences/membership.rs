@@ -9,6 +9,7 @@ use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::{Audiences, ChangeCause, Membership};
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::results::from_millionths;
 use sojourn_journey::data::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{self, MembershipCause};
@@ -85,10 +86,13 @@ pub(super) fn member_to_proto(
     workspace: &str,
     customer: &Customer,
 ) -> v1::AudienceCustomer {
+    let purchases = customer.purchases();
     v1::AudienceCustomer {
         identifiers: customer.identifiers.iter().map(identifier_to_proto).collect(),
         name: shorten(&display_name(customer)),
         consent: catalog.map(|catalog| catalog.describe_consent(workspace, customer)),
+        spent: (purchases.count > 0).then(|| from_millionths(purchases.spent)),
+        currency: purchases.currency.to_owned(),
         ..Default::default()
     }
 }
