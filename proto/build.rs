@@ -39,6 +39,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".sojourn.v1.Event.what.unrendered")
         // The same goes for this rare field and the cause of every decision.
         .boxed(".sojourn.stored.v1.CommandCause.left")
+        .boxed(".sojourn.stored.v1.Counted.purge")
         .boxed(".sojourn.stored.v1.CustomerState.expired")
         .boxed(".sojourn.v1.Signal.json")
         .boxed(".sojourn.v1.Signal.consent")

@@ -105,6 +105,8 @@ pub struct CounterInputs {
     /// Set from feature level 13: the journeys in which the decision starts a run only to block a
     /// later entry. The hourly counts leave those runs out.
     pub blocked_journeys: Vec<String>,
+    /// Set from feature level 13 if the record's history loses its copies of accounts' values.
+    pub purge: Option<Box<stored::AccountValuesPurge>>,
 }
 
 // Debug builds compare this with the state that the events produce. In release builds, only
@@ -232,6 +234,7 @@ impl Decision {
                 hourly_untracked: counted.hourly_untracked,
                 link_click: counted.link_click.map(Box::new),
                 blocked_journeys: counted.blocked_journeys,
+                purge: counted.purge,
             }),
             outcome: None,
         })

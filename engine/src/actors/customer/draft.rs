@@ -247,6 +247,7 @@ impl AwakeCustomer {
                 hourly_untracked,
                 link_click: draft.link_click,
                 blocked_journeys,
+                purge: None,
             }),
             outcome: Some(outcome),
         };

@@ -154,6 +154,7 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         hourly_untracked,
         link_click,
         blocked_journeys,
+        purge,
     } = counted;
     if let Some(engagement) = engagement {
         out.message(1, &engagement_to_proto(engagement));
@@ -173,6 +174,9 @@ fn write_counter_inputs(out: &mut Writer, counted: &CounterInputs) {
         out.message(82, &**click);
     }
     prost::encoding::string::encode_repeated(83, blocked_journeys, out.buffer());
+    if let Some(purge) = purge {
+        out.message(84, &**purge);
+    }
 }
 
 #[cfg(test)]
@@ -251,6 +255,7 @@ mod tests {
                 hourly_untracked: true,
                 blocked_journeys: vec!["dunning".into()],
                 link_click: Some(stored::LinkClick { broadcast: "may".into(), link: "/".into() }),
+                purge: Some(Box::default()),
             }),
         }
     }
