@@ -116,7 +116,7 @@ pub(super) async fn get(
     let mut audience = definition(api, space, &request.name)?;
     let missing_shards =
         count_members(api, &call, space, std::slice::from_mut(&mut audience)).await?;
-    Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards })
+    Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards, ..Default::default() })
 }
 
 pub(super) async fn list(
