@@ -326,6 +326,7 @@ pub fn timeline_entry(
         occurred: decision.occurred.0,
         cause: Some(cause_to_proto(decision)),
         parts,
+        order: None,
     }
 }
 
