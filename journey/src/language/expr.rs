@@ -104,7 +104,7 @@ pub struct EvalSettings {
 
 impl EvalSettings {
     /// The settings for reports, which treat nulls and numeric text as audiences do.
-    pub(crate) fn for_reports() -> EvalSettings {
+    pub fn for_reports() -> EvalSettings {
         EvalSettings { is_lenient: true, reads_attributes: true, ..EvalSettings::default() }
     }
 

@@ -6,6 +6,7 @@ pub(crate) mod filter;
 pub(crate) mod joined;
 pub mod list;
 pub(crate) mod ordered;
+mod orders;
 pub(crate) mod out_of_order;
 mod queries;
 mod refusal;

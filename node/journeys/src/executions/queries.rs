@@ -3,7 +3,7 @@
 //! ordinary request.
 
 use super::target::unknown_journey_message;
-use super::{ExecutionsService, count, list};
+use super::{ExecutionsService, count, list, orders, run_blocking_read};
 use crate::linking::customer_or_empty;
 use sojourn_engine::convert::signal::is_blank_secondary_identifier;
 use sojourn_engine::convert::value::identifier_to_proto;
@@ -60,7 +60,18 @@ pub(super) async fn timeline(
             read_first_match(service, &call, Some(reference), require_timeline).await?;
     }
 
-    service.timeline(call, request).await
+    if !std::mem::take(&mut request.describe_orders) {
+        return service.timeline(call, request).await;
+    }
+    let named = request.execution.as_ref().map_or("", |reference| &reference.workspace);
+    let workspace = validate_workspace(named)?.to_owned();
+    let mut page = service.timeline(call, request).await?;
+    let api = service.api.clone();
+    run_blocking_read(move || {
+        orders::describe(&api, &workspace, &mut page.entries);
+        Ok(page)
+    })
+    .await
 }
 
 pub(super) async fn list(
