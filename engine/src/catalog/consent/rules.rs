@@ -5,7 +5,7 @@ use crate::catalog::CatalogState;
 use sojourn_journey::customers::contact::permission::{
     ConsentRules, ExplicitTopicChoices, MessageOrigin,
 };
-use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
+use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL, state};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{ConsentState, TopicChoice};
@@ -37,6 +37,20 @@ impl CatalogState {
         } else {
             MessageOrigin::EarlierBroadcast
         }
+    }
+
+    /// Whether a customer has consented, and would get a broadcast without a topic, according to this
+    /// replica.
+    pub fn is_subscriber(
+        &self,
+        workspace: &str,
+        policy: &ContactPolicy,
+        customer: &Customer,
+    ) -> bool {
+        let address = customer.address(EMAIL_CHANNEL);
+        customer.consent_state() == state::ConsentState::Subscribed
+            && address.is_some_and(|address| crate::catalog::address::normalize(&address).is_ok())
+            && self.broadcast_objection(workspace, policy, customer).is_none()
     }
 
     /// Why a customer's consent would stop a broadcast without a topic, according to this replica.
