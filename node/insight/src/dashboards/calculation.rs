@@ -2,13 +2,13 @@
 
 use super::cards::{self, Table};
 use super::comparison::{Compare, Comparison};
-use super::currencies::choose_currency;
 use super::definition::{Card, Kind, Metric, PeriodOf};
 use super::emails;
 use super::formula::Term;
 use super::plan::{CardPlan, RunContext};
 use super::reading::PlannedReport;
 use super::unit::Unit;
+use crate::paths::currencies::choose_currency;
 use sojourn_journey::language::expr::Formula;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1::{CardComparison, CardResult, PathReportResult};
@@ -120,7 +120,8 @@ impl CardCalculation {
         results: &[PathReportResult],
         main_currency: &str,
     ) -> bool {
-        let chosen = choose_currency(results, [self.unit.suffix.as_str(), main_currency]);
+        let reports = results.iter().filter_map(|result| result.response.as_ref());
+        let chosen = choose_currency(reports, &[self.unit.suffix.as_str(), main_currency]);
         let Some(currency) = chosen.filter(|_| self.unit.may_be_money()) else {
             return false;
         };

@@ -10,7 +10,6 @@ mod cards;
 mod comparison;
 mod conditions;
 mod config;
-mod currencies;
 pub(crate) mod definition;
 pub(crate) mod delivery;
 mod email;

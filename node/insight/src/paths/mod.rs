@@ -2,6 +2,7 @@
 
 mod background;
 mod cache;
+pub(crate) mod currencies;
 pub(crate) mod definitions;
 mod disclosure;
 pub(crate) mod drafts;
@@ -35,6 +36,7 @@ pub(crate) use table::{
     Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
+use currencies::{report_in_one_currency, reports_in_one_currency};
 use disclosure::authorize_report;
 use prost::Message as _;
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
@@ -181,8 +183,9 @@ impl PathsService {
     ) -> Result<v1::PathReportResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
         authorize_report(self, &call, rpc::paths::Report::PATH, &space, &request)?;
+        let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
-            Box::pin(async move { reports::report(&api, &call, request).await })
+            Box::pin(async move { report_in_one_currency(&api, &call, &workspace, request).await })
         })
         .await
     }
@@ -196,8 +199,9 @@ impl PathsService {
         for one in &request.reports {
             authorize_report(self, &call, rpc::paths::Reports::PATH, &space, one)?;
         }
+        let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
-            Box::pin(async move { reports(&api, &call, request, &[]).await })
+            Box::pin(async move { reports_in_one_currency(&api, &call, &workspace, request).await })
         })
         .await
     }

@@ -2,11 +2,11 @@
 
 use super::table::Table;
 use crate::dashboards::calendar::Period;
-use crate::dashboards::currencies::MIXED_CURRENCIES_KIND;
 use crate::dashboards::definition::{Kind, PeriodOf};
 use crate::dashboards::emails;
 use crate::dashboards::filters::FilterSelection;
 use crate::dashboards::plan::CardPlan;
+use crate::paths::currencies::MIXED_CURRENCIES_KIND;
 use sojourn_paths::report::types::WarningRow;
 use sojourn_paths::{PURCHASE_ACTIVITY, Property};
 
